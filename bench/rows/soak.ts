@@ -52,7 +52,7 @@ export const soak: Row = {
     const cluster = await context.newCluster(SECONDARIES, recorderEnv('pauses', directory));
     const full = await append(cluster, context.seconds);
     const rate = Math.round(full.perSecond * RATE_SHARE);
-    expectRoom(directory, rate * context.soakMinutes * 60);
+    expectSpace(directory, rate * context.soakMinutes * 60);
     const samples = await sampled(context, cluster, rate);
     const head = await cluster.agreed();
     await cluster.stop();
@@ -155,7 +155,7 @@ function latencySeries(samples: readonly Sample[]): Series[] {
 }
 
 /** @throws Error where the disk lacks room for so many entries on each node, and half as much again */
-function expectRoom(directory: string, entries: number): void {
+function expectSpace(directory: string, entries: number): void {
   const { bavail, bsize } = statfsSync(directory);
   const needed = entries * ENTRY_BYTES * (SECONDARIES + 1) * 1.5;
   if (bavail * bsize >= needed) return;

@@ -27,7 +27,7 @@ import type { PendingRequests } from './requests/pending-requests';
 import type { Retention } from './retention/retention';
 
 export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect> {
-  readonly machine: Pick<MasterMachine, 'httpUrl' | 'hasRoom' | 'step'> & {
+  readonly machine: Pick<MasterMachine, 'httpUrl' | 'hasSpace' | 'step'> & {
     readonly view: Pick<
       MasterView,
       | 'canDrain'
@@ -237,7 +237,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 
   private async declareLog(): Promise<void> {
-    await this.untilRoom(() => this.parts.store.consumePermission());
+    await this.untilSpace(() => this.parts.store.consumePermission());
     if (await this.parts.broker.declareLog()) this.dispatch({ type: 'declared' });
   }
 

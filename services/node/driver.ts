@@ -67,7 +67,7 @@ interface Machine<Event, Effect> {
   /** URL of this node's HTTP edge, as other nodes learn it. */
   httpUrl: string;
   /** Whether the store takes entries. */
-  hasRoom: boolean;
+  hasSpace: boolean;
   readonly view: { readonly mayUseReserve: boolean };
   /** Takes an event. `now`: milliseconds of a monotonic clock. */
   step(now: number, event: Event): readonly Effect[];
@@ -143,7 +143,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     this.ticker = setInterval(() => {
       this.snapshots.tick(performance.now());
       this.repairer.tick();
-      this.parts.machine.hasRoom = this.parts.store.shortage === null;
+      this.parts.machine.hasSpace = this.parts.store.shortage === null;
       this.tick();
     }, TICK_MS);
     this.tender = setInterval(() => this.run(this.tendSetAside()), TEND_MS);
@@ -226,7 +226,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
    * Work on the store that has no answer but success: repeated while the disk is full, no file
    * descriptor is free, or records that it needs are being repaired.
    */
-  protected async untilRoom<T>(work: () => Promise<T>): Promise<T> {
+  protected async untilSpace<T>(work: () => Promise<T>): Promise<T> {
     const { store, logger } = this.parts;
     for (let waitedMs = 0; ; ) {
       const { damage } = store;
@@ -261,7 +261,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   private async drop({ index, isExact, isUrgent }: DropEffect): Promise<void> {
     const { store } = this.parts;
     if (!isUrgent) await this.untilBackedUp();
-    await this.untilRoom(() => store.dropUpTo(index, isExact));
+    await this.untilSpace(() => store.dropUpTo(index, isExact));
     this.dispatch({ type: 'dropped', baseIndex: store.baseIndex, ...(isExact && { exactIndex: index }) });
   }
 
@@ -285,13 +285,13 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
 
   /** The reopened store begins with the snapshot. */
   private async installSnapshot(): Promise<void> {
-    await this.untilRoom(() => this.parts.store.installSnapshot());
+    await this.untilSpace(() => this.parts.store.installSnapshot());
     this.parts.restart(new Error('this node is behind the retained log and must install a snapshot'));
   }
 
   /** The reopened store has a new id and keeps its records. */
   private async renewStore(): Promise<void> {
-    await this.untilRoom(() => this.parts.store.renew());
+    await this.untilSpace(() => this.parts.store.renew());
     this.parts.restart(new Error('the store has lost acknowledged records and must reopen under a new store id'));
   }
 }

@@ -24,7 +24,7 @@ import type { LagWatch } from './lag-watch';
 import type { SecondaryLines } from './replication-lines';
 
 interface SecondaryDriverParts extends DriverParts<SecondaryEvent, SecondaryEffect> {
-  readonly machine: Pick<SecondaryMachine, 'httpUrl' | 'hasRoom' | 'step' | 'view'>;
+  readonly machine: Pick<SecondaryMachine, 'httpUrl' | 'hasSpace' | 'step' | 'view'>;
   readonly broker: SecondaryBroker;
   readonly injector: FaultInjector;
   readonly catchUp: Pick<CatchUpReport, 'tick'>;
@@ -191,7 +191,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
   }
 
   private async lookUpChecksum(index: number): Promise<void> {
-    const checksum = await this.untilRoom(() => this.parts.store.checksumAt(index)).catch(nullIfTrimmed);
+    const checksum = await this.untilSpace(() => this.parts.store.checksumAt(index)).catch(nullIfTrimmed);
     // The search goes on after what was dropped meanwhile.
     if (checksum !== null) this.dispatch({ type: 'checksum', index, checksum });
   }

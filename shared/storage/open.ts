@@ -9,10 +9,10 @@ import { logEvent } from '#process/logger';
 import type { LogEvent } from '#protocol/log-events';
 import type { StoreKind } from '#protocol/store-kind';
 import { ballastIn } from './disk/io/ballast';
+import { makeSpaceToOpen, UNLIMITED, watchDiskSpace } from './disk/io/disk-space';
 import { errorCode, nodeFileSystem } from './disk/io/file-system';
 import type { KeptLock } from './disk/io/lock/kept-lock';
 import { type LockOptions, takeStoreLock } from './disk/io/lock/lock';
-import { makeRoomToOpen, UNLIMITED, watchRoom } from './disk/io/room';
 import { openOrSalvage, type Replaced } from './disk/open-or-salvage';
 import { explainUnreadableLock } from './disk/repair/failing-disk';
 import type { SalvageReason } from './disk/repair/salvage';
@@ -190,10 +190,11 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
   if (failure !== null && !isDamage(failure) && !isPassing(failure)) throw failure;
   await nodeFileSystem.makeDirectory(directory);
   const ballast = ballastIn(directory);
-  await makeRoomToOpen(directory, ballast);
+  await makeSpaceToOpen(directory, ballast);
   const locking = keptLock?.lend(directory, options.lock) ?? takeStoreLock(directory, options.lock);
   const lock = await locking.catch((error: unknown) => explainUnreadableLock(directory, error));
-  const room = freeBytesMin === undefined ? UNLIMITED : await watchRoom({ directory, freeBytesMin, ballast, onChange });
+  const space =
+    freeBytesMin === undefined ? UNLIMITED : await watchDiskSpace({ directory, freeBytesMin, ballast, onChange });
   try {
     if (options.isRestore !== true) await checkRestored({ fileSystem: nodeFileSystem, directory });
     const { opened, replaced } = await openOrSalvage({
@@ -210,7 +211,7 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
       onProgress: options.onProgress ?? (() => undefined),
       onDamage: options.onDamage,
       onRepair: options.onRepair,
-      room,
+      space,
       lock,
       now: Date.now(),
     });
@@ -222,7 +223,7 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
     const records = store.opened.lastIndex;
     return { store, report: { records, segments, tornBytes, unreadBytes, lockTakenFrom, replaced } };
   } catch (error) {
-    await room.close();
+    await space.close();
     // On a failing disk the release fails too, and would hide the cause.
     await lock.release().catch(() => undefined);
     throw error;

@@ -12,11 +12,11 @@ import { type Shortage, StorageError } from './log-store';
 
 const OUT_OF_DESCRIPTORS = new Set(['EMFILE', 'ENFILE']);
 const OUT_OF_SPACE = new Set(['ENOSPC', 'EDQUOT']);
-const OUT_OF_ROOM = new Set([...OUT_OF_SPACE, ...OUT_OF_DESCRIPTORS]);
+const OUT_OF_RESOURCES = new Set([...OUT_OF_SPACE, ...OUT_OF_DESCRIPTORS]);
 
 /** Whether a file operation failed because the disk, the quota or the descriptors are used up. */
-export function isOutOfRoom(error: unknown): boolean {
-  return OUT_OF_ROOM.has(errorCode(error));
+export function isOutOfResources(error: unknown): boolean {
+  return OUT_OF_RESOURCES.has(errorCode(error));
 }
 
 export function isOutOfDescriptors(error: unknown): boolean {
@@ -40,7 +40,7 @@ export function fullFault(what: string, cause: unknown): StorageError {
 }
 
 /** A `StorageError` `full`: nothing was written, for the disk has less free than it is to keep. */
-export function tooLittleRoom(what: string, { freeBytes, freeBytesMin }: Shortage): StorageError {
+export function tooLittleSpace(what: string, { freeBytes, freeBytesMin }: Shortage): StorageError {
   const why =
     freeBytesMin === 0
       ? 'no space, inode or quota is left on the disk'
@@ -105,7 +105,7 @@ export function isFailedSync(cause: unknown): boolean {
 /** Any thrown value as a `StorageError`: `full` for a full disk, otherwise `failed`. */
 export function storageFault(what: string, cause: unknown): StorageError {
   if (cause instanceof StorageError) return cause;
-  return isOutOfRoom(cause) ? fullFault(what, cause) : fatalFault(what, cause);
+  return isOutOfResources(cause) ? fullFault(what, cause) : fatalFault(what, cause);
 }
 
 function whyFull(code: string): string {

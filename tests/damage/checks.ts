@@ -71,7 +71,7 @@ export function checkScrub(node: StoreNode, { log }: World): Promise<void> {
   return node.attempt(async ({ store }) => {
     const { name, disk } = node;
     if (!(await store.verify(async () => undefined))) return;
-    if (disk.isCrashed || disk.room < Infinity || store.failure !== null) return;
+    if (disk.isCrashed || disk.space < Infinity || store.failure !== null) return;
     const held = log.slice(0, node.acked);
     for (const { id } of held)
       await orRefused(() => store.seqOfId(id ?? 'new')).catch((error: unknown) => {

@@ -88,7 +88,7 @@ class History implements World {
       'fail reads': [2, () => this.failReads(node)],
       'end read errors': [2, () => this.endReadErrors(node)],
       'fill the disk': [1, () => node.fillDisk(this.pick([0, 7_000, 20_000]))],
-      'free the disk': [2, () => Object.assign(node.disk, { room: Infinity })],
+      'free the disk': [2, () => Object.assign(node.disk, { space: Infinity })],
       trim: [1, () => this.trim(this.first + this.below((this.source.seq - this.first) / 2))],
       drop: [2, () => this.drop(node)],
       stop: [1, () => node.stop()],
@@ -196,7 +196,7 @@ class History implements World {
     const { nodes } = this;
     this.steps.push('settle');
     await this.pass(1);
-    for (const node of nodes) Object.assign(node.disk, { crashAt: 0, room: Infinity });
+    for (const node of nodes) Object.assign(node.disk, { crashAt: 0, space: Infinity });
     for (const node of nodes) await this.endReadErrors(node);
     for (let round = 0, before: unknown[] = []; nodes.some(({ process }, at) => process !== before[at]); round += 1) {
       assert.ok(round < 12, 'a store reopens again and again');

@@ -44,7 +44,7 @@ export function situationsOf(node: StoreNode, { first, nodes }: World): string[]
     'a crash follows the renaming of an unreadable segment': disk
       .paths()
       .some((path) => path.endsWith('.log.new') && !segments.includes(path.slice(0, -4))),
-    'a damaged store is opened on a full disk': damaged.length > 0 && disk.room < Infinity,
+    'a damaged store is opened on a full disk': damaged.length > 0 && disk.space < Infinity,
     'a store is opened while reads fail': segments.some((path) => disk.readErrorsOf(path).length > 0),
   };
   return Object.entries(situations).flatMap(([name, isMet]) => (isMet ? name : []));

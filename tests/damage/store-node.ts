@@ -8,7 +8,7 @@ import type { LogRecord } from '#protocol/record';
 import type { WireMessage } from '#protocol/wire/messages';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import type { DiskLogStore } from '#storage/disk/store';
-import { isDamage, isOutOfRoom, isPassing } from '#storage/storage-fault';
+import { isDamage, isOutOfResources, isPassing } from '#storage/storage-fault';
 import { CrashingFileSystem, type CrashKind, type Random } from '#tests/unit/shared/storage/disk/crashing-file-system';
 import { belongingOptions, type SmallSizes } from '#tests/unit/shared/storage/disk/disk-harness';
 import { LOG, readableSeqs } from '#tests/unit/shared/storage/disk/repair/damaged-store';
@@ -116,7 +116,7 @@ export class StoreNode {
         if (blamed !== null) {
           world.met.add('an open refuses a failing disk');
           await renameManifest(this, blamed);
-        } else if (disk.room < Infinity && (isPassing(error) || isOutOfRoom(error))) disk.room = Infinity;
+        } else if (disk.space < Infinity && (isPassing(error) || isOutOfResources(error))) disk.space = Infinity;
         else if (isErratic && isDamage(error)) disk.endReadErrors();
         else if (!disk.isCrashed) throw error;
       }
@@ -166,8 +166,8 @@ export class StoreNode {
     this.process = this.processOf(store, faults);
   }
 
-  fillDisk(room: number): void {
-    this.disk.room = room;
+  fillDisk(space: number): void {
+    this.disk.space = space;
     this.wasFull = true;
   }
 
@@ -190,7 +190,7 @@ export class StoreNode {
   crash(kind: CrashKind): void {
     this.excuses.isMarkerExact &&= kind === 'kill' && !this.disk.isCrashed;
     this.disk.isCrashed = true;
-    this.disk = Object.assign(this.disk.afterCrash(kind, this.world.random), { room: this.disk.room });
+    this.disk = Object.assign(this.disk.afterCrash(kind, this.world.random), { space: this.disk.space });
     this.process = null;
   }
 
@@ -224,7 +224,7 @@ export class StoreNode {
         this.acked += records.length;
       }
       if (!savesCommit) return;
-      const isExplained = this.excuses.explainedTo >= 0 && this.disk.room === Infinity;
+      const isExplained = this.excuses.explainedTo >= 0 && this.disk.space === Infinity;
       await store.savePromise({ ...NO_HARD_STATE, ...SENDER, identity: LOG, commit: log.length });
       this.commit = log.length;
       await store.mended();

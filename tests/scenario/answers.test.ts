@@ -52,7 +52,7 @@ test('what a full disk refuses never appears, what was there stays, and it works
   cluster.run(2_000);
   expect(cluster.messages('master')).toEqual(['kept']);
   cluster.fullDisks.delete('master');
-  cluster.runUntil('the master has noticed the room', () => !cluster.masterMachine.view.isOutOfRoom, 100);
+  cluster.runUntil('the master has noticed the room', () => !cluster.masterMachine.view.isOutOfSpace, 100);
   awaitAnswer(cluster, cluster.append('next', 'all'), 'acknowledged');
   for (const node of ['master', ...cluster.members]) expect(cluster.messages(node)).toEqual(['kept', 'next']);
 });

@@ -195,7 +195,7 @@ test('nothing is trimmed before every member has said that it knows trims', () =
       const machine = REAL_CORES.secondary(...given);
       return {
         view: machine.view,
-        hasRoom: true,
+        hasSpace: true,
         step: (...event: Parameters<typeof machine.step>) => machine.step(...event).map(unsaid),
       };
     },

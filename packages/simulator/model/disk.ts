@@ -120,7 +120,7 @@ export class DiskModel {
     return (this.platter.at(-1)?.seq ?? 0) - (this.platter[this.base - 1]?.seq ?? 0);
   }
 
-  get hasRoom(): boolean {
+  get hasSpace(): boolean {
     return !this.full && (this.size === null || this.entries < this.size.entries);
   }
 

@@ -164,7 +164,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   protected tick(): void {
-    this.machine.hasRoom = this.disk.hasRoom;
+    this.machine.hasSpace = this.disk.hasSpace;
     const { random } = this.world;
     this.dispatch({ type: 'tick', reign: random.hex(16), random: random.next(), syncs: this.disk.syncs });
   }

@@ -46,7 +46,7 @@ export class Promotion {
   private lead(process: MasterProcess): void {
     const { succession, world } = this;
     const { view } = process.machine;
-    const decision = succession.lead(world.now, view.leaderStatus, !process.disk.hasRoom && view.hasSuccessor);
+    const decision = succession.lead(world.now, view.leaderStatus, !process.disk.hasSpace && view.hasSuccessor);
     if (decision === 'follow') this.change(process, 'secondary');
     if (decision === 'transfer') process.dispatch({ type: 'transfer', request: world.nextRequest(), to: null });
   }

@@ -18,7 +18,7 @@ import type { ProcessHost } from './sim-process';
 import { SimProcess } from './sim-process';
 
 /** A machine that runs, and what it shows. */
-export type SecondaryCore = Pick<SecondaryMachine, 'step' | 'view' | 'hasRoom'>;
+export type SecondaryCore = Pick<SecondaryMachine, 'step' | 'view' | 'hasSpace'>;
 
 export class SecondaryProcess extends SimProcess {
   readonly leads = false;
@@ -72,7 +72,7 @@ export class SecondaryProcess extends SimProcess {
   }
 
   protected tick(): void {
-    this.core.hasRoom = this.disk.hasRoom;
+    this.core.hasSpace = this.disk.hasSpace;
     this.dispatch({
       type: 'tick',
       random: this.world.random.next(),

@@ -56,8 +56,8 @@ export class MasterMachine {
   }
 
   /** Whether the store takes entries. */
-  set hasRoom(hasRoom: boolean) {
-    this.state.hasRoom = hasRoom;
+  set hasSpace(hasSpace: boolean) {
+    this.state.hasSpace = hasSpace;
   }
 
   /**
@@ -272,7 +272,7 @@ export class MasterMachine {
   private dropTrimmed({ now, out }: Step): void {
     const { isLockedOut, leader } = this.raft;
     const isHeld = (index: number): boolean => isLockedOut || leader?.trimming.isHeldByFollowers(now, index) === true;
-    this.state.log.drop({ now, hasRoom: this.state.hasRoom, isHeld }, out);
+    this.state.log.drop({ now, hasSpace: this.state.hasSpace, isHeld }, out);
   }
 
   private traceReadOnly(step: Step): void {

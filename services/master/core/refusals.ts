@@ -75,7 +75,7 @@ export function withoutVoters(voters: readonly string[], situation: Situation, l
 }
 
 /** Sentences that name the full disks and the remedy. */
-export function withoutRoom(nodes: readonly string[]): string {
+export function withoutSpace(nodes: readonly string[]): string {
   const names = nodes.map(nodeLabel).join(', ');
   const disks = nodes.length === 1 ? `The disk of ${names} is` : `The disks of ${names} are`;
   return `${disks} full (DISK_FREE_MIN). Free space with rlog trim or retention, or enlarge the disk.`;

@@ -49,7 +49,7 @@ export class MasterState {
   /** Large requests are under way. */
   isBusy = false;
   /** Whether the store takes entries. */
-  hasRoom = true;
+  hasSpace = true;
   /** A write has waited for long, as the leader last saw. */
   isDiskStalled = false;
   /** When the store last refused a write. */
@@ -87,12 +87,12 @@ export class MasterState {
 
   /** The nodes that are known to have a full disk, this one included. */
   get fullNodes(): readonly string[] {
-    return this.hasRoom ? this.membership.full : [this.self.node, ...this.membership.full];
+    return this.hasSpace ? this.membership.full : [this.self.node, ...this.membership.full];
   }
 
   /** Full disks keep new entries from being stored or committed. */
-  get isOutOfRoom(): boolean {
-    return !this.hasRoom || this.membership.lacksRoom;
+  get isOutOfSpace(): boolean {
+    return !this.hasSpace || this.membership.lacksSpace;
   }
 
   /** Has a node reported a more up-to-date copy of this log? */

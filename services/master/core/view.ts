@@ -198,8 +198,8 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.state.storeFailedAt;
   }
 
-  get isOutOfRoom(): boolean {
-    return this.state.isOutOfRoom;
+  get isOutOfSpace(): boolean {
+    return this.state.isOutOfSpace;
   }
 
   /**
@@ -207,7 +207,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
    * positions.
    */
   get mayUseReserve(): boolean {
-    return this.raft.phase.name === 'candidate' || !this.state.hasRoom;
+    return this.raft.phase.name === 'candidate' || !this.state.hasSpace;
   }
 
   get canTrim(): boolean {

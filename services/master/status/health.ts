@@ -9,7 +9,7 @@ import { logIdOf } from '#protocol/identity';
 import { capitalLabel, nodeLabel } from '#protocol/node-label';
 import { majority, nodeCount } from '#protocol/write-concern';
 import type { Shortage } from '#storage/log-store';
-import { tooLittleRoom } from '#storage/storage-fault';
+import { tooLittleSpace } from '#storage/storage-fault';
 import type { QueueWatch } from '../broker/queue-watch';
 import type { MasterSettings } from '../config';
 import type { Counters } from '../core/counters';
@@ -110,7 +110,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
 }
 
 export function masterReadiness(view: MasterView, shortage: Shortage | null, now: number): Readiness {
-  if (shortage !== null) return { ready: false, reason: tooLittleRoom('appends are refused', shortage).message };
+  if (shortage !== null) return { ready: false, reason: tooLittleSpace('appends are refused', shortage).message };
   const reason = view.whyNotReady(now);
   return reason === null ? { ready: true } : { ready: false, reason };
 }

@@ -6,7 +6,7 @@ import { type MasterReport, type ReportedMember, type ReportedWait, WAITS_REPORT
 import { StillClock } from '#node/state/still-clock';
 import { entryOf } from '#protocol/record';
 import type { LogStore } from '#storage/log-store';
-import { tooLittleRoom } from '#storage/storage-fault';
+import { tooLittleSpace } from '#storage/storage-fault';
 import { exposure } from '../core/members/exposure';
 import type { MasterView } from '../core/view';
 import type { AppendMeter } from '../metrics/append-meter';
@@ -82,7 +82,7 @@ export class MasterReporter {
 
   private whyClosed(now: number, { storage }: MasterHealth): MasterReport['closed'] {
     if (storage !== undefined)
-      return { reason: 'storage', detail: tooLittleRoom('appends are refused', storage).message, missing: [] };
+      return { reason: 'storage', detail: tooLittleSpace('appends are refused', storage).message, missing: [] };
     const refusal = this.parts.view.refusal(now);
     const former = this.closed;
     const missing = refusal?.missing.map(({ id }) => id) ?? [];

@@ -57,7 +57,7 @@ export class BoundedConsumer {
   }
 
   private get isDue(): boolean {
-    return this.channel.isOpen && (this.isConsuming ? this.window.mustEnd : this.window.hasRoom);
+    return this.channel.isOpen && (this.isConsuming ? this.window.mustEnd : this.window.hasSpace);
   }
 
   private async change(): Promise<void> {

@@ -49,7 +49,7 @@ export class PrefetchWindow {
     this.heldBytes -= bytes;
   }
 
-  /** The consumer is to end now; another one begins when `hasRoom`. */
+  /** The consumer is to end now; another one begins when `hasSpace`. */
   get mustEnd(): boolean {
     if (this.isFixed) return false;
     if (this.heldBytes >= BYTES_MAX) return true;
@@ -57,7 +57,7 @@ export class PrefetchWindow {
     return 2 * this.fitting <= this.consumed || (this.seen >= this.consumed && this.fitting >= 2 * this.consumed);
   }
 
-  get hasRoom(): boolean {
+  get hasSpace(): boolean {
     return this.heldBytes <= BYTES_MAX / 2;
   }
 

@@ -10,7 +10,7 @@ import type { LogReader } from '#http/reading/log-reader';
 import type { Distribution } from '#process/distribution';
 import type { NodeSettings } from '#process/node-settings';
 import { VERSION } from '#process/version';
-import { freeBytesOf } from '#storage/disk/io/room';
+import { freeBytesOf } from '#storage/disk/io/disk-space';
 import type { LogStore } from '#storage/log-store';
 import {
   METRICS,

@@ -31,7 +31,7 @@ export interface Following {
   readonly isVoter: boolean;
   readonly rank: number;
   readonly lag: number;
-  readonly hasRoom: boolean;
+  readonly hasSpace: boolean;
   readonly quietSince: number;
   readonly hasHeard: boolean;
   readonly expiresAt: number;
@@ -200,14 +200,14 @@ export class Succession {
 
   /** The time from which this node tries to lead. */
   private overdueAt(eligibility: Following): number {
-    const { quietSince, hasHeard, hasMaster, isVoter, hasRoom, successor, foreignAt } = eligibility;
+    const { quietSince, hasHeard, hasMaster, isVoter, hasSpace, successor, foreignAt } = eligibility;
     if (!isVoter && !this.settings.isBootstrapNode) return Number.POSITIVE_INFINITY;
     // Without pre-votes, only a free lock lets a node lead, and a live master holds it.
     let at = this.asksForPreVotes(eligibility) ? eligibility.expiresAt : quietSince + this.timeoutMs / 2;
     if (!hasHeard) at = Math.max(at, quietSince + RETURN_INTERVALS * this.settings.heartbeatIntervalMs);
     if (successor !== null) at = Math.max(at, quietSince + SUCCESSOR_MS);
     // After a failed election a full node waits no longer: full nodes that lack records could take turns for ever.
-    if (!isVoter || (!hasRoom && hasMaster)) at += DISADVANTAGE_MS;
+    if (!isVoter || (!hasSpace && hasMaster)) at += DISADVANTAGE_MS;
     return foreignAt === null ? at : Math.max(at, foreignAt + DISADVANTAGE_MS);
   }
 

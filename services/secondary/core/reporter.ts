@@ -27,7 +27,7 @@ export class Reporter {
   /** This node's HTTP address; '' until it listens. */
   httpUrl = '';
   /** Whether the store takes entries: a node with a full disk is no better master than another. */
-  hasRoom = true;
+  hasSpace = true;
   /** The queue that the last join went to. */
   private joinedQueue: string | null = null;
   private nextHeartbeatAt = 0;
@@ -41,7 +41,7 @@ export class Reporter {
 
   /** The capabilities that votes report, like joins and heartbeats. */
   get ability(): Pick<MessageOf<'vote'>, 'canLead' | 'knowsStreams'> {
-    return this.parts.promotable && this.hasRoom ? { canLead: true, knowsStreams: true } : { knowsStreams: true };
+    return this.parts.promotable && this.hasSpace ? { canLead: true, knowsStreams: true } : { knowsStreams: true };
   }
 
   private get abilities(): Pick<MessageOf<'heartbeat'>, 'canLead' | 'knowsStreams' | 'knowsTrims' | 'storeKind'> {
@@ -112,7 +112,7 @@ export class Reporter {
     const checksum = log.checksumAt(index);
     const said = differsAt !== null ? { differsAt } : checksum !== null ? { checksum } : {};
     const { purgedSeq: purged } = log.drops;
-    const isFull = !this.hasRoom;
+    const isFull = !this.hasSpace;
     const commit = isFull || this.parts.master.needsReserve ? { commit: log.advertisedCommit } : {};
     const disk = { ...(isFull && { full: true as const }), ...commit, ...(purged > 1 && { purged }) };
     const facts = { buffered: 0, httpUrl: this.httpUrl, ...said, ...disk, ...this.abilities };

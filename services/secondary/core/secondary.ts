@@ -64,12 +64,12 @@ export class SecondaryMachine {
   }
 
   /** Whether the store takes entries. */
-  set hasRoom(hasRoom: boolean) {
+  set hasSpace(hasSpace: boolean) {
     const { reporter, gap } = this.parts;
-    if (hasRoom === reporter.hasRoom) return;
-    reporter.hasRoom = hasRoom;
+    if (hasSpace === reporter.hasSpace) return;
+    reporter.hasSpace = hasSpace;
     reporter.hurry();
-    if (hasRoom) gap.resume();
+    if (hasSpace) gap.resume();
   }
 
   /**
@@ -155,7 +155,7 @@ export class SecondaryMachine {
       this.nextCommitSaveAt = now + SAVE_COMMIT_MS;
       ballot.saveCommit(out);
       if (this.view.isSynced && integrity.agrees) log.followTrimPoint(out);
-      log.drop({ now, hasRoom: reporter.hasRoom, isHeld: () => true }, out);
+      log.drop({ now, hasSpace: reporter.hasSpace, isHeld: () => true }, out);
     }
     if (!session.connected || session.lockedOut || !reporter.isHeartbeatDue(now)) return;
     if (!master.isKnown && ballot.isDurable) reporter.join(now, out);

@@ -29,7 +29,7 @@ export interface Dropped {
 
 export interface DropParams {
   readonly now: number;
-  readonly hasRoom: boolean;
+  readonly hasSpace: boolean;
   /** Whether every node that fetches from this one holds the record; the others would need a snapshot. */
   readonly isHeld: (index: number) => boolean;
 }
@@ -73,7 +73,7 @@ export class Drops {
     const { first, savedCommit } = droppable;
     if (first === 1) return null;
     const index = this.indexBefore(first, savedCommit);
-    if (!params.hasRoom) return first > this.urgentSeq ? this.askExactly(index, true) : null;
+    if (!params.hasSpace) return first > this.urgentSeq ? this.askExactly(index, true) : null;
     const purge = this.nextPurge(droppable, params);
     if (purge !== null || index <= this.asked || !params.isHeld(index)) return purge;
     this.asked = index;

@@ -141,13 +141,13 @@ async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | 
 }
 
 /** If the disk refuses a write, `work` is repeated with the room of the ballast. */
-function withBallast<T>({ room }: DiskOptions, work: () => Promise<T>): Promise<T> {
+function withBallast<T>({ space }: DiskOptions, work: () => Promise<T>): Promise<T> {
   const classified = (cause: unknown): never => {
     const fault = storageFault('the store could not be repaired', cause);
     if (!isOutOfSpace(fault)) throw cause;
     throw isFailedSync(fault.cause) ? fatalFault('the store could not be synced', fault.cause) : fault;
   };
-  return room.spend(() => work().catch(classified), true);
+  return space.spend(() => work().catch(classified), true);
 }
 
 function replacedBy({ why, what, folder }: Change, { directory }: StorePlace, { store }: OpenedDiskStore): Replaced {

@@ -22,11 +22,11 @@ import type { Segment } from './format/segment';
 import { NOTHING_SYNCED, SyncMarker } from './format/sync-marker';
 import { CheckpointKeeper, readCheckpoint } from './indexes/checkpoint';
 import { forgottenIndexOf, StoreIndexes } from './indexes/indexes';
+import type { DiskSpace } from './io/disk-space';
 import type { FileSystem } from './io/file-system';
 import { Gatherer } from './io/gathering/gatherer';
 import type { StoreLock } from './io/lock/lock';
 import { reclaiming } from './io/reclaiming';
-import type { Room } from './io/room';
 import { countingSyncs, type SyncCount } from './io/sync-count';
 import { readControls } from './segments/controls';
 import type { ScanProgress } from './segments/log-scan';
@@ -71,7 +71,7 @@ export interface DiskOptions {
   /** Called when damaged records are found, and when something was repaired in place. */
   readonly onRepair?: RepairReport | undefined;
   /** Free space of the disk; closed by the store's `close`. */
-  readonly room: Room;
+  readonly space: DiskSpace;
   /** The folder's lock; checked before each write, and released last by the store's `close`. */
   readonly lock: Pick<StoreLock, 'check' | 'release'>;
 }
@@ -140,7 +140,8 @@ async function recoverStore(
     readonly base: LogBase;
   },
 ): Promise<OpenedDiskStore> {
-  const { fileSystem, directory, logName, cacheBytes, checkpointBytes, segmentBytes, aheadBytes, room, lock } = options;
+  const { fileSystem, directory, logName, cacheBytes, checkpointBytes, segmentBytes, aheadBytes, space, lock } =
+    options;
   const { manifest, files, marker, outline, indexes, gatherer, openSegments } = parts;
   const { storeId } = manifest;
   const opened = new LogOutline();
@@ -205,7 +206,7 @@ async function recoverStore(
     pieceBytes: options.pieceBytes,
     splitBytes: options.splitBytes,
     repairWaitMs: options.repairWaitMs ?? 0,
-    room,
+    space,
     lock,
   });
   await store.repairHeaders(segments.filter(({ lacksHeader }) => lacksHeader));

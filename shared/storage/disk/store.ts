@@ -7,7 +7,7 @@
  *               damage is found ─────┤  └── patched, or dropped ── open with holes (repair/holes.ts)
  *                                    └──▶ if it is no hole: the node closes the store, and the open repairs it
  *
- * An open store may also be short of room (io/room.ts), or have a lossy index (indexes/place-index.ts).
+ * An open store may also be short of room (io/disk-space.ts), or have a lossy index (indexes/place-index.ts).
  *
  * Invariants:
  * 1. The *appended* view (outline, tail cache, indexes) changes within the call, except for the indexes
@@ -64,9 +64,9 @@ import type { StoreFiles } from './format/files';
 import { probeDisk } from './format/probe';
 import type { Segment } from './format/segment';
 import { messageHashOf } from './indexes/text-hash';
+import type { DiskSpace } from './io/disk-space';
 import type { Gatherer } from './io/gathering/gatherer';
 import type { StoreLock } from './io/lock/lock';
-import type { Room } from './io/room';
 import type { SyncCount } from './io/sync-count';
 import { Appending } from './operations/appending';
 import { StoreChanges } from './operations/changes';
@@ -99,7 +99,7 @@ export interface DiskLogStoreParts extends StoreParts {
   readonly cacheBytes: number;
   readonly pieceBytes: number | undefined;
   readonly splitBytes: number | undefined;
-  readonly room: Room;
+  readonly space: DiskSpace;
   /** Checked before each write; released last. */
   readonly lock: Pick<StoreLock, 'check' | 'release'>;
 }
@@ -197,7 +197,7 @@ export class DiskLogStore implements LogStore {
   }
 
   get shortage(): Shortage | null {
-    return this.parts.room.shortage;
+    return this.parts.space.shortage;
   }
 
   get losses(): readonly string[] {
@@ -314,7 +314,7 @@ export class DiskLogStore implements LogStore {
     const what = 'the beginning of the log could not be removed';
     const drop = () => this.changes.orFault(what, () => this.dropping.dropUpTo(index, isExact));
     // The ballast is for drops that free something.
-    await this.parts.room.spend(drop, isExact && index > this.baseIndex);
+    await this.parts.space.spend(drop, isExact && index > this.baseIndex);
   }
 
   /** An exact drop that is not repeated after a fault that passes. */
@@ -328,9 +328,9 @@ export class DiskLogStore implements LogStore {
   async tendSetAside(peer: PeerLog | null): Promise<void> {
     this.changes.checkOpen();
     this.parts.lock.check();
-    const needsRoom = this.shortage !== null || this.changes.wasRefusedRoom;
-    this.changes.wasRefusedRoom = false;
-    const tend = () => this.changes.reporting(this.parts.setAside.tend(needsRoom, peer, this.holes.areIn));
+    const needsSpace = this.shortage !== null || this.changes.wasRefusedSpace;
+    this.changes.wasRefusedSpace = false;
+    const tend = () => this.changes.reporting(this.parts.setAside.tend(needsSpace, peer, this.holes.areIn));
     await this.changes.orFault('a set-aside folder could not be removed', tend);
     await this.changes.orFault('a snapshot could not be removed', () => this.snapshots.removeUnused());
   }
@@ -451,7 +451,7 @@ export class DiskLogStore implements LogStore {
     await this.changes.settled();
     await this.repairing.safeguards.settled();
     this.isClosed = true;
-    await this.parts.room.close();
+    await this.parts.space.close();
     if (this.writer.failure === null) await this.parts.checkpoints.saveLast(() => this.appending.makeCheckpoint());
     try {
       await this.parts.gatherer.close();

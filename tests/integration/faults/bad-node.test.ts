@@ -124,7 +124,7 @@ const FOLLOWERS: Record<
     },
     full({ id }) {
       disks.get(id)?.leave(2 ** 20);
-      return () => disks.get(id)?.makeRoom();
+      return () => disks.get(id)?.makeSpace();
     },
     'cut-off'({ id }) {
       links.get(id)?.child.kill('SIGSTOP');

@@ -26,7 +26,7 @@ const DISK_FREE_MIN = 2 * 1024 * 1024;
 /** More than is left in the last page of a file on a full disk. */
 const PADDING = 8 * 1024;
 /** More than a log's file is extended by. */
-const ROOM_BYTES = 2 * 1024 * 1024;
+const SPACE_BYTES = 2 * 1024 * 1024;
 
 /** These disks are never as large as the default. */
 const ON_SMALL_DISK = { DISK_FREE_MIN: '0' };
@@ -53,7 +53,7 @@ onSmallDisk(
     const clients = new Clients(() => cluster.master);
     await clients.burst(20, 'all');
     disk.fill();
-    await useUpRoom(cluster, clients, () => false);
+    await useUpSpace(cluster, clients, () => false);
     const before = await cluster.master.entries();
     const refused = await cluster.master.post({ message: 'x'.repeat(PADDING), id: 'refused', w: 1 });
     expect(refused.status).toBe(503);
@@ -66,7 +66,7 @@ onSmallDisk(
     expect(clients.setbacks.filter(({ why, stored }) => why !== 'storage' || stored !== false)).toEqual([]);
     expect(await cluster.master.entries()).toEqual(before);
 
-    disk.makeRoom();
+    disk.makeSpace();
     await Promise.all(waiting);
     await expectConverged(cluster, clients);
 
@@ -89,7 +89,7 @@ onSmallDisk(
     const { process } = cluster.node(SECONDARY);
     const failures = () => process.linesOf('the store failed').length;
     disk.fill();
-    await useUpRoom(cluster, clients, () => failures() > 0);
+    await useUpSpace(cluster, clients, () => failures() > 0);
     clients.keepAppending();
     await clients.append('majority', PADDING);
     const startedAt = performance.now();
@@ -100,7 +100,7 @@ onSmallDisk(
     // Ten tries a second would be no backoff.
     expect(failures()).toBeLessThan((performance.now() - startedAt) / 100);
     expect(process.isRunning).toBe(true);
-    disk.makeRoom();
+    disk.makeSpace();
     await clients.stop();
     await expectConverged(cluster, clients);
     expect(clients.setbacks).toEqual([]);
@@ -139,7 +139,7 @@ onSmallDisk(
       expect(secondary.process.linesOf('the store failed').length).toBeGreaterThan(1),
     );
     expect(await secondary.health()).toMatchObject({ applied });
-    ofSecondary.disk.makeRoom();
+    ofSecondary.disk.makeSpace();
     await waiting;
     expect(await secondary.health()).not.toHaveProperty('storage');
 
@@ -159,7 +159,7 @@ onSmallDisk(
         type: '/problems/storage',
       });
     });
-    ofMaster.disk.makeRoom();
+    ofMaster.disk.makeSpace();
     await clients.append('all');
     await expectConverged(cluster, clients);
   }),
@@ -168,14 +168,14 @@ onSmallDisk(
 /**
  * A log's file is extended ahead of what is written; what is left of that takes some appends more.
  */
-async function useUpRoom(cluster: RealCluster, clients: Clients, isUsedUp: () => boolean): Promise<void> {
-  for (let at = 1; at <= ROOM_BYTES / PADDING; at += 1) {
+async function useUpSpace(cluster: RealCluster, clients: Clients, isUsedUp: () => boolean): Promise<void> {
+  for (let at = 1; at <= SPACE_BYTES / PADDING; at += 1) {
     const append = { id: `room-${at}`, message: 'x'.repeat(PADDING), w: 1 };
     clients.sent.set(append.id, append.message);
     const { status } = await cluster.master.post(append);
     if (status !== 201 || isUsedUp()) return;
   }
-  throw new Error(`a full disk has taken ${ROOM_BYTES} bytes`);
+  throw new Error(`a full disk has taken ${SPACE_BYTES} bytes`);
 }
 
 describe.each(['last', 'middle'] as const)('a bit that flips in the %s record of a stopped', (which) => {

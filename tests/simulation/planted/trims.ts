@@ -131,7 +131,7 @@ export const PLANTED_TRIM_BUGS: readonly PlantedBug[] = [
     name: 'a master that ignores full disks',
     seeds: 60,
     rule: 'L4',
-    plant: () => replace(Membership.prototype, 'lacksRoom', { get: () => false }),
+    plant: () => replace(Membership.prototype, 'lacksSpace', { get: () => false }),
   },
   {
     name: 'a purge that is confirmed without the members',

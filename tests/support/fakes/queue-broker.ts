@@ -21,7 +21,7 @@ export interface QueuedMessage {
 interface Consumer {
   readonly take: (message: QueuedMessage) => void;
   readonly cancelled: () => void;
-  hasRoom(): boolean;
+  hasSpace(): boolean;
 }
 
 class FakeQueue {
@@ -49,7 +49,7 @@ class FakeQueue {
   deliver(): void {
     if (this.isStream) return;
     for (const consumer of this.consumers)
-      while (consumer.hasRoom() && this.messages.length > 0) consumer.take(this.messages.shift() as QueuedMessage);
+      while (consumer.hasSpace() && this.messages.length > 0) consumer.take(this.messages.shift() as QueuedMessage);
   }
 }
 
@@ -144,7 +144,7 @@ class FakeChannel {
     const countMax = this.prefetched;
     let held = 0;
     const consumer: Consumer = {
-      hasRoom: () => this.isOpen && held < countMax,
+      hasSpace: () => this.isOpen && held < countMax,
       cancelled: onCancel,
       take: (message) => {
         held += 1;

@@ -55,7 +55,7 @@ export class SmallDisk {
   fill(): void {
     const file = openSync(this.filler, 'a');
     for (let bytes = PIECE_BYTES; bytes >= LEAST_BYTES; ) {
-      if (!hasRoomFor(file, bytes)) bytes = Math.floor(bytes / 2);
+      if (!hasSpaceFor(file, bytes)) bytes = Math.floor(bytes / 2);
     }
     closeSync(file);
   }
@@ -66,7 +66,7 @@ export class SmallDisk {
     writeFileSync(this.filler, Buffer.alloc(Math.max(bavail * bsize - bytes, 0)));
   }
 
-  makeRoom(): void {
+  makeSpace(): void {
     rmSync(this.filler);
   }
 
@@ -92,7 +92,7 @@ export function whyNoSmallDisk(): string | null {
   }
 }
 
-function hasRoomFor(file: number, bytes: number): boolean {
+function hasSpaceFor(file: number, bytes: number): boolean {
   try {
     return writeSync(file, Buffer.alloc(bytes)) > 0;
   } catch (error) {

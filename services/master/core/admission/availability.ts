@@ -15,7 +15,7 @@ import {
   type Refused,
   refused,
   type Situation,
-  withoutRoom,
+  withoutSpace,
   withoutVoters,
 } from '../refusals';
 
@@ -54,7 +54,7 @@ export interface AvailabilityFacts {
   readonly voters: readonly string[];
   readonly lostVoters: LostVoters;
   /** Full disks keep new entries from being stored or committed. */
-  readonly isOutOfRoom: boolean;
+  readonly isOutOfSpace: boolean;
   /** When the own store last refused a write. */
   readonly storeFailedAt: number;
   /** The nodes whose disks are full. */
@@ -102,7 +102,7 @@ export function refusalOf(master: AvailabilityFacts, now: number, entries?: read
     return refuse('recovering', 'A majority of the voters is silent, and another node may be elected meanwhile.');
   const mayUseReserve = (): boolean =>
     now >= master.storeFailedAt + RESERVE_PAUSE_MS && entries?.every(isBookkeeping) === true;
-  if (master.isOutOfRoom && !mayUseReserve()) return refuse('storage', withoutRoom(master.fullNodes));
+  if (master.isOutOfSpace && !mayUseReserve()) return refuse('storage', withoutSpace(master.fullNodes));
   if (master.inFlightBytes >= master.inFlightBytesMax)
     return refuse('overloaded', `${master.inFlightBytes} bytes are in flight, which is the limit.`);
   if (master.waiting >= WAITERS_MAX)

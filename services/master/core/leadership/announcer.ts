@@ -29,7 +29,7 @@ interface AnnouncerParts {
     readonly removed: readonly string[];
     readonly learners: readonly Voter[] | null;
     /** No commit is possible without the reserve of a full disk. */
-    readonly lacksRoom: boolean;
+    readonly lacksSpace: boolean;
   };
   /** Null: no other node stands for election while this one holds the lock. */
   readonly stalls: Pick<StallWatch, 'said' | 'needsAnswers'> | null;
@@ -101,7 +101,7 @@ export class Announcer {
     const { durableIndex: headIndex, durableSeq: head, advertisedCommit: commit } = log;
     const { purgeSeq: purge } = log;
     const positions = { headIndex, head, commit, ...log.saidFirst, ...(purge > 1 && { purge }) };
-    const reserve = members.lacksRoom ? ({ useReserve: true } as const) : {};
+    const reserve = members.lacksSpace ? ({ useReserve: true } as const) : {};
     const { httpUrl } = adapter;
     const removed = [...members.removed];
     const equal = log.outline.newestConfiguration().members?.nodes === undefined ? {} : ({ equal: true } as const);

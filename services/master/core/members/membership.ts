@@ -154,7 +154,7 @@ export class Membership {
   }
 
   /** Is a majority of the voters up, but only with members whose disks are full? */
-  get lacksRoom(): boolean {
+  get lacksSpace(): boolean {
     const { table, settings } = this;
     if (!settings.quorumAppend || !this.members.some((node) => table.isFull(node)) || !this.hasMajority) return false;
     const able = this.votersAlive.filter(({ node }) => !table.isFull(node));

@@ -192,8 +192,8 @@ export class Candidate implements Phase {
    * node that has them from being elected.
    */
   private abandon(step: Step): void {
-    const { hasRoom, force } = this.raft.state;
+    const { hasSpace, force } = this.raft.state;
     this.raft.becomeStandby(step);
-    if (!hasRoom && !force.keepsLock(step.now)) this.raft.releaseLock(step);
+    if (!hasSpace && !force.keepsLock(step.now)) this.raft.releaseLock(step);
   }
 }

@@ -57,7 +57,7 @@ export class Trimming {
     // A trim that somebody waits for takes effect at once.
     if (trims.all.some(({ index }) => index > hardState.current.commit && index <= log.durableCommitIndex))
       hardState.saveCommit(step);
-    if (this.state.isOutOfRoom) {
+    if (this.state.isOutOfSpace) {
       const first = log.outline.firstSeqAt(log.durableIndex);
       hardState.learnTrim({ first, lastInput: log.lastInputBelow(first) }, step);
     }
@@ -116,7 +116,7 @@ export class Trimming {
     const isLate = now - since >= WAIT_MS;
     const first = log.firstSeq;
     if (before > (isPurge ? log.recordedPurgeSeq : log.recordedFirstSeq))
-      return isLate && this.state.isOutOfRoom ? this.stillFull(now) : null;
+      return isLate && this.state.isOutOfSpace ? this.stillFull(now) : null;
     if (!isPurge) return { outcome: 'done', first };
     const members = membership.members.filter((node) => table.purgedSeqOf(node) < before);
     const nodes = log.drops.purgedSeq < before ? [self.node, ...members] : members;

@@ -15,7 +15,7 @@ export interface Eligibility {
   /** Records that it lacks, as far as it knows. */
   readonly lag: number;
   /** Its disk takes entries. */
-  readonly hasRoom: boolean;
+  readonly hasSpace: boolean;
   /** Since when it has heard no master or candidate that could lead it. */
   readonly quietSince: number;
   /** It has heard one since it connected. */
@@ -51,7 +51,7 @@ export function eligibilityOf(parts: SecondaryParts): Eligibility | null {
     isVoter: nodes.includes(self.node) && includesVoter(members?.voters ?? [], self),
     rank: Math.max(0, heirs.indexOf(self.node)),
     lag: Math.max(0, master.headIndex - log.outline.lastIndex),
-    hasRoom: reporter.hasRoom,
+    hasSpace: reporter.hasSpace,
     quietSince: timer.quietSince,
     hasHeard: timer.hasHeard,
     expiresAt: timer.expiresAt,

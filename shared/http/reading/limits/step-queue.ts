@@ -84,7 +84,7 @@ export class StepQueue {
 
   /** Starts a step if it need not wait. Otherwise it returns null. */
   tryStart(): Step | null {
-    return this.hasWaiters || !this.hasRoom ? null : this.start();
+    return this.hasWaiters || !this.hasSpace ? null : this.start();
   }
 
   /**
@@ -108,7 +108,7 @@ export class StepQueue {
     this.startWaiters();
   }
 
-  private get hasRoom(): boolean {
+  private get hasSpace(): boolean {
     return this.runningBytes + this.spentBytes < BUDGET_BYTES;
   }
 
@@ -129,7 +129,7 @@ export class StepQueue {
   }
 
   private startWaiters(): void {
-    while (this.hasWaiters && this.hasRoom) this.waiting.shift()?.start(this.start());
+    while (this.hasWaiters && this.hasSpace) this.waiting.shift()?.start(this.start());
     this.planAhead();
   }
 

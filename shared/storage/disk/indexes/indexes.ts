@@ -132,7 +132,7 @@ export class StoreIndexes implements StreamLookups {
   }
 
   /** Throws `repairing` while a gap keeps too many places in memory. */
-  checkRoom(): void {
+  checkBacklog(): void {
     const [gap] = this.gaps;
     if (gap !== undefined && Math.max(this.ids.recentCount, this.streams.recentCount) > UNFLUSHED_MAX)
       throw repairingFault(`the indexes cannot be saved beyond ${this.nameOf(gap)}, which is damaged, and are full`);

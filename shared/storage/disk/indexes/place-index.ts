@@ -22,9 +22,9 @@ import { basename, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { nullIfMissing } from '#process/system-error';
 import type { StreamRange } from '#protocol/stream-index';
-import { damagedFault, isOutOfRoom, storageFault } from '#storage/storage-fault';
+import { damagedFault, isOutOfResources, storageFault } from '#storage/storage-fault';
+import type { DiskSpace } from '../io/disk-space';
 import { type FileSystem, withFile } from '../io/file-system';
-import type { Room } from '../io/room';
 import { openDirectory } from '../io/small-file';
 import { type PrefetchedKey, PrefetchedKeys } from './prefetched-keys';
 import { RecentPlaces } from './recent-places';
@@ -47,7 +47,7 @@ export interface PlaceIndexOptions {
   /** Left out: every lookup reads its blocks by itself. */
   readonly blocks?: BlockCache;
   /** Left out: merges do not wait for room. */
-  readonly room?: Pick<Room, 'spares'>;
+  readonly space?: Pick<DiskSpace, 'spares'>;
   /** Replaces `RUN_IDS`; for tests. */
   readonly runIds?: number;
 }
@@ -271,7 +271,7 @@ export class PlaceIndex {
       });
       this.flushAt = this.runIds;
     } catch (error) {
-      if (!isOutOfRoom(error)) throw error;
+      if (!isOutOfResources(error)) throw error;
       this.flushAt = this.recent.count + this.runIds;
     } finally {
       this.isFlushQueued = false;
@@ -294,7 +294,7 @@ export class PlaceIndex {
         await this.flush(index);
         // A merge can wait for the room that the drop is about to free.
         await this.mergeAll(stableIndex).catch((error: unknown) => {
-          if (!isOutOfRoom(error)) throw error;
+          if (!isOutOfResources(error)) throw error;
         });
       });
     } catch (cause) {
@@ -391,7 +391,7 @@ export class PlaceIndex {
 
   /** A merge needs the room of its inputs once more, and never takes it from the reserve. */
   private mayMerge(level: number, bytes: number): boolean {
-    return this.options.room?.spares(bytes) !== false && !(this.isClosing && level >= LONG_LEVEL);
+    return this.options.space?.spares(bytes) !== false && !(this.isClosing && level >= LONG_LEVEL);
   }
 
   private async merge(inputs: readonly Run[], stableIndex: () => number): Promise<void> {

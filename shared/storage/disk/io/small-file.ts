@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
-import { damagedFault, fatalFault, fullFault, isOutOfRoom, storageFault } from '#storage/storage-fault';
+import { damagedFault, fatalFault, fullFault, isOutOfResources, storageFault } from '#storage/storage-fault';
 import { hasFiller } from './bad-sectors';
 import { checkedLine, parseCheckedLine } from './checked-line';
 import { type FileSystem, type OpenDirectory, type OpenFile, withFile } from './file-system';
@@ -33,7 +33,7 @@ export async function replaceSmallFile(
     await fileSystem.rename(beside, join(directory, name));
     await folder.sync();
   } catch (cause) {
-    if (!(cause instanceof OutOfRoom)) throw fatalFault(`${name} could not be made durable`, cause);
+    if (!(cause instanceof OutOfResources)) throw fatalFault(`${name} could not be made durable`, cause);
     if (bytes.length > LEFTOVER_BYTES_MAX) await fileSystem.remove(beside).catch(() => undefined);
     throw fullFault(`${name} was not written`, cause.cause);
   } finally {
@@ -86,7 +86,7 @@ export async function readSmallFile(
 }
 
 /** The old file is unchanged. */
-class OutOfRoom extends Error {}
+class OutOfResources extends Error {}
 
 async function writeWhole(fileSystem: FileSystem, path: string, bytes: Buffer): Promise<void> {
   let file: OpenFile | null = null;
@@ -95,7 +95,7 @@ async function writeWhole(fileSystem: FileSystem, path: string, bytes: Buffer): 
     await file.write(bytes, 0);
   } catch (cause) {
     await file?.close();
-    if (isOutOfRoom(cause)) throw new OutOfRoom('no room', { cause });
+    if (isOutOfResources(cause)) throw new OutOfResources('no room', { cause });
     throw cause;
   }
   try {

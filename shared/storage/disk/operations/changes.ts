@@ -1,15 +1,15 @@
 /** Admits and orders the changes to an open store, and decides which of their faults stop it. */
 import { closedFault, fatalFault, isDamage, isOutOfSpace, isPassing, storageFault } from '#storage/storage-fault';
 import type { StoreFiles } from '../format/files';
+import type { DiskSpace } from '../io/disk-space';
 import type { StoreLock } from '../io/lock/lock';
-import type { Room } from '../io/room';
 import type { GroupWriter } from '../segments/writer';
 import type { StoreParts } from '../store-parts';
 import { aroundUnreadable } from './group-target';
 
 interface ChangeParts extends StoreParts {
   readonly writer: GroupWriter;
-  readonly room: Room;
+  readonly space: DiskSpace;
   readonly lock: Pick<StoreLock, 'check'>;
   readonly isClosing: () => boolean;
   readonly onDamage: (error: unknown) => void;
@@ -17,7 +17,7 @@ interface ChangeParts extends StoreParts {
 
 export class StoreChanges {
   /** A snapshot or a drop has found the disk full since the last `tendSetAside`. */
-  wasRefusedRoom = false;
+  wasRefusedSpace = false;
   /** The last write of a small file; they are written one after the other. */
   private keeping: Promise<void> = Promise.resolve();
 
@@ -57,14 +57,14 @@ export class StoreChanges {
     { check = (): void => undefined, isEssential = (): boolean => true } = {},
   ): Promise<void> {
     this.checkWritable();
-    const { files, room } = this.parts;
+    const { files, space } = this.parts;
     const keeping = this.keeping.then(async () => {
       if (this.parts.writer.failure !== null) throw this.parts.writer.failure;
       check();
       try {
-        await (isEssential() ? room.spend(() => change(files)) : change(files));
+        await (isEssential() ? space.spend(() => change(files)) : change(files));
       } catch (cause) {
-        room.recordFault(cause);
+        space.recordFault(cause);
         const fault = isPassing(cause) ? cause : fatalFault(fails, cause);
         if (fault.fatal) this.parts.writer.fail(fault);
         throw fault;
@@ -75,7 +75,7 @@ export class StoreChanges {
   }
 
   /** As `keep`, for a change that is not worth the ballast. */
-  readonly keepIfRoom = (fails: string, change: () => Promise<void>): Promise<void> =>
+  readonly keepIfSpace = (fails: string, change: () => Promise<void>): Promise<void> =>
     this.keep(fails, change, { isEssential: () => false });
 
   /** Changes segments between two groups. */
@@ -102,8 +102,8 @@ export class StoreChanges {
       return await work();
     } catch (cause) {
       const fault = storageFault(what, cause);
-      this.wasRefusedRoom ||= isOutOfSpace(fault);
-      this.parts.room.recordFault(fault);
+      this.wasRefusedSpace ||= isOutOfSpace(fault);
+      this.parts.space.recordFault(fault);
       throw fault;
     }
   }

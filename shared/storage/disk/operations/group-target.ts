@@ -2,7 +2,7 @@
 
 import type { Segment } from '../format/segment';
 import { onUnreadable } from '../io/bad-sectors';
-import type { Room } from '../io/room';
+import type { DiskSpace } from '../io/disk-space';
 import type { Holes } from '../repair/holes';
 import type { GroupTarget } from '../segments/writer';
 import type { StoreParts } from '../store-parts';
@@ -21,8 +21,8 @@ export function aroundUnreadable({ log, setAside }: StoreParts, work: () => Prom
  * Truncates the indexes before the records, so that a key never answers for a record that took
  * another's place, and removes before both a checkpoint of what is truncated.
  */
-export function groupTargetOf(parts: StoreParts & { readonly room: Room }, holes: Holes): GroupTarget {
-  const { log, indexes, checkpoints, room } = parts;
+export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace }, holes: Holes): GroupTarget {
+  const { log, indexes, checkpoints, space } = parts;
   return {
     get lastIndex() {
       return log.lastIndex;
@@ -30,16 +30,16 @@ export function groupTargetOf(parts: StoreParts & { readonly room: Room }, holes
     get running() {
       return log.running;
     },
-    takeRoom(bytes, mayUseReserve) {
-      indexes.checkRoom();
-      room.take(bytes, mayUseReserve);
+    takeSpace(bytes, mayUseReserve) {
+      indexes.checkBacklog();
+      space.take(bytes, mayUseReserve);
     },
     async appendGroup(group, isControl) {
       const append = () => aroundUnreadable(parts, () => log.appendGroup(group));
       try {
-        await (isControl ? room.spend(append) : append());
+        await (isControl ? space.spend(append) : append());
       } catch (error) {
-        room.recordFault(error);
+        space.recordFault(error);
         throw error;
       }
       checkpoints.note(group.bytes.length);

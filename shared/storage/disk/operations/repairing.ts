@@ -4,7 +4,7 @@ import { type Abandonment, ONE_RECORD, type ReadLimits, type ScrubSource } from 
 import { damagedFault, isPassing, repairingFault, storageFault } from '#storage/storage-fault';
 import { SEGMENT_HEADER_BYTES, type Segment } from '../format/segment';
 import { onUnreadable, Unreadable } from '../io/bad-sectors';
-import type { Room } from '../io/room';
+import type { DiskSpace } from '../io/disk-space';
 import { Filling } from '../repair/filling';
 import type { Holes } from '../repair/holes';
 import { Safeguards } from '../repair/safeguards';
@@ -19,7 +19,7 @@ interface RepairingParts extends StoreParts {
   readonly holes: Holes;
   readonly dropping: Dropping;
   readonly cache: TailCache;
-  readonly room: Room;
+  readonly space: DiskSpace;
   /** The count of controls.json, as the open found it. */
   readonly controlCount: number;
   readonly flushableIndex: () => number;
@@ -103,7 +103,7 @@ export class Repairing {
       return !changes.isClosing;
     };
     const { safeguards, repairHeaders } = this;
-    const { keepIfRoom: keep, inTurn } = changes;
+    const { keepIfSpace: keep, inTurn } = changes;
     this.mend();
     try {
       return await new Scrub({ ...this.parts, safeguards, keep, inTurn, repairHeaders }, pace).run();
@@ -115,7 +115,7 @@ export class Repairing {
 
   /** Does nothing to a segment that a drop or a truncation has removed. */
   private readonly patchSegment = async (segment: Segment, offset: number, bytes: Buffer): Promise<void> => {
-    const { place, log, room, setAside } = this.parts;
+    const { place, log, space, setAside } = this.parts;
     // An unreadable header is not worth a copy of the segment: it is written with the first records.
     if (offset === SEGMENT_HEADER_BYTES)
       return this.patchSegment(segment, 0, Buffer.concat([segment.headerFor(this.parts.files.storeId), bytes]));
@@ -124,7 +124,7 @@ export class Repairing {
     await this.changes.inTurn(async () => {
       if (await log.isGone(segment)) return;
       const patch = { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end };
-      if (await room.spend(() => patchSegment(place, patch)).catch(postpone)) return;
+      if (await space.spend(() => patchSegment(place, patch)).catch(postpone)) return;
       // A copy lies on other sectors. One attempt is enough, because each takes the room of a segment.
       if (setAside.originalsOf(segment.name).length === 0) throw new Unreadable(segment.name);
       throw repairingFault(`the disk does not keep the repair of ${segment.name}`);

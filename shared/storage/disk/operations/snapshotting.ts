@@ -2,10 +2,10 @@
 import { type SnapshotPiece, type SnapshotProgress, TrimmedError } from '#storage/log-store';
 import { closedFault, storageFault } from '#storage/storage-fault';
 import { TRIMMED_FORMAT } from '../format/files';
-import type { Room } from '../io/room';
+import type { DiskSpace } from '../io/disk-space';
 import { ADOPTED } from '../repair/adopt-indexes';
 import { beginInstallation } from '../repair/salvage';
-import { checkRoomToUnpack } from '../snapshots/snapshot';
+import { checkSpaceToUnpack } from '../snapshots/snapshot';
 import type { Snapshots } from '../snapshots/snapshots';
 import type { StoreParts } from '../store-parts';
 import type { StoreChanges } from './changes';
@@ -14,7 +14,7 @@ import type { Dropping } from './dropping';
 interface SnapshottingParts extends StoreParts {
   readonly snapshots: Snapshots;
   readonly dropping: Dropping;
-  readonly room: Room;
+  readonly space: DiskSpace;
   readonly checksumAt: (index: number) => Promise<number>;
 }
 
@@ -35,7 +35,7 @@ export class Snapshotting {
 
   async takeSnapshot(piece: SnapshotPiece): Promise<SnapshotProgress> {
     this.changes.checkWritable();
-    if (piece.offset === 0) this.parts.room.take(piece.size, true);
+    if (piece.offset === 0) this.parts.space.take(piece.size, true);
     return this.changes.orFault('the snapshot could not be stored', () => this.parts.snapshots.take(piece));
   }
 
@@ -44,7 +44,7 @@ export class Snapshotting {
     // Only a running node can tell what it may delete of them, so it has to wait for the room.
     if (!setAside.isEmpty)
       await this.changes.orFault('the snapshot cannot be unpacked', () =>
-        checkRoomToUnpack(place, this.parts.log.bytes),
+        checkSpaceToUnpack(place, this.parts.log.bytes),
       );
     return this.changes.keep('the snapshot could not be installed', () => beginInstallation(place, Date.now()));
   }

@@ -23,7 +23,7 @@ import { slicesOf } from '#protocol/log/slices';
 import { partitionPoint } from '#protocol/partition-point';
 import type { LogRecord } from '#protocol/record';
 import { type DropPoint, type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '#storage/log-store';
-import { fatalFault, fullFault, isOutOfRoom, storageFault, unlessDamaged } from '#storage/storage-fault';
+import { fatalFault, fullFault, isOutOfResources, storageFault, unlessDamaged } from '#storage/storage-fault';
 import type { LogPoint } from '../format/base';
 import type { EncodedGroup } from '../format/frame';
 import type { ScanPlace } from '../format/frame-scan';
@@ -352,7 +352,7 @@ export class SegmentedLog {
         this.activeBytes = end + ahead;
         return;
       } catch (cause) {
-        if (!isOutOfRoom(cause)) throw cause;
+        if (!isOutOfResources(cause)) throw cause;
         await file.truncate(start);
         this.activeBytes = start;
       }
@@ -410,7 +410,7 @@ export class SegmentedLog {
       await file.write(header, 0);
       return file;
     } catch (cause) {
-      if (!isOutOfRoom(cause)) throw fatalFault('a new segment could not be created', cause);
+      if (!isOutOfResources(cause)) throw fatalFault('a new segment could not be created', cause);
       const created = file;
       await this.fatalIfFails('a new segment could not be removed after the disk filled up', async () => {
         if (created === null) return;
@@ -424,7 +424,8 @@ export class SegmentedLog {
 
   /** Takes back a write that may be partly in the file; resolves with the fault to report. */
   private async undoWrite(file: OpenFile, segment: Segment, cause: unknown): Promise<Error> {
-    if (!isOutOfRoom(cause) && !(cause instanceof Unreadable)) return fatalFault('the log could not be written', cause);
+    if (!isOutOfResources(cause) && !(cause instanceof Unreadable))
+      return fatalFault('the log could not be written', cause);
     try {
       await file.truncate(segment.end);
       await file.sync();

@@ -24,7 +24,7 @@ export interface GroupTarget {
   readonly lastIndex: number;
   readonly running: number;
   /** As `Room.take`. */
-  takeRoom(bytes: number, mayUseReserve: boolean): void;
+  takeSpace(bytes: number, mayUseReserve: boolean): void;
   /** @param isControl the group has only control records */
   appendGroup(group: EncodedGroup, isControl: boolean): Promise<void>;
   truncateAfter(index: number): Promise<void>;
@@ -164,7 +164,7 @@ export class GroupWriter {
       const encoded = encodeGroup(group, this.target.running);
       const mayUseReserve = group.every((append) => append.mayUseReserve);
       const isControl = !group.some(hasEntry);
-      if (encoded !== null && !isControl) this.target.takeRoom(encoded.bytes.length, mayUseReserve);
+      if (encoded !== null && !isControl) this.target.takeSpace(encoded.bytes.length, mayUseReserve);
       if (encoded !== null) await this.target.appendGroup(encoded, isControl);
     } catch (cause) {
       this.refuse(group, cause);

@@ -31,7 +31,7 @@ export const SNAPSHOT_IN = 'snapshot-in';
 /** Releases up to 0.4.0 keep the one that they send in a file too. */
 const SNAPSHOT_OUT = 'snapshot-out';
 
-const ROOM_PROBE = 'snapshot-room';
+const SPACE_PROBE = 'snapshot-room';
 /** Runs are larger than their places by the filter, the fences and the padding. */
 const UNPACKED_SHARE = 1.125;
 const UNPACKED_BYTES_MIN = 32 * 1024;
@@ -107,20 +107,20 @@ export async function unpackSnapshot(place: StorePlace, storeId: string): Promis
  * Rejects with the system error unless the disk can take the unpacked snapshot, once `freedBytes` are
  * deleted. It writes as much, because only that also tests a quota.
  */
-export async function checkRoomToUnpack(place: StorePlace, freedBytes: number): Promise<void> {
+export async function checkSpaceToUnpack(place: StorePlace, freedBytes: number): Promise<void> {
   const { fileSystem, directory } = place;
   const bytes = await withSnapshot(
     place,
     SNAPSHOT_IN,
     async ({ size }) => size * UNPACKED_SHARE + UNPACKED_BYTES_MIN - freedBytes,
   );
-  const file = await fileSystem.open(join(directory, ROOM_PROBE), 'create');
+  const file = await fileSystem.open(join(directory, SPACE_PROBE), 'create');
   try {
     const chunk = randomBytes(CHUNK_BYTES);
     for (let at = 0; at < bytes; at += chunk.length) await file.write(chunk, at);
   } finally {
     await file.close();
-    await fileSystem.remove(join(directory, ROOM_PROBE));
+    await fileSystem.remove(join(directory, SPACE_PROBE));
   }
 }
 
@@ -187,7 +187,7 @@ export async function beginWithSnapshot(
 /** Removes what is left of snapshots, while none is being installed. Rejects with the system error. */
 export async function removeSnapshots({ fileSystem, directory }: StorePlace): Promise<void> {
   const names = await fileSystem.list(directory);
-  for (const name of [SNAPSHOT_IN, SNAPSHOT_OUT, ROOM_PROBE])
+  for (const name of [SNAPSHOT_IN, SNAPSHOT_OUT, SPACE_PROBE])
     if (names.includes(name)) await fileSystem.remove(join(directory, name));
 }
 

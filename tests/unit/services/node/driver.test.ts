@@ -35,7 +35,7 @@ function driverOf(effects: readonly Effect[], store: LogStore = new MemoryLogSto
   const driver = new Driver({
     machine: {
       httpUrl: '',
-      hasRoom: true,
+      hasSpace: true,
       view: { mayUseReserve: false },
       step: (_, event) => {
         if (event.type === 'go') return effects;

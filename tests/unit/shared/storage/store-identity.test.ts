@@ -81,13 +81,13 @@ test('a disk without room for a longer identity keeps the old one, and takes it 
   const { fileSystem } = await written(2);
   const store = await storeOn(fileSystem);
   const longer = { ...NO_HARD_STATE, epoch: 2, identity: `${LOG}/bb` };
-  for (const room of [0, 150]) {
-    fileSystem.room = room;
+  for (const space of [0, 150]) {
+    fileSystem.space = space;
     await expect(store.savePromise(longer)).rejects.toMatchObject({ code: 'full', fatal: false });
     expect(store.hardState.epoch).toBe(0);
     expect((await storeOn(fileSystem.copy())).hardState.identity).toBe(store.hardState.identity);
   }
-  fileSystem.room = Number.POSITIVE_INFINITY;
+  fileSystem.space = Number.POSITIVE_INFINITY;
   await store.savePromise(longer);
   expect((await storeOn(fileSystem.copy())).hardState).toEqual(longer);
 });

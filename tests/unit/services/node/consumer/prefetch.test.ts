@@ -38,13 +38,13 @@ test('what is held ends the consumer, and half of it settled lets another begin'
   const window = new PrefetchWindow(64);
   window.begin();
   for (let at = 0; at < 3; at += 1) window.noteDelivered(10 * MIB);
-  expect([window.mustEnd, window.hasRoom]).toEqual([false, false]);
+  expect([window.mustEnd, window.hasSpace]).toEqual([false, false]);
   window.noteDelivered(10 * MIB);
   expect(window.mustEnd).toBe(true);
   for (let at = 0; at < 2; at += 1) window.noteSettled(10 * MIB);
-  expect(window.hasRoom).toBe(false);
+  expect(window.hasSpace).toBe(false);
   window.noteSettled(10 * MIB);
-  expect(window.hasRoom).toBe(true);
+  expect(window.hasSpace).toBe(true);
   expect(window.begin()).toBe(3);
 });
 
@@ -55,7 +55,7 @@ test('whatever the sizes, a broker that waits for each change brings little more
       window.begin();
       let held = 0;
       for (const bytes of sizes) {
-        if (window.mustEnd && !window.hasRoom) break;
+        if (window.mustEnd && !window.hasSpace) break;
         if (window.mustEnd) window.begin();
         window.noteDelivered(bytes);
         held += bytes;

@@ -137,9 +137,9 @@ test.each([
   [true, true, true],
   [true, false, false],
   [false, true, false],
-])('a node that may lead (%s) and has room (%s) offers itself: %s', (promotable, hasRoom, canLead) => {
+])('a node that may lead (%s) and has room (%s) offers itself: %s', (promotable, hasSpace, canLead) => {
   const reporter = reporterOf({ promotable });
-  reporter.hasRoom = hasRoom;
+  reporter.hasSpace = hasSpace;
   expect('canLead' in sent((out) => reporter.join(0, out))).toBe(canLead);
   expect('canLead' in sent((out) => reporter.heartbeat(3, null, out))).toBe(canLead);
 });

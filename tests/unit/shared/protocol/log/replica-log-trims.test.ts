@@ -32,7 +32,7 @@ function effectsOf(act: (out: LogEffect[]) => void): LogEffect[] {
 }
 
 const dropped = (log: ReplicaLog, isHeld = true, params = {}) =>
-  effectsOf((out) => log.drop({ now: 0, hasRoom: true, isHeld: () => isHeld, ...params }, out));
+  effectsOf((out) => log.drop({ now: 0, hasSpace: true, isHeld: () => isHeld, ...params }, out));
 
 describe('a trim', () => {
   test('counts once the saved commit index reaches it, and never less again', () => {
@@ -71,8 +71,8 @@ describe('an exact drop', () => {
   test('follows when the disk fills after a trim, and waits for nobody', () => {
     const log = logOf('e....3', { commit: 6 });
     expect(dropped(log)).toEqual([{ do: 'drop', index: 3 }]);
-    expect(dropped(log, false, { hasRoom: false })).toEqual([{ ...EXACT, isUrgent: true }]);
-    expect(dropped(log, false, { hasRoom: false })).toEqual([]);
+    expect(dropped(log, false, { hasSpace: false })).toEqual([{ ...EXACT, isUrgent: true }]);
+    expect(dropped(log, false, { hasSpace: false })).toEqual([]);
   });
 
   test('for an announced purge waits ten minutes at most, and never passes the first entry that is kept', () => {

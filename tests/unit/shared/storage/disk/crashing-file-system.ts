@@ -70,7 +70,7 @@ export class CrashingFileSystem implements FileSystem {
   /** The operation that does not come back; 0: none. */
   crashAt = 0;
   /** Bytes that files may still grow by. */
-  room = Number.POSITIVE_INFINITY;
+  space = Number.POSITIVE_INFINITY;
   /** Files and folders that can still be opened. */
   descriptors = Number.POSITIVE_INFINITY;
   /** The operation that this names fails as a whole. */
@@ -159,7 +159,7 @@ export class CrashingFileSystem implements FileSystem {
   async remove(path: string): Promise<void> {
     this.step();
     if (!this.names.has(keyOf(path))) throw systemError('ENOENT', path);
-    this.room += this.sizeOf(path);
+    this.space += this.sizeOf(path);
     this.changeNames(path, (names) => names.delete(keyOf(path)));
   }
 
@@ -287,13 +287,13 @@ export class CrashingFileSystem implements FileSystem {
         const growth = Math.max(at + bytes.length - inode.content.length, 0);
         // The last sector of a file is allocated whole.
         const isLastSector = at % SECTOR_BYTES === 0 && bytes.length === SECTOR_BYTES && growth < SECTOR_BYTES;
-        if (isLastSector) this.room = Math.max(this.room, growth);
-        if (growth > this.room) {
-          inode.apply({ at, bytes: change.bytes.subarray(0, bytes.length - growth + this.room) });
-          this.room = 0;
+        if (isLastSector) this.space = Math.max(this.space, growth);
+        if (growth > this.space) {
+          inode.apply({ at, bytes: change.bytes.subarray(0, bytes.length - growth + this.space) });
+          this.space = 0;
           throw systemError('ENOSPC', 'write');
         }
-        this.room -= growth;
+        this.space -= growth;
         inode.apply(change);
       },
       read: async (into, position) => {
@@ -309,7 +309,7 @@ export class CrashingFileSystem implements FileSystem {
       truncate: async (size) => {
         inode.checkWritable(size);
         this.step();
-        this.room += Math.max(inode.content.length - size, 0);
+        this.space += Math.max(inode.content.length - size, 0);
         inode.apply({ size });
       },
       size: async () => inode.content.length,

@@ -14,9 +14,9 @@ describe('a disk without room', () => {
     const source = new RecordSource();
     const kept = source.entries(3, (at) => ({ id: `kept-${at}` }));
     await store.append(kept);
-    for (const room of [0, 1, 60, 200, 333]) {
-      fileSystem.room = room;
-      const refused = source.entries(6, (at) => ({ id: `refused-${room}-${at}`, message: 'm'.repeat(99) }));
+    for (const space of [0, 1, 60, 200, 333]) {
+      fileSystem.space = space;
+      const refused = source.entries(6, (at) => ({ id: `refused-${space}-${at}`, message: 'm'.repeat(99) }));
       const appends = [
         store.append(refused.slice(0, 4)),
         store.append(refused.slice(4, 5)),
@@ -26,9 +26,9 @@ describe('a disk without room', () => {
       expect(store.durableIndex).toBe(kept.length);
       expect(refused.map(({ id }) => store.seqOfId(id ?? ''))).toEqual(refused.map(() => null));
       expect(plain(await readAll(store))).toEqual(plain(kept));
-      fileSystem.room = Number.POSITIVE_INFINITY;
+      fileSystem.space = Number.POSITIVE_INFINITY;
       source.backTo(kept.at(-1) ?? null);
-      const next = source.entries(1, () => ({ id: `kept-${room}` }));
+      const next = source.entries(1, () => ({ id: `kept-${space}` }));
       await store.append(next);
       kept.push(...next);
     }
@@ -42,7 +42,7 @@ describe('a disk without room', () => {
     const source = new RecordSource();
     const taken = source.entries(1);
     await store.append(taken);
-    fileSystem.room = 700;
+    fileSystem.space = 700;
     let bytes = 0;
     for (; bytes < 20_000; bytes += 400) {
       const records = source.entries(1, () => ({ message: 'm'.repeat(300) }));
@@ -68,7 +68,7 @@ describe('a disk without room', () => {
     const source = new RecordSource();
     const records = source.entries(4);
     await store.append(records);
-    fileSystem.room = 0;
+    fileSystem.space = 0;
     const waits = [store.append(source.entries(1)), store.truncateAfter(2)];
     source.backTo(records[1] ?? null);
     waits.push(store.append(source.entries(1)));
@@ -85,10 +85,10 @@ describe('a disk without room', () => {
     if (first === undefined) throw new Error('no record');
     await store.append([first]);
     const before = fileSystem.paths();
-    fileSystem.room = 10;
+    fileSystem.space = 10;
     expect(await Promise.allSettled([store.append(source.entries(1))])).toMatchObject([FULL]);
     expect(fileSystem.paths()).toEqual(before);
-    fileSystem.room = Number.POSITIVE_INFINITY;
+    fileSystem.space = Number.POSITIVE_INFINITY;
     source.backTo(first);
     await store.append(source.entries(1));
     expect(store.durableIndex).toBe(2);
@@ -99,10 +99,10 @@ describe('a disk without room', () => {
     const store = await storeOn(fileSystem);
     const kept = { ...NO_HARD_STATE, epoch: 1, reign: 'r' };
     await store.savePromise(kept);
-    fileSystem.room = 5;
+    fileSystem.space = 5;
     expect(await Promise.allSettled([store.savePromise({ ...kept, epoch: 2 })])).toMatchObject([FULL]);
     expect(store.hardState).toEqual(kept);
-    fileSystem.room = Number.POSITIVE_INFINITY;
+    fileSystem.space = Number.POSITIVE_INFINITY;
     expect((await storeOn(fileSystem.copy())).hardState).toEqual(kept);
     await store.savePromise({ ...kept, epoch: 3 });
     expect((await storeOn(fileSystem.copy())).hardState.epoch).toBe(3);
@@ -113,7 +113,7 @@ describe('a disk without room', () => {
     const store = await storeOn(fileSystem);
     const source = new RecordSource();
     for (let at = 0; at < 40; at += 1) {
-      fileSystem.room = at % 3 === 0 ? Number.POSITIVE_INFINITY : 1_000;
+      fileSystem.space = at % 3 === 0 ? Number.POSITIVE_INFINITY : 1_000;
       await store.append([source.entry({ id: `id-${at}` })]);
     }
     expect(store.seqOfId('id-0')).toBe(1);

@@ -3,7 +3,7 @@
  * and runs.
  */
 
-import { type Room, UNLIMITED } from '#storage/disk/io/room';
+import { type DiskSpace, UNLIMITED } from '#storage/disk/io/disk-space';
 import { type DiskOptions, openDiskLogStore } from '#storage/disk/open';
 import type { BelongingOptions } from '#storage/disk/open-or-salvage';
 import type { DiskLogStore } from '#storage/disk/store';
@@ -19,7 +19,7 @@ export interface SmallSizes {
   readonly runIds?: number;
   readonly pieceBytes?: number;
   readonly splitBytes?: number;
-  readonly room?: Room;
+  readonly space?: DiskSpace;
   readonly onRepair?: DiskOptions['onRepair'];
 }
 
@@ -43,7 +43,7 @@ function diskOptions(fileSystem: CrashingFileSystem): DiskOptions {
     checkpointBytes: Number.POSITIVE_INFINITY,
     runIds: 4,
     onProgress: () => undefined,
-    room: UNLIMITED,
+    space: UNLIMITED,
     lock: { check: () => undefined, release: async () => undefined },
   };
 }

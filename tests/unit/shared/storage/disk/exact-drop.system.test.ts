@@ -81,7 +81,7 @@ test('a segment far larger than the free space is split piece by piece, also aft
   await first.close();
   const { store, unreadBytes } = await openOn(fileSystem, sizes);
   expect(unreadBytes).toBeGreaterThan(1_000 * KIB);
-  fileSystem.room = 200 * KIB;
+  fileSystem.space = 200 * KIB;
   await store.dropUpTo(5, true);
   expect(seqsOn(fileSystem)).toEqual(seqsFrom(4));
   await store.close();
@@ -94,11 +94,11 @@ test('without any room it fails as full, and works later', async () => {
   const { fileSystem, store, records } = await written({ segmentBytes: 2 ** 20 });
   // A merge would free its inputs.
   await store.settled();
-  fileSystem.room = 500;
+  fileSystem.space = 500;
   await expect(store.dropUpTo(20, true)).rejects.toMatchObject({ code: 'full', fatal: false });
   expect(fileSystem.paths().filter((path) => path.includes('split'))).toEqual([]);
   expect(plain(await readAll(store, 1))).toEqual(plain(records));
-  fileSystem.room = Number.POSITIVE_INFINITY;
+  fileSystem.space = Number.POSITIVE_INFINITY;
   await store.dropUpTo(20, true);
   expect(seqsOn(fileSystem)).toEqual(seqsFrom(19));
 });

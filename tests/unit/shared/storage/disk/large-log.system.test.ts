@@ -1,6 +1,6 @@
 /** What grows with a log's size and age: its indexes and its control records. */
 import { NO_HARD_STATE } from '#protocol/hard-state';
-import { type Room, UNLIMITED } from '#storage/disk/io/room';
+import { type DiskSpace, UNLIMITED } from '#storage/disk/io/disk-space';
 import { verifySnapshot } from '#storage/disk/snapshots/snapshot';
 import type { DiskLogStore } from '#storage/disk/store';
 import { RecordSource } from '#tests/contract/log-records';
@@ -72,13 +72,13 @@ test('a snapshot is sent from a full disk, stays the same across merges, and is 
   const { fileSystem, source, store, counts } = await withStreams(30);
   await store.dropUpTo(25_000, true);
   const paths = fileSystem.paths();
-  [fileSystem.room, counts.bytes] = [0, 0];
+  [fileSystem.space, counts.bytes] = [0, 0];
   const [first] = await Promise.all([store.readSnapshot(25_000, 0), store.readSnapshot(25_000, 0)]);
   const measuredBytes = counts.bytes;
   await store.readSnapshot(25_000, 0);
   expect(counts.bytes - measuredBytes).toBeLessThan(measuredBytes / 4);
   expect(fileSystem.paths()).toEqual(paths);
-  fileSystem.room = Number.POSITIVE_INFINITY;
+  fileSystem.space = Number.POSITIVE_INFINITY;
   await appendTo(store, source, 40);
   const file = await fileSystem.open('/copy', 'create');
   const size = first?.size ?? 0;
@@ -134,9 +134,9 @@ describe('a large run after a start', () => {
 });
 
 test('a merge waits for room above the reserve, and leaves nothing when the room ends under it', async () => {
-  let spares: Room['spares'] = () => false;
+  let spares: DiskSpace['spares'] = () => false;
   const { fileSystem, source, store } = await withStreams(9, {
-    room: { ...UNLIMITED, spares: (bytes) => spares(bytes) },
+    space: { ...UNLIMITED, spares: (bytes) => spares(bytes) },
   });
   expect(runsOf(fileSystem)).toHaveLength(9);
   spares = (bytes) => bytes > 0;
@@ -183,7 +183,7 @@ describe('after 20,000 trims', () => {
 
   test('the next one needs less room than the base takes', async () => {
     const { fileSystem, store } = await old();
-    fileSystem.room = 50_000;
+    fileSystem.space = 50_000;
     await store.dropUpTo(store.durableIndex - 10, true);
     expect(store.baseIndex).toBe(store.durableIndex - 10);
   });

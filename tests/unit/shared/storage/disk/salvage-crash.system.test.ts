@@ -165,13 +165,13 @@ test('a store whose records are of another log than store.json says keeps that i
 
 test('a salvage that has no room goes on at the next start', async () => {
   const { fileSystem, kept, hardState } = await toRenew();
-  const { room } = fileSystem;
+  const { space } = fileSystem;
   // Also what it frees is taken at once.
   const remove = jest.spyOn(fileSystem, 'remove').mockResolvedValue();
-  fileSystem.room = 100;
+  fileSystem.space = 100;
   await expect(openOrSalvage(belongingOptions(fileSystem))).rejects.toMatchObject({ code: 'full' });
   remove.mockRestore();
-  fileSystem.room = room;
+  fileSystem.space = space;
   const { opened, replaced } = await openOrSalvage({ ...belongingOptions(fileSystem), now: 2_000 });
   expect(replaced).toMatchObject({ why: 'renewal-asked', keptIndex: kept.length });
   expect(opened.store.hardState).toEqual(hardState);

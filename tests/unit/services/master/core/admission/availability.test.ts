@@ -128,6 +128,6 @@ test.each([
   ['a position with output', [{}, { position: 1 }], 3_000, 'storage'],
   ['a position soon after a failed write', [{ position: 1 }], 2_999, 'storage'],
 ])('on a full disk, %s', (_, entries, now, problem) => {
-  const full = { ...OPEN, isOutOfRoom: true, fullNodes: ['master'], storeFailedAt: 0 };
+  const full = { ...OPEN, isOutOfSpace: true, fullNodes: ['master'], storeFailedAt: 0 };
   expect(refusalOf(full, now, entries)?.problem ?? null).toBe(problem);
 });

@@ -85,13 +85,13 @@ async function statusOf(socket) {
 /** Makes every step wait, until `open` is called. */
 function closeQueues() {
   const queues = new Set();
-  const hasRoom = jest.spyOn(StepQueue.prototype, 'hasRoom', 'get').mockImplementation(function () {
+  const hasSpace = jest.spyOn(StepQueue.prototype, 'hasSpace', 'get').mockImplementation(function () {
     queues.add(this);
     return false;
   });
   const waiting = () => [...queues].reduce((sum, queue) => sum + queue.waiting.length, 0);
   return {
-    open: () => hasRoom.mockRestore(),
+    open: () => hasSpace.mockRestore(),
     untilWaiting: (count) => eventually(`${count} steps wait`, () => expect(waiting()).toBe(count)),
   };
 }

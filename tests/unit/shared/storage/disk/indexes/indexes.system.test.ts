@@ -80,7 +80,7 @@ test.each(['memory', 'disk'])('%s: lookups equal the filtered log through random
 
 test('a write that the disk refuses leaves no version behind', async () => {
   const { fileSystem, store, log, next } = await written();
-  fileSystem.room = 0;
+  fileSystem.space = 0;
   await expect(store.append(next())).rejects.toMatchObject({ code: 'full' });
   checkStreams(store, log);
 });

@@ -1,5 +1,5 @@
 /** A repair needs next to no room, and destroys nothing that the fault has left. */
-import { UNLIMITED } from '#storage/disk/io/room';
+import { UNLIMITED } from '#storage/disk/io/disk-space';
 import { replaceSmallFile } from '#storage/disk/io/small-file';
 import type { SnapshotPiece } from '#storage/log-store';
 import { plain, readAll } from '#tests/contract/log-store';
@@ -20,13 +20,13 @@ import {
 
 /** One segment of some 50 kB. */
 const LARGE = { segmentBytes: 1e6, padding: 1_000 };
-const ROOM = 7_000;
+const SPACE = 7_000;
 const KINDS = ['kill', 'power loss'] as const;
 
 test.each([1, 2, 20, ENTRIES])('a nearly full disk is enough to repair entry %d', async (seq) => {
   const { fileSystem, records, storeId } = await written(LARGE);
   await abandonEntry(fileSystem, seq);
-  fileSystem.room = ROOM;
+  fileSystem.space = SPACE;
   const store = await repaired(fileSystem);
   expect(store.storeId).not.toBe(storeId);
   expect(plain(await readAll(store))).toEqual(plain(records.slice(0, CONTROLS + seq - 1)));
@@ -38,19 +38,19 @@ test.each([1, 2, 20, ENTRIES])('a nearly full disk is enough to repair entry %d'
 test('a full disk is repaired with the room of the ballast', async () => {
   const { fileSystem } = await written(LARGE);
   await abandonEntry(fileSystem, 20);
-  fileSystem.room = 0;
+  fileSystem.space = 0;
   const spend = <T>(work: () => Promise<T>): Promise<T> =>
     work().catch(() => {
-      fileSystem.room += ROOM;
+      fileSystem.space += SPACE;
       return work();
     });
-  expect((await repaired(fileSystem, { room: { ...UNLIMITED, spend } })).opened.lastSeq).toBe(19);
+  expect((await repaired(fileSystem, { space: { ...UNLIMITED, spend } })).opened.lastSeq).toBe(19);
 });
 
 test.each(KINDS)('a crash at any step (%s) loses no intact entry and no trimmed key', async (kind) => {
   const { fileSystem, storeId } = await written({ segmentBytes: 10_000, padding: 600, trimmed: 10 });
   await abandonEntry(fileSystem, 15);
-  fileSystem.room = ROOM;
+  fileSystem.space = SPACE;
   for await (const { left } of crashesOf(fileSystem, kind, repaired)) {
     const store = await repaired(left);
     expect(store.storeId).not.toBe(storeId);
@@ -118,7 +118,7 @@ test.each(KINDS)('the partial copy with which release 0.3 filled the disk is und
     kept: { logName: 'rlog', log: LOG, promised: hardState },
   };
   await replaceSmallFile(fileSystem, { directory: DIRECTORY, name: 'salvage.json' }, salvage);
-  fileSystem.room = 0;
+  fileSystem.space = 0;
   for await (const { left } of crashesOf(fileSystem, kind, repaired)) {
     const store = await repaired(left);
     expect([store.storeId === storeId, store.opened.lastSeq, store.hardState]).toEqual([false, 40, hardState]);
@@ -134,16 +134,16 @@ test('a snapshot is unpacked into the room of the log that it replaces', async (
   await store.takeSnapshot((await master.readSnapshot(master.baseIndex, 0)) as SnapshotPiece);
   await store.installSnapshot();
   await store.close();
-  fileSystem.room = 500;
+  fileSystem.space = 500;
   expect(await repaired(fileSystem)).toMatchObject({ storeId: store.storeId, baseIndex: master.baseIndex });
 });
 
 test('a full disk does not cost the spare of a damaged base', async () => {
   const { fileSystem, storeId } = await written({ trimmed: 10 });
   await (await fileSystem.open(`${DIRECTORY}/base.json`, 'write')).truncate(5);
-  fileSystem.room = 0;
+  fileSystem.space = 0;
   await expect(repaired(fileSystem)).rejects.toMatchObject({ code: 'full' });
   expect(fileSystem.paths()).toContain(`${DIRECTORY}/base.spare.json`);
-  fileSystem.room = Number.POSITIVE_INFINITY;
+  fileSystem.space = Number.POSITIVE_INFINITY;
   expect(await repaired(fileSystem)).toMatchObject({ storeId, baseIndex: CONTROLS + 10 });
 });

@@ -113,7 +113,7 @@ export async function* crashesOf(
 ): AsyncGenerator<{ readonly left: CrashingFileSystem; readonly isDone: boolean }> {
   for (let [crashAt, isDone] = [1, false]; !isDone; crashAt += 1) {
     const fileSystem = before.copy();
-    fileSystem.room = before.room;
+    fileSystem.space = before.space;
     fileSystem.crashAt = crashAt;
     isDone = await work(fileSystem).then(
       () => true,

@@ -229,7 +229,7 @@ test('a full disk is enough to repair a lost sector between two large entries', 
   const [intact, [path = '']] = [contentOf(fileSystem), segmentsOf(fileSystem)];
   fileSystem.corrupt(path, 8 * 4_096, Buffer.alloc(8 * 4_096));
   const store = await repaired(fileSystem);
-  fileSystem.room = 6_000;
+  fileSystem.space = 6_000;
   await patchAll(store, records);
   expect(contentOf(fileSystem).equals(intact)).toBe(true);
 });
@@ -238,7 +238,7 @@ test.each([0, 1, 2, 4])('the unreadable sector %i is repaired in place, on a ful
   const { fileSystem, records } = await written({ voters: VOTERS, padding: 300, segmentBytes: 2 ** 20 });
   fileSystem.corrupt(segmentsOf(fileSystem)[0] ?? '', sector * 4_096, null);
   const store = await repaired(fileSystem);
-  fileSystem.room = 10_000;
+  fileSystem.space = 10_000;
   await patchAll(store, records);
   expect(plain(await readAll(await repaired(fileSystem.copy())))).toEqual(plain(records));
 });

@@ -3,7 +3,7 @@
 import { basename } from 'node:path';
 import { FRAME_HEADER_BYTES } from '#storage/disk/format/frame';
 import { scanBuffer } from '#storage/disk/format/frame-scan';
-import { UNLIMITED } from '#storage/disk/io/room';
+import { UNLIMITED } from '#storage/disk/io/disk-space';
 import { replaceSmallFile } from '#storage/disk/io/small-file';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import { inspectStore } from '#storage/inspect';
@@ -49,7 +49,7 @@ test.each([
   const store = await repaired(fileSystem);
   expect(store.damage.holes).not.toEqual([]);
   fileSystem.endReadErrors();
-  fileSystem.room = 0;
+  fileSystem.space = 0;
   await store.reread();
   expect([store.storeId, store.losses, foldersOf(fileSystem)]).toEqual([storeId, [], []]);
   expect(plain(await readAll(store))).toEqual(plain(records));
@@ -163,8 +163,8 @@ test('inspect names a set-aside folder whose entries it could not all read', asy
 
 test('an append into an unreadable sector keeps the original until its records are back', async () => {
   const { fileSystem, records, source } = await written(SHAPE);
-  const room = { ...UNLIMITED, shortage: { freeBytes: 0, freeBytesMin: 1 } };
-  const [store, entry] = [await repaired(fileSystem, { ...SHAPE, room }), source.entry()];
+  const space = { ...UNLIMITED, shortage: { freeBytes: 0, freeBytesMin: 1 } };
+  const [store, entry] = [await repaired(fileSystem, { ...SHAPE, space }), source.entry()];
   failSectors(fileSystem, 4);
   await store.append([entry]);
   await store.savePromise({ ...store.hardState, commit: entry.index });

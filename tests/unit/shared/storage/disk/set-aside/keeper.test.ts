@@ -2,7 +2,7 @@
 
 import { LogOutline } from '#protocol/log/outline';
 import type { LogRecord } from '#protocol/record';
-import { UNLIMITED } from '#storage/disk/io/room';
+import { UNLIMITED } from '#storage/disk/io/disk-space';
 import { SetAsideKeeper } from '#storage/disk/set-aside/keeper';
 import type { DiskLogStore } from '#storage/disk/store';
 import { inspectStore } from '#storage/inspect';
@@ -24,7 +24,7 @@ import {
 } from '../repair/damaged-store';
 
 const FOLDER = '/log/damaged-1000';
-const SHORT = { room: { ...UNLIMITED, shortage: { freeBytes: 0, freeBytesMin: 1 } } };
+const SHORT = { space: { ...UNLIMITED, shortage: { freeBytes: 0, freeBytesMin: 1 } } };
 
 /** The seqs whose text is in some file under `prefix`. */
 function textsIn(fileSystem: CrashingFileSystem, prefix = FOLDER): number[] {
@@ -57,7 +57,7 @@ describe('a purge', () => {
       const stepwise = fileSystem.copy();
       for (const seq of seqsFrom(7).slice(0, -1)) {
         for (const each of [fileSystem.copy(), stepwise]) {
-          each.room = 0;
+          each.space = 0;
           await purge(each, seq);
           expect([seq, textsIn(each)]).toEqual([seq, seqsFrom(seq + 1)]);
           expect(await readableSeqs(each, FOLDER)).toEqual(seqsFrom(seq + 1, 8, 20));
@@ -84,7 +84,7 @@ describe('a purge', () => {
   test.each(['kill', 'power loss'] as const)('survives a crash at any step (%s)', async (kind) => {
     const { fileSystem } = await written({ segmentBytes: 10_000, padding: 600 });
     await abandonEntry(fileSystem, 3);
-    fileSystem.room = 7_000;
+    fileSystem.space = 7_000;
     await (await repaired(fileSystem)).close();
     for (const seq of [9, 20]) {
       for await (const { left, isDone } of crashesOf(fileSystem, kind, (each) => purge(each, seq))) {
@@ -158,16 +158,16 @@ test('a node that needs room frees exactly what its peer holds', async () => {
   const { fileSystem } = await written({ segmentBytes: 1e6, padding: 1_000 });
   await abandonEntry(fileSystem, 2);
   const peer = { log: LOG, epoch: 1, lastSeq: 37 };
-  const roomy = await repaired(fileSystem);
-  await roomy.tendSetAside(peer);
-  await roomy.close();
+  const spacious = await repaired(fileSystem);
+  await spacious.tendSetAside(peer);
+  await spacious.close();
   const store = await repaired(fileSystem, SHORT);
   for (const other of [null, { ...peer, epoch: 0 }, { ...peer, log: `${LOG}/b` }]) await store.tendSetAside(other);
   expect(textsIn(fileSystem)).toEqual(seqsFrom(2));
-  fileSystem.room = 5_000;
+  fileSystem.space = 5_000;
   await store.tendSetAside(peer);
   expect([textsIn(fileSystem), await readableSeqs(fileSystem, FOLDER)]).toEqual([seqsFrom(38), seqsFrom(38)]);
-  expect(fileSystem.room).toBeGreaterThan(40_000);
+  expect(fileSystem.space).toBeGreaterThan(40_000);
 });
 
 test('a snapshot is installed only when the folders have left it the room', async () => {
@@ -176,7 +176,7 @@ test('a snapshot is installed only when the folders have left it the room', asyn
   for (const name of ['base.json', 'base.spare.json']) await fileSystem.remove(`${DIRECTORY}/${name}`);
   const store = await repaired(fileSystem);
   await store.takeSnapshot((await master.readSnapshot(master.baseIndex, 0)) as SnapshotPiece);
-  fileSystem.room = 2_000;
+  fileSystem.space = 2_000;
   await expect(store.installSnapshot()).rejects.toMatchObject({ code: 'full' });
   await store.tendSetAside({ log: LOG, epoch: 1, lastSeq: ENTRIES });
   await store.installSnapshot();

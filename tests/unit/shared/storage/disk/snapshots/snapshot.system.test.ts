@@ -107,7 +107,7 @@ test('a snapshot that is damaged on the disk of its sender is written again', as
 
 test('a snapshot is sent from a full disk, and leaves no file', async () => {
   const { store: master, fileSystem } = await trimmed();
-  fileSystem.room = 0;
+  fileSystem.space = 0;
   expect(await master.readSnapshot(master.baseIndex, 0)).toMatchObject({ offset: 0 });
   expect(fileSystem.paths().filter((path) => path.includes('snapshot'))).toEqual([]);
 });

@@ -1,9 +1,9 @@
 import fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { NO_HARD_STATE } from '#protocol/hard-state';
-import { freeBytesOf, type Room, UNLIMITED, watchRoom } from '#storage/disk/io/room';
+import { type DiskSpace, freeBytesOf, UNLIMITED, watchDiskSpace } from '#storage/disk/io/disk-space';
 import type { Shortage } from '#storage/log-store';
-import { fullFault, tooLittleRoom } from '#storage/storage-fault';
+import { fullFault, tooLittleSpace } from '#storage/storage-fault';
 import { RecordSource } from '#tests/contract/log-records';
 import { CrashingFileSystem } from '../crashing-file-system';
 import { storeOn } from '../disk-harness';
@@ -22,14 +22,14 @@ afterEach(() => {
 describe('the free space of a disk', () => {
   let free: number;
   let changes: (Shortage | null)[];
-  let room: Room;
+  let space: DiskSpace;
   let files: number;
 
   async function start(freeBytes: number, freeBytesMin = MIB): Promise<void> {
     jest.useFakeTimers();
     free = freeBytes;
     changes = [];
-    room = await watchRoom({
+    space = await watchDiskSpace({
       directory: '/log',
       freeBytesMin,
       ballast: {
@@ -48,52 +48,52 @@ describe('the free space of a disk', () => {
     });
   }
   const second = () => jest.advanceTimersByTimeAsync(1_000);
-  afterEach(() => room.close());
+  afterEach(() => space.close());
 
   test('is measured at the start and each second, and a change is told once', async () => {
     await start(MIB - 1);
-    expect(() => room.take(1)).toThrow(tooFull);
+    expect(() => space.take(1)).toThrow(tooFull);
     await second();
     expect(changes).toEqual([{ freeBytes: MIB - 1, freeBytesMin: MIB }]);
     free = 3 * MIB;
     await second();
-    expect(() => room.take(1)).not.toThrow();
-    expect(room.shortage).toBeNull();
+    expect(() => space.take(1)).not.toThrow();
+    expect(space.shortage).toBeNull();
     expect(changes).toHaveLength(2);
   });
 
   test('counts what was written since it was measured', async () => {
     await start(2 * MIB);
-    room.take(MIB);
-    expect(() => room.take(1)).toThrow(tooFull);
-    expect(room.shortage).toEqual({ freeBytes: MIB, freeBytesMin: MIB });
+    space.take(MIB);
+    expect(() => space.take(1)).toThrow(tooFull);
+    expect(space.shortage).toEqual({ freeBytes: MIB, freeBytesMin: MIB });
   });
 
   test('ends a shortage only well above the minimum', async () => {
     await start(MIB - 1);
     free = MIB;
     await second();
-    expect(room.shortage).not.toBeNull();
+    expect(space.shortage).not.toBeNull();
     free = 2 * MIB;
     await second();
-    expect(room.shortage).toBeNull();
+    expect(space.shortage).toBeNull();
   });
 
   test('lasts until the batch that was refused fits', async () => {
     await start(3 * MIB);
-    expect(() => room.take(3 * MIB)).toThrow(tooFull);
+    expect(() => space.take(3 * MIB)).toThrow(tooFull);
     await second();
-    expect(room.shortage).not.toBeNull();
+    expect(space.shortage).not.toBeNull();
     free = 4 * MIB;
     await second();
-    expect(room.shortage).toBeNull();
+    expect(space.shortage).toBeNull();
   });
 
   test('gives three quarters of the reserve to entries that may use it', async () => {
     await start(MIB);
-    room.take(0.75 * MIB, true);
-    expect(room.shortage).not.toBeNull();
-    expect(() => room.take(1, true)).toThrow(tooFull);
+    space.take(0.75 * MIB, true);
+    expect(space.shortage).not.toBeNull();
+    expect(() => space.take(1, true)).toThrow(tooFull);
   });
 
   const refusal = (code: string) => fullFault('x', Object.assign(new Error(code), { code }));
@@ -101,36 +101,36 @@ describe('the free space of a disk', () => {
   test.each(['ENOSPC', 'EDQUOT'])('after %s it takes no entry until there is room to spare', async (code) => {
     await start(MIB, 0);
     free = MIB / 4;
-    room.recordFault(refusal(code));
+    space.recordFault(refusal(code));
     await second();
-    expect(() => room.take(1, true)).toThrow(tooFull);
+    expect(() => space.take(1, true)).toThrow(tooFull);
     free = MIB;
     await second();
-    expect(room.shortage).toBeNull();
+    expect(space.shortage).toBeNull();
   });
 
   test('is not short for want of a file descriptor', async () => {
     await start(MIB, 0);
-    await expect(room.spend(() => Promise.reject(refusal('EMFILE')))).rejects.toEqual(tooFull);
-    expect([files, room.shortage]).toEqual([8, null]);
+    await expect(space.spend(() => Promise.reject(refusal('EMFILE')))).rejects.toEqual(tooFull);
+    expect([files, space.shortage]).toEqual([8, null]);
   });
 
   test('keeps the ballast from other programs, and spends as much of it as a write needs', async () => {
     await start(2 * MIB);
     free = 0;
     await second();
-    expect([files, room.shortage?.freeBytes]).toEqual([8, 0]);
-    expect(await room.spend(async () => (files > 6 ? Promise.reject(refusal('ENOSPC')) : files))).toBe(6);
-    expect(await room.spend(async () => files, true)).toBe(0);
-    await expect(room.spend(() => Promise.reject(refusal('ENOSPC')))).rejects.toEqual(tooFull);
+    expect([files, space.shortage?.freeBytes]).toEqual([8, 0]);
+    expect(await space.spend(async () => (files > 6 ? Promise.reject(refusal('ENOSPC')) : files))).toBe(6);
+    expect(await space.spend(async () => files, true)).toBe(0);
+    await expect(space.spend(() => Promise.reject(refusal('ENOSPC')))).rejects.toEqual(tooFull);
   });
 
   test('is measured no more when it is closed', async () => {
     await start(2 * MIB);
-    await room.close();
+    await space.close();
     free = 0;
     await second();
-    expect(room.shortage).toBeNull();
+    expect(space.shortage).toBeNull();
     expect(jest.getTimerCount()).toBe(0);
   });
 });
@@ -141,11 +141,11 @@ test.each([
 ])('a file system whose statfs %s has no minimum', async (_, answer) => {
   jest.spyOn(fs, 'statfs').mockImplementation(answer as unknown as typeof fs.statfs);
   const options = { directory: tmpdir(), freeBytesMin: 2 ** 53, ballast: NO_BALLAST, onChange: () => undefined };
-  const unknown = await watchRoom(options);
+  const unknown = await watchDiskSpace(options);
   expect(() => unknown.take(1)).not.toThrow();
   await unknown.close();
   jest.restoreAllMocks();
-  const known = await watchRoom(options);
+  const known = await watchDiskSpace(options);
   expect(() => known.take(1)).toThrow(tooFull);
   await known.close();
 });
@@ -153,14 +153,14 @@ test.each([
 test('a store without room refuses entries, and takes promises, control records and cuts', async () => {
   const shortage = { freeBytes: 1, freeBytesMin: 2 };
   let isShort = false;
-  const room: Room = {
+  const space: DiskSpace = {
     ...UNLIMITED,
     shortage,
     take: () => {
-      if (isShort) throw tooLittleRoom('the log was not extended', shortage);
+      if (isShort) throw tooLittleSpace('the log was not extended', shortage);
     },
   };
-  const store = await storeOn(CrashingFileSystem.empty(), { room });
+  const store = await storeOn(CrashingFileSystem.empty(), { space });
   const source = new RecordSource();
   const first = source.entries(2);
   await store.append(first);
@@ -188,7 +188,7 @@ test.each([{ bsize: 1_048_576, frsize: 4096 }, { bsize: 4096 }])('free blocks ha
 
 test('a store spends the ballast on votes and control records, but not on entries or their commit', async () => {
   const spend = jest.fn((work) => work());
-  const store = await storeOn(CrashingFileSystem.empty(), { room: { ...UNLIMITED, spend } });
+  const store = await storeOn(CrashingFileSystem.empty(), { space: { ...UNLIMITED, spend } });
   const source = new RecordSource();
   const spends = async (write: Promise<void>) => {
     await write;

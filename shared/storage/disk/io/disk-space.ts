@@ -15,7 +15,7 @@ import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { BATCH_BYTES_MAX } from '#protocol/limits';
 import type { Shortage } from '#storage/log-store';
-import { isOutOfSpace, tooLittleRoom } from '#storage/storage-fault';
+import { isOutOfSpace, tooLittleSpace } from '#storage/storage-fault';
 import { BALLAST_PARTS, type Ballast } from './ballast';
 
 const MEASURE_MS = 1_000;
@@ -29,7 +29,7 @@ const FLOOR_SHARE = 4;
 const EXHAUSTED_BYTES = 64 * 1024;
 
 /** What a store asks of its disk's free space. */
-export interface Room {
+export interface DiskSpace {
   /** Null while there is room. */
   readonly shortage: Shortage | null;
   /** Throws a `StorageError` `full` when entries of so many bytes are not to be written now. */
@@ -48,7 +48,7 @@ export interface Room {
 }
 
 /** A disk without a minimum. */
-export const UNLIMITED: Room = {
+export const UNLIMITED: DiskSpace = {
   shortage: null,
   take: () => undefined,
   spares: () => true,
@@ -57,7 +57,7 @@ export const UNLIMITED: Room = {
   close: async () => undefined,
 };
 
-interface RoomOptions {
+interface DiskSpaceOptions {
   readonly directory: string;
   /** Bytes; 0 for no minimum. */
   readonly freeBytesMin: number;
@@ -69,19 +69,19 @@ interface RoomOptions {
 }
 
 /** Resolves with the room of the folder's disk, measured once. Never rejects. */
-export async function watchRoom(options: RoomOptions): Promise<Room> {
-  const room = new MeasuredRoom(options);
-  await room.start();
-  return room;
+export async function watchDiskSpace(options: DiskSpaceOptions): Promise<DiskSpace> {
+  const space = new MeasuredDiskSpace(options);
+  await space.start();
+  return space;
 }
 
 /** Releases a part of the ballast of an exhausted disk, so that the folder can be locked. Never rejects. */
-export async function makeRoomToOpen(directory: string, ballast: Ballast): Promise<void> {
+export async function makeSpaceToOpen(directory: string, ballast: Ballast): Promise<void> {
   if ((await usableBytesOf(directory).catch(() => Number.POSITIVE_INFINITY)) < EXHAUSTED_BYTES)
     await ballast.release(2);
 }
 
-class MeasuredRoom implements Room {
+class MeasuredDiskSpace implements DiskSpace {
   shortage: Shortage | null = null;
   private freeBytes = Number.POSITIVE_INFINITY;
   private refusedBytes = 0;
@@ -93,7 +93,7 @@ class MeasuredRoom implements Room {
   private timer: NodeJS.Timeout | undefined;
   private isClosed = false;
 
-  constructor(private readonly options: RoomOptions) {}
+  constructor(private readonly options: DiskSpaceOptions) {}
 
   take(bytes: number, mayUseReserve = false): void {
     const { freeBytesMin } = this.options;
@@ -103,7 +103,7 @@ class MeasuredRoom implements Room {
       this.become(this.facts());
     }
     const fitsReserve = mayUseReserve && !this.isExhausted && left >= freeBytesMin / FLOOR_SHARE;
-    if (this.shortage !== null && !fitsReserve) throw tooLittleRoom('the log was not extended', this.shortage);
+    if (this.shortage !== null && !fitsReserve) throw tooLittleSpace('the log was not extended', this.shortage);
     this.freeBytes = left;
   }
 
