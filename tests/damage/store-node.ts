@@ -227,7 +227,7 @@ export class StoreNode {
       const isExplained = this.excuses.explainedTo >= 0 && this.disk.space === Infinity;
       await store.savePromise({ ...NO_HARD_STATE, ...SENDER, identity: LOG, commit: log.length });
       this.commit = log.length;
-      await store.mended();
+      await store.repaired();
       if (isExplained && !this.disk.isCrashed && store.failure === null) this.excuses.explainedTo = this.commit;
     });
   }

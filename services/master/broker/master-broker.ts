@@ -88,7 +88,7 @@ const LOCK_UNDECIDED =
   'this master cannot tell whether another process has the lock, and waits: check the brokers for an alarm';
 
 const LOCK_RETRY: RetryPolicy = { delayMsMin: 50, delayMsMax: 1000 };
-const MEND_RETRY: RetryPolicy = { delayMsMin: 200, delayMsMax: 5000 };
+const REPAIR_RETRY: RetryPolicy = { delayMsMin: 200, delayMsMax: 5000 };
 /** Time for which a yielded lock stays free: longer than the longest delay of `LOCK_RETRY`. */
 const YIELD_MS = 1500;
 /**
@@ -385,7 +385,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
 
   private async declareAll(session: AmqpSession): Promise<void> {
     const retriable = (error: AmqpError) => error.code === 'mismatch';
-    const options = { policy: MEND_RETRY, retriable, onFailure: (error: AmqpError) => this.reportMismatch(error) };
+    const options = { policy: REPAIR_RETRY, retriable, onFailure: (error: AmqpError) => this.reportMismatch(error) };
     await session.persist('declare', options, (channel) =>
       this.options.holdsLog()
         ? this.topology.declareAll(session, channel, this.options.members())

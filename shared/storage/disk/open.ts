@@ -210,7 +210,7 @@ async function recoverStore(
     lock,
   });
   await store.repairHeaders(segments.filter(({ lacksHeader }) => lacksHeader));
-  await store.mended();
+  await store.repaired();
   return { store, segments: segments.length, tornBytes, unreadBytes: log.unreadBytes };
 }
 

@@ -143,7 +143,7 @@ export class DiskLogStore implements LogStore {
     const isClosing = (): boolean => this.closing !== null;
     const invalidateReads = (): void => this.reads.invalidate();
     const checksumAt = (index: number): Promise<number> => this.checksumAt(index);
-    const holes = new Holes({ ...parts, invalidateReads, onFound: () => this.repairing.mend() });
+    const holes = new Holes({ ...parts, invalidateReads, onFound: () => this.repairing.repair() });
     const writer = new GroupWriter(groupTargetOf(parts, holes), {
       onDurable: () => this.appending.becomeDurable(),
       onRefused: (index) => this.appending.takeBack(index),
@@ -291,8 +291,8 @@ export class DiskLogStore implements LogStore {
     return this.repairing.repairHeaders(segments);
   }
 
-  mended(): Promise<void> {
-    return this.repairing.mended();
+  repaired(): Promise<void> {
+    return this.repairing.repaired();
   }
 
   async consumePermission(): Promise<void> {
@@ -391,7 +391,7 @@ export class DiskLogStore implements LogStore {
     const source = await this.repairing.scrub(pause);
     if (source === null) return false;
     this.scrubSource = source;
-    await this.mended();
+    await this.repaired();
     this.scrubbedAt = Date.now();
     return true;
   }

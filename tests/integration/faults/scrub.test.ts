@@ -37,7 +37,7 @@ async function written(dataDir: string, uncommitted = 0) {
   await store.dropUpTo(BASE, true);
   await store.append(records.slice(BASE));
   await save(records.length - uncommitted);
-  await store.mended();
+  await store.repaired();
   return { store, repairs, source, records };
 }
 

@@ -34,7 +34,7 @@ export function NetworkMap({ lab, status: { nodes, broker } }: NetworkMapProps) 
     for (const { id } of crossed) act(() => lab.perform({ do: 'cut', node: id }));
     stroke.current = { at: to, hasCut: hasCut || crossed.length > 0 };
   };
-  const mend = (event: OnMap) => {
+  const reconnect = (event: OnMap) => {
     const at = pointAt(event);
     if (stroke.current?.hasCut === false)
       for (const { id } of nodesWhere(true, (place) => distanceTo(at, place) < TOUCH))
@@ -50,7 +50,7 @@ export function NetworkMap({ lab, status: { nodes, broker } }: NetworkMapProps) 
           stroke.current = { at: pointAt(event), hasCut: false };
         }}
         onPointerMove={draw}
-        onPointerUp={mend}
+        onPointerUp={reconnect}
         onPointerLeave={() => {
           stroke.current = null;
         }}

@@ -58,7 +58,7 @@ export class Repairing {
   async reread(): Promise<void> {
     this.changes.checkWritable();
     await this.changes.orFault('a hole could not be filled', () =>
-      this.parts.dropping.between(() => this.filling.mend()),
+      this.parts.dropping.between(() => this.filling.repair()),
     );
   }
 
@@ -78,17 +78,17 @@ export class Repairing {
   };
 
   /** Resolves when this node has done what it can for the holes that were found so far. Never rejects. */
-  async mended(): Promise<void> {
+  async repaired(): Promise<void> {
     await this.parts.dropping.settled();
     await this.safeguards.settled();
   }
 
   /** After a fault that passes, the next scrub tries again. */
-  mend(): void {
+  repair(): void {
     if (this.changes.isClosing) return;
     this.safeguards.update();
     this.parts.dropping
-      .between(() => this.filling.mend())
+      .between(() => this.filling.repair())
       .catch((error: unknown) => {
         if (!isPassing(error) && !this.changes.isClosing) this.changes.failBeside('a hole could not be filled', error);
       });
@@ -104,7 +104,7 @@ export class Repairing {
     };
     const { safeguards, repairHeaders } = this;
     const { keepIfSpace: keep, inTurn } = changes;
-    this.mend();
+    this.repair();
     try {
       return await new Scrub({ ...this.parts, safeguards, keep, inTurn, repairHeaders }, pace).run();
     } catch (cause) {

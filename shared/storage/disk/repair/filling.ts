@@ -41,12 +41,12 @@ export class Filling {
   constructor(private readonly parts: FillingParts) {}
 
   /** Fills what this node can by itself, and prepares the other holes to last. */
-  async mend(): Promise<void> {
+  async repair(): Promise<void> {
     const { holes, openSegments, patch, rollAfter } = this.parts;
     // A hole that waits for room delays no other.
     let refusal: Error | undefined;
     for (const hole of holes.open)
-      await this.mendHole(hole).catch((error: unknown) => {
+      await this.repairHole(hole).catch((error: unknown) => {
         if (!isPassing(error)) throw error;
         refusal = error;
       });
@@ -77,7 +77,7 @@ export class Filling {
     await this.fill(hole, copy, holes.behind(hole.segment, after.index)[0]);
   }
 
-  private async mendHole(hole: OpenHole): Promise<void> {
+  private async repairHole(hole: OpenHole): Promise<void> {
     const { holes, place, setAside } = this.parts;
     const { before, after, segment } = hole;
     if (holes.at(after.index) !== hole) return;
@@ -91,7 +91,7 @@ export class Filling {
     if (hole.joined === undefined) return;
     const [first, second] = holes.replace([hole], hole.joined) as [OpenHole, OpenHole];
     await this.fill(first, hole.joined[0].copy);
-    await this.mendHole(second);
+    await this.repairHole(second);
   }
 
   /** As `fill`, with the leading records of `bytes`, and then those that are in memory. */
@@ -124,7 +124,7 @@ export class Filling {
     if (hole.isWidened || rest.length === 0 || parts.length === 0 || !areIntact) return false;
     if (isOriginal) for (const { from, frames } of parts) await patch(segment, from.offset, frames);
     for (const { records } of parts) indexes.fill(this.kinded(records));
-    for (const each of holes.replace([hole], rest)) await this.mendHole(each);
+    for (const each of holes.replace([hole], rest)) await this.repairHole(each);
     return true;
   }
 

@@ -151,8 +151,8 @@ describe('the nodes that an operator has removed', () => {
 test('a member is not removed while those who are left could not commit without it', () => {
   const now = list(['master/M', 's1/lost', 's2/B'], ['s1', 's2']);
   expect(next(now, { members: ['s1'], up: ['s2/B'] })).toBeNull();
-  const mended = next(now, { members: ['s1'], up: ['s1/new', 's2/B'] });
-  expect(mended?.voters).not.toContainEqual({ node: 's1', store: 'lost' });
+  const repaired = next(now, { members: ['s1'], up: ['s1/new', 's2/B'] });
+  expect(repaired?.voters).not.toContainEqual({ node: 's1', store: 'lost' });
 });
 
 test('the last voter is not removed before the master is one: an empty list could commit nothing any more', () => {

@@ -208,7 +208,7 @@ describe('after an append into unreadable sectors', () => {
     await commit();
     const purge = () => store.dropUpTo(CONTROLS + 12, true);
     await expect(purge()).rejects.toMatchObject({ code: 'repairing' });
-    await store.mended();
+    await store.repaired();
     fileSystem.endReadErrors();
     await expect(purge()).rejects.toMatchObject({ code: 'repairing' });
     await store.reread();

@@ -16,7 +16,7 @@ import { markDamaged } from '../indexes/runs/damage-marks';
 import { encodeTrailer, Run, runName, SALT_LENGTH, type Stretch, stretchOf } from '../indexes/runs/run';
 import { TEMPORARY_RUN } from '../indexes/runs/run-writer';
 import { placeOf } from '../set-aside/folder';
-import { mendRun, type RunOwner, writePlaceholder } from './mend-run';
+import { type RunOwner, repairRun, writePlaceholder } from './repair-run';
 
 /** A run that stays, and the trailer that makes it one of the repaired store. */
 export interface RunStamp {
@@ -28,7 +28,7 @@ export interface RunStamp {
 }
 
 /** Can be repeated after a crash. The store must have no checkpoint. Rejects with the system error. */
-export async function mendIndexes(
+export async function repairIndexes(
   place: StorePlace,
   base: LogBase,
   { storeId, damagedIndex }: { readonly storeId: string; readonly damagedIndex: number },
@@ -37,13 +37,13 @@ export async function mendIndexes(
   const stamps: RunStamp[] = [];
   for (const name of [IDS, STREAMS]) {
     const neededTo = name === IDS || isUpgraded(base) ? base.outline.lastIndex : 0;
-    const kept = await mendIndex(placeOf(place, name), owner, { neededTo, keptTo: Math.max(neededTo, damagedIndex) });
+    const kept = await repairIndex(placeOf(place, name), owner, { neededTo, keptTo: Math.max(neededTo, damagedIndex) });
     stamps.push(...kept.map((stamp) => ({ ...stamp, path: join(name, stamp.path) })));
   }
   return stamps;
 }
 
-async function mendIndex(
+async function repairIndex(
   folder: StorePlace,
   owner: RunOwner,
   { neededTo, keptTo }: { readonly neededTo: number; readonly keptTo: number },
@@ -92,7 +92,7 @@ async function runFrom(
     const path = join(directory, runName(stretch));
     const run =
       (await openRun(folder, stretch)) ??
-      ((await mendRun(folder, stretch, owner)) ? await openRun(folder, stretch) : null);
+      ((await repairRun(folder, stretch, owner)) ? await openRun(folder, stretch) : null);
     if (run?.trailer.salt === owner.salt) return run;
     await run?.close();
     await fileSystem.rename(path, `${path}.unreadable`);

@@ -27,7 +27,7 @@ export interface RunOwner {
  * Derives all that follows the blocks, and writes it in place. Resolves with false, and changes nothing,
  * unless the trailer or the fences prove that every block is there and intact.
  */
-export async function mendRun(
+export async function repairRun(
   { fileSystem, directory }: StorePlace,
   stretch: Stretch,
   owner: RunOwner,
