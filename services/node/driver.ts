@@ -33,7 +33,7 @@ const STORE_RETRY_MS = 500;
 const STORE_RETRY_MS_MAX = { full: 2_000, repairing: 60_000 };
 
 /** How often the store may free what its repairs have set aside. */
-const TEND_MS = 1_000;
+const PRUNE_MS = 1_000;
 
 /**
  * How long the files of trimmed records are kept for backups that are being sent. Backups may follow each
@@ -146,7 +146,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       this.parts.machine.hasSpace = this.parts.store.shortage === null;
       this.tick();
     }, TICK_MS);
-    this.tender = setInterval(() => this.run(this.tendSetAside()), TEND_MS);
+    this.tender = setInterval(() => this.run(this.pruneSetAside()), PRUNE_MS);
   }
 
   async stop(): Promise<void> {
@@ -252,7 +252,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       (error: unknown) => {
         if (isClosing(error) || isDamage(error)) return this.handleFailure(error);
         // Before the event, which ends a candidacy: only its source shows what may be freed.
-        if (isPassing(error)) this.run(this.tendSetAside());
+        if (isPassing(error)) this.run(this.pruneSetAside());
         this.dispatch({ type: 'storeFailed', generation, ...writeFailureOf(error), random: Math.random() });
       },
     );
@@ -266,9 +266,9 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   }
 
   /** A failure stops nothing: the log does not depend on those folders. */
-  private async tendSetAside(): Promise<void> {
+  private async pruneSetAside(): Promise<void> {
     try {
-      await this.parts.store.tendSetAside(this.peerLog);
+      await this.parts.store.pruneSetAside(this.peerLog);
     } catch (err) {
       if (!(err instanceof StorageError)) throw err;
       if (!isClosing(err)) logEvent(this.parts.logger, 'warn', 'store.set-aside-kept', { err });

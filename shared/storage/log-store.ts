@@ -226,7 +226,7 @@ export interface LogStore extends StreamLookups {
    * Removes what repairs have set aside and this store holds again. During a `shortage` it also removes
    * what `peer` holds. To be called about once a second. Rejects with a `StorageError`.
    */
-  tendSetAside(peer: PeerLog | null): Promise<void>;
+  pruneSetAside(peer: PeerLog | null): Promise<void>;
 
   /** A record after which the log has at least `bytes`, and not much more; at least `baseIndex`. */
   indexKeeping(bytes: number): number;

@@ -210,7 +210,7 @@ export class MemoryLogStore implements LogStore {
   }
 
   /** Nothing is ever set aside. */
-  tendSetAside(): Promise<void> {
+  pruneSetAside(): Promise<void> {
     return Promise.resolve();
   }
 

@@ -237,7 +237,7 @@ export class StoreNode {
       const { store, snapshots, repairer } = process;
       snapshots.tick(this.world.now);
       repairer.tick();
-      await store.tendSetAside(null);
+      await store.pruneSetAside(null);
       for (const drop of process.drops.splice(0))
         await store.dropUpTo(drop.index, drop.isExact).catch((error: unknown) => {
           process.drops.push(drop);

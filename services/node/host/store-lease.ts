@@ -27,7 +27,7 @@ const OPERATIONS: Readonly<Record<Exclude<Operation, 'close'>, 'read' | 'write' 
   savePromise: 'write',
   consumePermission: 'write',
   truncateAfter: 'write',
-  tendSetAside: 'write',
+  pruneSetAside: 'write',
   takeSnapshot: 'write',
   dropUpTo: 'drop',
   patch: 'drop',

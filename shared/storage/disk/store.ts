@@ -325,13 +325,13 @@ export class DiskLogStore implements LogStore {
     });
   }
 
-  async tendSetAside(peer: PeerLog | null): Promise<void> {
+  async pruneSetAside(peer: PeerLog | null): Promise<void> {
     this.changes.checkOpen();
     this.parts.lock.check();
     const needsSpace = this.shortage !== null || this.changes.wasRefusedSpace;
     this.changes.wasRefusedSpace = false;
-    const tend = () => this.changes.reporting(this.parts.setAside.tend(needsSpace, peer, this.holes.areIn));
-    await this.changes.orFault('a set-aside folder could not be removed', tend);
+    const prune = () => this.changes.reporting(this.parts.setAside.prune(needsSpace, peer, this.holes.areIn));
+    await this.changes.orFault('a set-aside folder could not be removed', prune);
     await this.changes.orFault('a snapshot could not be removed', () => this.snapshots.removeUnused());
   }
 

@@ -16,7 +16,7 @@ interface ChangeParts extends StoreParts {
 }
 
 export class StoreChanges {
-  /** A snapshot or a drop has found the disk full since the last `tendSetAside`. */
+  /** A snapshot or a drop has found the disk full since the last `pruneSetAside`. */
   wasRefusedSpace = false;
   /** The last write of a small file; they are written one after the other. */
   private keeping: Promise<void> = Promise.resolve();

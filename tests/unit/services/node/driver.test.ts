@@ -188,7 +188,7 @@ test('a write that finds no room frees set-aside folders before the core learns 
   const store = new MemoryLogStore();
   store.append = () => Promise.reject(new StorageError('no room', { code: 'full', fatal: false }));
   const { driver, told } = driverOf([{ do: 'store', generation: 1, records: [] }], store);
-  store.tendSetAside = async () => void told.push('tended');
+  store.pruneSetAside = async () => void told.push('tended');
   driver.dispatch({ type: 'go' });
   await settled();
   expect(told).toMatchObject(['tended', { type: 'storeFailed', fatal: false }]);

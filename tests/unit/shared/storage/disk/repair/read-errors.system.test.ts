@@ -168,11 +168,11 @@ test('an append into an unreadable sector keeps the original until its records a
   failSectors(fileSystem, 4);
   await store.append([entry]);
   await store.savePromise({ ...store.hardState, commit: entry.index });
-  await store.tendSetAside(null);
+  await store.pruneSetAside(null);
   expect(foldersOf(fileSystem)).not.toEqual([]);
   fileSystem.endReadErrors();
   await store.reread();
-  await store.tendSetAside(null);
+  await store.pruneSetAside(null);
   expect([plain(await readAll(store)), foldersOf(fileSystem)]).toEqual([plain([...records, entry]), []]);
 });
 

@@ -112,12 +112,12 @@ test('of the folders that the store holds again, two stay while there is room', 
     await abandonEntry(fileSystem, 20);
     const store = await repaired(fileSystem);
     await catchUp(store, records);
-    await store.tendSetAside(null);
+    await store.pruneSetAside(null);
     expect(store.losses).toEqual([]);
     await store.close();
   }
   expect(foldersIn(fileSystem)).toEqual(['/log/damaged-1001', '/log/damaged-1002']);
-  await (await repaired(fileSystem, SHORT)).tendSetAside(null);
+  await (await repaired(fileSystem, SHORT)).pruneSetAside(null);
   expect(foldersIn(fileSystem)).toEqual([]);
 });
 
@@ -133,11 +133,11 @@ test('the only copy outlives a force, later repairs and a full disk, until an op
     await store.renew();
     await store.close();
     store = await repaired(fileSystem, SHORT);
-    await store.tendSetAside({ log, epoch: 2, lastSeq: source.seq });
+    await store.pruneSetAside({ log, epoch: 2, lastSeq: source.seq });
   }
   expect([textsIn(fileSystem), foldersIn(fileSystem), store.losses.length]).toEqual([seqsFrom(20), [FOLDER], 1]);
   for (const path of fileSystem.paths().filter((each) => each.startsWith(FOLDER))) await fileSystem.remove(path);
-  await store.tendSetAside(null);
+  await store.pruneSetAside(null);
   expect(store.losses).toEqual([]);
 });
 
@@ -159,13 +159,13 @@ test('a node that needs room frees exactly what its peer holds', async () => {
   await abandonEntry(fileSystem, 2);
   const peer = { log: LOG, epoch: 1, lastSeq: 37 };
   const spacious = await repaired(fileSystem);
-  await spacious.tendSetAside(peer);
+  await spacious.pruneSetAside(peer);
   await spacious.close();
   const store = await repaired(fileSystem, SHORT);
-  for (const other of [null, { ...peer, epoch: 0 }, { ...peer, log: `${LOG}/b` }]) await store.tendSetAside(other);
+  for (const other of [null, { ...peer, epoch: 0 }, { ...peer, log: `${LOG}/b` }]) await store.pruneSetAside(other);
   expect(textsIn(fileSystem)).toEqual(seqsFrom(2));
   fileSystem.space = 5_000;
-  await store.tendSetAside(peer);
+  await store.pruneSetAside(peer);
   expect([textsIn(fileSystem), await readableSeqs(fileSystem, FOLDER)]).toEqual([seqsFrom(38), seqsFrom(38)]);
   expect(fileSystem.space).toBeGreaterThan(40_000);
 });
@@ -178,7 +178,7 @@ test('a snapshot is installed only when the folders have left it the room', asyn
   await store.takeSnapshot((await master.readSnapshot(master.baseIndex, 0)) as SnapshotPiece);
   fileSystem.space = 2_000;
   await expect(store.installSnapshot()).rejects.toMatchObject({ code: 'full' });
-  await store.tendSetAside({ log: LOG, epoch: 1, lastSeq: ENTRIES });
+  await store.pruneSetAside({ log: LOG, epoch: 1, lastSeq: ENTRIES });
   await store.installSnapshot();
   await store.close();
   expect((await repaired(fileSystem)).baseIndex).toBe(master.baseIndex);
