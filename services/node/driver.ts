@@ -21,7 +21,7 @@ import type { LogEffect } from '#protocol/log/replica-log';
 import type { Sender, WireMessage } from '#protocol/wire/messages';
 import type { BackupSource } from '#storage/backup/source';
 import { type LogStore, type PeerLog, StorageError } from '#storage/log-store';
-import { isDamage, isPassing, isRepairing } from '#storage/storage-fault';
+import { isDamage, isRepairing, isTransient } from '#storage/storage-fault';
 import { Repairer, type RepairingRole } from './repairer';
 import type { ReplicationLog } from './replication-log';
 import type { Node } from './role';
@@ -234,7 +234,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       try {
         return await work();
       } catch (error) {
-        if (!isPassing(error)) throw error;
+        if (!isTransient(error)) throw error;
         if (!isRepairing(error)) logEvent(logger, 'warn', 'disk.waiting', { err: error });
         pauseMs = Math.min(pauseMs, STORE_RETRY_MS_MAX[isRepairing(error) ? 'repairing' : 'full']);
       }
@@ -252,7 +252,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       (error: unknown) => {
         if (isClosing(error) || isDamage(error)) return this.handleFailure(error);
         // Before the event, which ends a candidacy: only its source shows what may be freed.
-        if (isPassing(error)) this.run(this.pruneSetAside());
+        if (isTransient(error)) this.run(this.pruneSetAside());
         this.dispatch({ type: 'storeFailed', generation, ...writeFailureOf(error), random: Math.random() });
       },
     );

@@ -7,7 +7,7 @@ import { Repair, type RepairEffect, type RepairFacts, wantedHoles } from '#proto
 import { lossOf, type Unrepaired } from '#protocol/log/repair-truncation';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import type { LogStore } from '#storage/log-store';
-import { isPassing, isRepairing } from '#storage/storage-fault';
+import { isRepairing, isTransient } from '#storage/storage-fault';
 import { FetchServer } from './fetch-server';
 import type { SnapshotExchange } from './snapshot-exchange';
 
@@ -166,7 +166,7 @@ export class Repairer {
   private async work(operation: () => Promise<unknown>): Promise<void> {
     this.working += 1;
     const done = operation().catch((error: unknown) => {
-      if (!isPassing(error)) throw error;
+      if (!isTransient(error)) throw error;
       if (!isRepairing(error)) this.repair.expectCopy(this.parts.now());
     });
     this.parts.run(done.finally(() => (this.working -= 1)));

@@ -22,7 +22,7 @@ import { DiskLogStore } from './disk/store';
 import type { LogStore, Shortage } from './log-store';
 import { MemoryLogStore } from './memory';
 import { checkRestored } from './restore-note';
-import { isDamage, isPassing, storageFault } from './storage-fault';
+import { isDamage, isTransient, storageFault } from './storage-fault';
 import { ForeignStoreError } from './store-identity';
 
 interface LogStoreOptions {
@@ -187,7 +187,7 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
   const { dataDir: directory, former, keptLock, freeBytesMin, onShortage: onChange = () => undefined } = options;
   const failure = former instanceof DiskLogStore ? former.failure : null;
   // A process never continues after a failed write or sync, even one that failed during the close.
-  if (failure !== null && !isDamage(failure) && !isPassing(failure)) throw failure;
+  if (failure !== null && !isDamage(failure) && !isTransient(failure)) throw failure;
   await nodeFileSystem.makeDirectory(directory);
   const ballast = ballastIn(directory);
   await makeSpaceToOpen(directory, ballast);
@@ -250,7 +250,7 @@ async function keepScrubbing(store: DiskLogStore, bytesPerSecond: number, option
       if (isFirst) options.onVerified?.({ bytes, elapsedMs: Math.round(performance.now() - start) });
       await idle(options.scrubIntervalMs ?? SCRUB_RETRY_MS, store.closed);
     } catch (error) {
-      if (!isPassing(error)) return options.onDamage?.(error);
+      if (!isTransient(error)) return options.onDamage?.(error);
       await idle(SCRUB_RETRY_MS, store.closed);
     }
   }

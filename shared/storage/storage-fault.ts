@@ -25,7 +25,7 @@ export function isOutOfDescriptors(error: unknown): boolean {
 
 /** Whether the fault is `full` because the disk or the quota has refused a write. */
 export function isOutOfSpace(fault: unknown): boolean {
-  return isPassing(fault) && OUT_OF_SPACE.has(errorCode(fault.cause));
+  return isTransient(fault) && OUT_OF_SPACE.has(errorCode(fault.cause));
 }
 
 /** A fatal `StorageError` `failed`; `cause` itself when it is fatal already. */
@@ -59,7 +59,7 @@ export function closedFault(): StorageError {
 }
 
 /** Whether the store still works after this fault. */
-export function isPassing(fault: unknown): fault is StorageError {
+export function isTransient(fault: unknown): fault is StorageError {
   return fault instanceof StorageError && !fault.fatal;
 }
 

@@ -8,7 +8,7 @@ import type { LogRecord } from '#protocol/record';
 import type { WireMessage } from '#protocol/wire/messages';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import type { DiskLogStore } from '#storage/disk/store';
-import { isDamage, isOutOfResources, isPassing } from '#storage/storage-fault';
+import { isDamage, isOutOfResources, isTransient } from '#storage/storage-fault';
 import { CrashingFileSystem, type CrashKind, type Random } from '#tests/unit/shared/storage/disk/crashing-file-system';
 import { belongingOptions, type SmallSizes } from '#tests/unit/shared/storage/disk/disk-harness';
 import { LOG, readableSeqs } from '#tests/unit/shared/storage/disk/repair/damaged-store';
@@ -116,7 +116,7 @@ export class StoreNode {
         if (blamed !== null) {
           world.met.add('an open refuses a failing disk');
           await renameManifest(this, blamed);
-        } else if (disk.space < Infinity && (isPassing(error) || isOutOfResources(error))) disk.space = Infinity;
+        } else if (disk.space < Infinity && (isTransient(error) || isOutOfResources(error))) disk.space = Infinity;
         else if (isErratic && isDamage(error)) disk.endReadErrors();
         else if (!disk.isCrashed) throw error;
       }
@@ -205,7 +205,7 @@ export class StoreNode {
       process.faults.push(error);
     }
     if (this.disk.isCrashed) return this.crash(this.world.random() < 0.5 ? 'kill' : 'power loss');
-    const faults = process.faults.splice(0).filter((fault) => !isPassing(fault));
+    const faults = process.faults.splice(0).filter((fault) => !isTransient(fault));
     for (const fault of faults) if (!isDamage(fault)) throw fault;
     if (faults.length === 0 && !process.mustReopen) return;
     await this.stop();

@@ -10,7 +10,7 @@ import { KeptLock } from '#storage/disk/io/lock/kept-lock';
 import { DiskLogStore } from '#storage/disk/store';
 import type { LogStore } from '#storage/log-store';
 import { logOpened, openLogStore } from '#storage/open';
-import { closedFault, isFailedSync, isPassing } from '#storage/storage-fault';
+import { closedFault, isFailedSync, isTransient } from '#storage/storage-fault';
 import { StoreLease } from './store-lease';
 
 /** Pauses between attempts to reopen without free space or descriptors: half a minute in total. */
@@ -67,7 +67,7 @@ export class StoreOpener {
       try {
         return await this.openOnce();
       } catch (err) {
-        if (!isPassing(err) || isFailedSync(err.cause)) throw err;
+        if (!isTransient(err) || isFailedSync(err.cause)) throw err;
         logEvent(this.logger, 'warn', 'disk.waiting', { err, retryInMs });
       }
       await delay(retryInMs, undefined, { signal: this.stopping }).catch(() => Promise.reject(closedFault()));

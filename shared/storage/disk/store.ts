@@ -58,7 +58,7 @@ import type {
   SnapshotProgress,
 } from '../log-store';
 import { seqOfGeneratedId, seqOfNamed } from '../record-kind';
-import { closedFault, isPassing, storageFault } from '../storage-fault';
+import { closedFault, isTransient, storageFault } from '../storage-fault';
 import { checkExtends } from '../store-identity';
 import type { StoreFiles } from './format/files';
 import { probeDisk } from './format/probe';
@@ -320,7 +320,7 @@ export class DiskLogStore implements LogStore {
   /** An exact drop that is not repeated after a fault that passes. */
   async tryDrop(index: number): Promise<void> {
     await this.dropUpTo(index, true).catch((error: unknown) => {
-      if (!isPassing(error)) throw error;
+      if (!isTransient(error)) throw error;
       this.dropping.blocked = null;
     });
   }

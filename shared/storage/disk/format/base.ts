@@ -14,7 +14,7 @@
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type OutlineFacts, type OutlineView, withoutSupersededTrims } from '#protocol/log/outline';
-import { isOutOfResources, isOutOfSpace, isPassing, unlessDamaged } from '#storage/storage-fault';
+import { isOutOfResources, isOutOfSpace, isTransient, unlessDamaged } from '#storage/storage-fault';
 import { withCheck } from '../io/checked-line';
 import { readSmallFile, replaceSmallFile } from '../io/small-file';
 import { BASE, type StorePlace } from './files';
@@ -117,7 +117,7 @@ export async function keepSpare({ fileSystem, directory }: StorePlace): Promise<
     if (!isChecked(content) || (await fileSystem.readAll(join(directory, SPARE_BASE)))?.equals(content)) return;
     await replaceSmallFile(fileSystem, { directory, name: SPARE_BASE }, content);
   } catch (error) {
-    if (!isPassing(error) && !isOutOfResources(error)) throw error;
+    if (!isTransient(error) && !isOutOfResources(error)) throw error;
   }
 }
 

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import type { ConsumerNames, SavedConsumer } from '#storage/consumer-names';
-import { isPassing, unlessDamaged } from '#storage/storage-fault';
+import { isTransient, unlessDamaged } from '#storage/storage-fault';
 import { checkedLine } from '../io/checked-line';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from '../io/small-file';
 import type { StorePlace } from './files';
@@ -30,7 +30,7 @@ export async function keepDroppedConsumers(
   const found = await fileSystem.readAll(join(directory, name));
   if (found === null ? dropped.length === 0 : found.equals(content)) return;
   await replaceSmallFile(fileSystem, { directory, name }, content).catch((error: unknown) => {
-    if (!isPassing(error)) throw error;
+    if (!isTransient(error)) throw error;
     return removeSmallFile(fileSystem, { directory, name });
   });
 }

@@ -1,5 +1,5 @@
 /** Admits and orders the changes to an open store, and decides which of their faults stop it. */
-import { closedFault, fatalFault, isDamage, isOutOfSpace, isPassing, storageFault } from '#storage/storage-fault';
+import { closedFault, fatalFault, isDamage, isOutOfSpace, isTransient, storageFault } from '#storage/storage-fault';
 import type { StoreFiles } from '../format/files';
 import type { DiskSpace } from '../io/disk-space';
 import type { StoreLock } from '../io/lock/lock';
@@ -65,7 +65,7 @@ export class StoreChanges {
         await (isEssential() ? space.spend(() => change(files)) : change(files));
       } catch (cause) {
         space.recordFault(cause);
-        const fault = isPassing(cause) ? cause : fatalFault(fails, cause);
+        const fault = isTransient(cause) ? cause : fatalFault(fails, cause);
         if (fault.fatal) this.parts.writer.fail(fault);
         throw fault;
       }

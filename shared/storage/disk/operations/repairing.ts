@@ -1,7 +1,7 @@
 /** Runs the repairs of an open store between its other changes: fills holes, rewrites headers, and scrubs. */
 import type { LogRecord } from '#protocol/record';
 import { type Abandonment, ONE_RECORD, type ReadLimits, type ScrubSource } from '#storage/log-store';
-import { damagedFault, isPassing, repairingFault, storageFault } from '#storage/storage-fault';
+import { damagedFault, isTransient, repairingFault, storageFault } from '#storage/storage-fault';
 import { SEGMENT_HEADER_BYTES, type Segment } from '../format/segment';
 import { onUnreadable, Unreadable } from '../io/bad-sectors';
 import type { DiskSpace } from '../io/disk-space';
@@ -72,7 +72,7 @@ export class Repairing {
         );
         report('store.repaired', { what: `the header of ${openSegments.pathOf(segment)}` });
       } catch (error) {
-        if (!isPassing(error)) throw error;
+        if (!isTransient(error)) throw error;
       }
     }
   };
@@ -90,7 +90,8 @@ export class Repairing {
     this.parts.dropping
       .between(() => this.filling.repair())
       .catch((error: unknown) => {
-        if (!isPassing(error) && !this.changes.isClosing) this.changes.failBeside('a hole could not be filled', error);
+        if (!isTransient(error) && !this.changes.isClosing)
+          this.changes.failBeside('a hole could not be filled', error);
       });
   }
 

@@ -13,7 +13,7 @@ import { wholeIndexAt } from '#protocol/log/units';
 import { decodeRecord, type LogRecord, RecordError } from '#protocol/record';
 import type { Abandonment } from '#storage/log-store';
 import { kindOf } from '#storage/record-kind';
-import { isPassing } from '#storage/storage-fault';
+import { isTransient } from '#storage/storage-fault';
 import { encodeGroup, FRAME_HEADER_BYTES, Frame, type KindedRecords, readFrameHeader } from '../format/frame';
 import { type ScanPlace, scanBuffer } from '../format/frame-scan';
 import type { Segment } from '../format/segment';
@@ -47,7 +47,7 @@ export class Filling {
     let refusal: Error | undefined;
     for (const hole of holes.open)
       await this.repairHole(hole).catch((error: unknown) => {
-        if (!isPassing(error)) throw error;
+        if (!isTransient(error)) throw error;
         refusal = error;
       });
     for (const hole of holes.open) await this.findUnit(hole);

@@ -5,7 +5,7 @@
  *   understood behind a hole, and a repair that sets its end aside would forget a trim.
  * - The places of trimmed and of damaged entries, in the runs. No node may have those entries any more.
  */
-import { isOutOfResources, isPassing } from '#storage/storage-fault';
+import { isOutOfResources, isTransient } from '#storage/storage-fault';
 import type { StorePlace } from '../format/files';
 import { controlsOf, readControls, trimmedIndexOf, writeControls } from '../segments/controls';
 import type { StoreParts } from '../store-parts';
@@ -37,7 +37,7 @@ export class Safeguards {
     this.isQueued = true;
     this.last = this.last
       .then(() => this.save(disk))
-      .catch((error) => (isPassing(error) || isOutOfResources(error) ? undefined : this.parts.fail(error)));
+      .catch((error) => (isTransient(error) || isOutOfResources(error) ? undefined : this.parts.fail(error)));
   }
 
   /** Never rejects. */

@@ -13,7 +13,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { LogRecord } from '#protocol/record';
 import type { StorageError } from '#storage/log-store';
-import { fatalFault, isPassing } from '#storage/storage-fault';
+import { fatalFault, isTransient } from '#storage/storage-fault';
 import { type EncodedGroup, encodeGroup, FrameKind, type KindedRecords } from '../format/frame';
 
 /**
@@ -179,7 +179,7 @@ export class GroupWriter {
     try {
       await this.target.truncateAfter(task.after);
     } catch (cause) {
-      if (isPassing(cause)) return pause(TRUNCATE_RETRY_MS);
+      if (isTransient(cause)) return pause(TRUNCATE_RETRY_MS);
       this.fail(fatalFault(`the log could not be truncated after record ${task.after}`, cause));
       return;
     }
@@ -194,14 +194,14 @@ export class GroupWriter {
       await work();
       resolve();
     } catch (cause) {
-      const fault = isPassing(cause) ? cause : fatalFault('the log could not be rearranged', cause);
+      const fault = isTransient(cause) ? cause : fatalFault('the log could not be rearranged', cause);
       if (fault.fatal) this.fail(fault);
       reject(fault);
     }
   }
 
   private refuse(group: readonly Append[], cause: unknown): void {
-    const fault = isPassing(cause) ? cause : fatalFault('the log could not be written', cause);
+    const fault = isTransient(cause) ? cause : fatalFault('the log could not be written', cause);
     if (fault.fatal) this.failure = fault;
     const refused: Task[] = [...group];
     const kept: Task[] = [];
