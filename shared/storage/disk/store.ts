@@ -76,8 +76,8 @@ import { Repairing } from './operations/repairing';
 import { Snapshotting } from './operations/snapshotting';
 import { StoreReads } from './operations/store-reads';
 import { Holes } from './repair/holes';
+import type { DamagedRange } from './segments/damaged-ranges';
 import { TailCache } from './segments/reading/tail-cache';
-import type { Stretch } from './segments/stretches';
 import { GroupWriter } from './segments/writer';
 import { Snapshots } from './snapshots/snapshots';
 import type { StoreParts } from './store-parts';
@@ -92,7 +92,7 @@ export interface DiskLogStoreParts extends StoreParts {
   readonly gatherer: Gatherer;
   readonly onDamage: (error: unknown) => void;
   /** By the open: the holes, and the count of controls.json. */
-  readonly found: { readonly holes: readonly Stretch[]; readonly controlCount: number };
+  readonly found: { readonly holes: readonly DamagedRange[]; readonly controlCount: number };
   /** Whether the log has another node. */
   readonly hasPeers: () => boolean;
   readonly repairWaitMs: number;

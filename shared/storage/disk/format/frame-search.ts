@@ -1,7 +1,7 @@
 /**
  * Finds frames in a segment file without scanning it from its beginning. No record contains the magic
  * of a frame, and each header has its own CRC, its index and the running CRC. So any intact header
- * gives the place behind its frame, unless its sector is misplaced (segments/stretches.ts).
+ * gives the place behind its frame, unless its sector is misplaced (segments/damaged-ranges.ts).
  */
 import type { OpenFile } from '../io/file-system';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, readFrameHeader } from './frame';

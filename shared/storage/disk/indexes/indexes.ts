@@ -22,7 +22,7 @@ import type { LogBase } from '../format/base';
 import { IDS, isUpgraded, STREAMS } from '../format/files';
 import { type Frame, FrameKind, type KindedRecords } from '../format/frame';
 import type { Gatherer } from '../io/gathering/gatherer';
-import type { Stretch } from '../segments/stretches';
+import type { DamagedRange } from '../segments/damaged-ranges';
 import { PlaceIndex, type PlaceIndexOptions, type SavedPlaces } from './place-index';
 import { BlockCache } from './runs/block-cache';
 import type { KeyHash } from './runs/hash';
@@ -139,7 +139,7 @@ export class StoreIndexes implements StreamLookups {
   }
 
   /** Notes records that recovery cannot read. The outline has them already. */
-  skip({ before, after: { index: last }, header }: Stretch): void {
+  skip({ before, after: { index: last }, header }: DamagedRange): void {
     const first = before.index + 1;
     if (this.outline.seqAt(last) === this.outline.seqAt(before.index)) return;
     const only = header?.index === first ? header : null;

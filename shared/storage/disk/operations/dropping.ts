@@ -14,7 +14,7 @@ import type { Checkpoint } from '../indexes/checkpoint';
 import { forgottenIndexOf } from '../indexes/indexes';
 import { hasFiller } from '../io/bad-sectors';
 import type { Holes } from '../repair/holes';
-import type { Stretch } from '../segments/stretches';
+import type { DamagedRange } from '../segments/damaged-ranges';
 import type { StoreParts } from '../store-parts';
 
 /** Appends wait while a piece is copied, so it is no larger than a large group. */
@@ -165,7 +165,7 @@ export class Dropping {
    * The first hole of those that leave the end of this record in doubt. Between two holes whose size
    * no header confirms, the frames may be misplaced.
    */
-  private holeAround(segment: Segment, index: number): Stretch | undefined {
+  private holeAround(segment: Segment, index: number): DamagedRange | undefined {
     const unsized = this.parts.holes.behind(segment).filter(({ before, header }) => header?.index !== before.index + 1);
     return unsized.some(({ after }) => after.index > index)
       ? unsized.find(({ before }) => before.index < index)

@@ -19,8 +19,8 @@ import { type ScanPlace, scanBuffer } from '../format/frame-scan';
 import type { Segment } from '../format/segment';
 import { hasFiller } from '../io/bad-sectors';
 import { type OpenFile, readRange, withFile } from '../io/file-system';
+import { damagedRangesIn, intactParts } from '../segments/damaged-ranges';
 import type { TailCache } from '../segments/reading/tail-cache';
-import { intactParts, stretchesIn } from '../segments/stretches';
 import type { StoreParts } from '../store-parts';
 import type { Holes, OpenHole } from './holes';
 
@@ -115,7 +115,7 @@ export class Filling {
   private async narrow(hole: OpenHole, bytes: Buffer, isOriginal = false): Promise<boolean> {
     const { holes, indexes, patch } = this.parts;
     const { before, after, segment } = hole;
-    const rest = await stretchesIn(bytes, before, after);
+    const rest = await damagedRangesIn(bytes, before, after);
     const parts = intactParts(before, rest, after).flatMap(([from, to]) => {
       const frames = bytes.subarray(from.offset - before.offset, to.offset - before.offset);
       return to.index > from.index ? { from, to, frames, records: recordsIn(frames, from) } : [];

@@ -13,16 +13,16 @@ import { DamagedFrame, type ScanPlace, scanBuffer } from '../format/frame-scan';
 import type { Segment } from '../format/segment';
 import { errorCode, type OpenFile, readRange } from '../io/file-system';
 import { trimmedIndexOf } from '../segments/controls';
+import { type DamagedRange, findDamagedRanges, intactParts } from '../segments/damaged-ranges';
 import { missingFault } from '../segments/patch';
 import { isHole } from '../segments/remedy';
-import { findStretches, intactParts, type Stretch } from '../segments/stretches';
 import type { Between, Pace, SegmentFiles } from '../segments/verifier';
 import type { StoreParts } from '../store-parts';
 
 /** Damage that a second read does not confirm so often in a row needs a reopen. */
 export const REREADS_MAX = 8;
 
-export interface OpenHole extends Stretch {
+export interface OpenHole extends DamagedRange {
   readonly segment: Segment;
   /** The records that have arrived so far, and the point that they follow. */
   copy: LogPoint & { readonly records: readonly LogRecord[] };
@@ -201,27 +201,27 @@ export class Holes {
   }
 
   /** The damage in this file of the segment, beside the known holes. */
-  async newIn(segment: Segment, file: OpenFile): Promise<Stretch[]> {
-    const found: Stretch[] = [];
-    for (const part of this.intactParts(segment)) found.push(...(await findStretches(file, ...part)));
+  async newIn(segment: Segment, file: OpenFile): Promise<DamagedRange[]> {
+    const found: DamagedRange[] = [];
+    for (const part of this.intactParts(segment)) found.push(...(await findDamagedRanges(file, ...part)));
     return found;
   }
 
-  add(found: readonly Stretch[]): void {
+  add(found: readonly DamagedRange[]): void {
     const { log, outline, report, onFound } = this.parts;
     if (found.length === 0) return;
     this.replace([], found);
-    for (const stretch of found) {
-      const [index, { offset }] = [stretch.before.index + 1, stretch.before];
+    for (const range of found) {
+      const [index, { offset }] = [range.before.index + 1, range.before];
       const where = `record ${index} (seq ${outline.seqAt(index)}) at byte ${offset} of ${log.segmentOf(index).name}`;
-      report('store.record-damaged', { what: `${this.describe(stretch)}, from ${where}` });
+      report('store.record-damaged', { what: `${this.describe(range)}, from ${where}` });
     }
     onFound();
   }
 
-  replace(old: readonly OpenHole[], stretches: readonly Stretch[]): OpenHole[] {
+  replace(old: readonly OpenHole[], ranges: readonly DamagedRange[]): OpenHole[] {
     const { log, invalidateReads } = this.parts;
-    const added = stretches.map(({ before, after, header }) => {
+    const added = ranges.map(({ before, after, header }) => {
       return { before, after, header, segment: log.segmentOf(after.index), copy: { ...before, records: [] } };
     });
     const kept = this.known.filter((hole) => !old.includes(hole));
@@ -242,7 +242,7 @@ export class Holes {
     return this.open.find(({ before, after }) => before.index < index && index <= after.index);
   }
 
-  describe({ before, after }: Pick<Stretch, 'before' | 'after'>): string {
+  describe({ before, after }: Pick<DamagedRange, 'before' | 'after'>): string {
     const { outline } = this.parts;
     const [first, last] = [outline.seqAt(before.index) + 1, outline.seqAt(after.index)];
     if (first > last) return `the control record after entry ${last}`;
@@ -260,8 +260,8 @@ export class Holes {
     this.forgetPoints(segment);
     invalidateReads();
     const { commit } = files.hardState;
-    const holes = found.filter((stretch, at) => isHole(stretch, { commit, otherHoles: this.open.length + at }));
-    const other = found.find((stretch) => !holes.includes(stretch));
+    const holes = found.filter((range, at) => isHole(range, { commit, otherHoles: this.open.length + at }));
+    const other = found.find((range) => !holes.includes(range));
     this.add(holes);
     if (other === undefined) return;
     // The bytes are read again to name the cause. If the sector is erratic, this read may find no fault.

@@ -13,7 +13,7 @@ import { nullIfMissing } from '#process/system-error';
 import type { LogBase } from '../format/base';
 import { IDS, isUpgraded, STREAMS, type StorePlace } from '../format/files';
 import { markDamaged } from '../indexes/runs/damage-marks';
-import { encodeTrailer, Run, runName, SALT_LENGTH, type Stretch, stretchOf } from '../indexes/runs/run';
+import { encodeTrailer, type RecordRange, Run, rangeOf, runName, SALT_LENGTH } from '../indexes/runs/run';
 import { TEMPORARY_RUN } from '../indexes/runs/run-writer';
 import { placeOf } from '../set-aside/folder';
 import { type RunOwner, repairRun, writePlaceholder } from './repair-run';
@@ -52,10 +52,10 @@ async function repairIndex(
   if (neededTo > 0) await fileSystem.makeDirectory(directory);
   const names = await fileSystem.list(directory).catch(nullIfMissing);
   if (names === null) return [];
-  const stretches = names.flatMap((name) => stretchOf(name) ?? []).sort((a, b) => a.from - b.from || b.to - a.to);
+  const ranges = names.flatMap((name) => rangeOf(name) ?? []).sort((a, b) => a.from - b.from || b.to - a.to);
   const stamps: RunStamp[] = [];
   for (let from = 1; from <= keptTo; ) {
-    const run = await runFrom(folder, owner, { stretches, from, neededTo });
+    const run = await runFrom(folder, owner, { ranges, from, neededTo });
     if (run === null) break;
     try {
       const block = await run.firstDamagedBlock();
@@ -70,7 +70,7 @@ async function repairIndex(
     }
   }
   for (const name of await fileSystem.list(directory)) {
-    const isSpare = (stretchOf(name) !== null || TEMPORARY_RUN.test(name)) && !stamps.some(({ path }) => path === name);
+    const isSpare = (rangeOf(name) !== null || TEMPORARY_RUN.test(name)) && !stamps.some(({ path }) => path === name);
     if (isSpare) await fileSystem.remove(join(directory, name));
   }
   await fileSystem.syncDirectory(directory);
@@ -82,33 +82,32 @@ async function runFrom(
   folder: StorePlace,
   owner: RunOwner,
   {
-    stretches,
+    ranges,
     from,
     neededTo,
-  }: { readonly stretches: readonly Stretch[]; readonly from: number; readonly neededTo: number },
+  }: { readonly ranges: readonly RecordRange[]; readonly from: number; readonly neededTo: number },
 ): Promise<Run | null> {
   const { fileSystem, directory } = folder;
-  for (const stretch of stretches.filter((each) => each.from === from)) {
-    const path = join(directory, runName(stretch));
+  for (const range of ranges.filter((each) => each.from === from)) {
+    const path = join(directory, runName(range));
     const run =
-      (await openRun(folder, stretch)) ??
-      ((await repairRun(folder, stretch, owner)) ? await openRun(folder, stretch) : null);
+      (await openRun(folder, range)) ?? ((await repairRun(folder, range, owner)) ? await openRun(folder, range) : null);
     if (run?.trailer.salt === owner.salt) return run;
     await run?.close();
     await fileSystem.rename(path, `${path}.unreadable`);
   }
   if (from > neededTo) return null;
-  const stretch = {
+  const range = {
     from,
-    to: Math.min(neededTo, (stretches.find((each) => each.from > from)?.from ?? neededTo + 1) - 1),
+    to: Math.min(neededTo, (ranges.find((each) => each.from > from)?.from ?? neededTo + 1) - 1),
   };
-  await writePlaceholder(folder, stretch, owner);
-  const placeholder = await openRun(folder, stretch);
-  if (placeholder === null) throw new Error(`${runName(stretch)} failed verification after writing`);
+  await writePlaceholder(folder, range, owner);
+  const placeholder = await openRun(folder, range);
+  if (placeholder === null) throw new Error(`${runName(range)} failed verification after writing`);
   return placeholder;
 }
 
-async function openRun({ fileSystem, directory }: StorePlace, stretch: Stretch): Promise<Run | null> {
-  const name = runName(stretch);
+async function openRun({ fileSystem, directory }: StorePlace, range: RecordRange): Promise<Run | null> {
+  const name = runName(range);
   return Run.open(await fileSystem.open(join(directory, name), 'read'), name, null);
 }

@@ -11,8 +11,8 @@ import {
   encodeFences,
   encodeTrailer,
   isBlockIntact,
+  type RecordRange,
   runName,
-  type Stretch,
   TRAILER_BYTES,
 } from '../indexes/runs/run';
 import { levelOf } from '../indexes/runs/runs';
@@ -29,10 +29,10 @@ export interface RunOwner {
  */
 export async function repairRun(
   { fileSystem, directory }: StorePlace,
-  stretch: Stretch,
+  range: RecordRange,
   owner: RunOwner,
 ): Promise<boolean> {
-  return withFile(fileSystem.open(join(directory, runName(stretch)), 'write'), async (file) => {
+  return withFile(fileSystem.open(join(directory, runName(range)), 'write'), async (file) => {
     const size = await file.size();
     const highs: number[] = [];
     const count = await readPlaces(file, (block, at) => void (at === 0 && highs.push(highAt(block, at))));
@@ -43,12 +43,12 @@ export async function repairRun(
     const stored = decodeTrailer(await readRange(file, size - TRAILER_BYTES, TRAILER_BYTES));
     const hasFences =
       count === 0 ? filterBytes === filterBytesFor(0) : fences.equals(await readRange(file, offset, fences.length));
-    if (stored === null ? !hasFences : stored.count !== count || stored.from !== stretch.from || stored.to < stretch.to)
+    if (stored === null ? !hasFences : stored.count !== count || stored.from !== range.from || stored.to < range.to)
       return false;
     const filter = new BloomFilter(Buffer.alloc(filterBytes));
     await readPlaces(file, (block, at) => filter.add(highAt(block, at), lowAt(block, at)));
     const memory = Buffer.concat([fences, filter.bytes]);
-    const facts = stored ?? { ...owner, ...stretch, count, level: levelOf(count) };
+    const facts = stored ?? { ...owner, ...range, count, level: levelOf(count) };
     await file.write(
       Buffer.concat([memory, encodeTrailer({ ...facts, filterBytes, memoryCrc: crc32(memory) })]),
       offset,
@@ -64,14 +64,14 @@ export async function repairRun(
  */
 export async function writePlaceholder(
   { fileSystem, directory }: StorePlace,
-  stretch: Stretch,
+  range: RecordRange,
   owner: RunOwner,
 ): Promise<void> {
   const filter = Buffer.alloc(filterBytesFor(1), 0xff);
   const memory = Buffer.concat([encodeFences([0]), filter]);
-  const facts = { ...owner, ...stretch, count: 1, level: 0, filterBytes: filter.length, memoryCrc: crc32(memory) };
+  const facts = { ...owner, ...range, count: 1, level: 0, filterBytes: filter.length, memoryCrc: crc32(memory) };
   const content = Buffer.concat([Buffer.alloc(BLOCK_BYTES), memory, encodeTrailer(facts)]);
-  const names = { directory, temporary: 'new.run', name: runName(stretch) };
+  const names = { directory, temporary: 'new.run', name: runName(range) };
   await writeFileAs(fileSystem, names, (file) => file.write(content, 0));
 }
 

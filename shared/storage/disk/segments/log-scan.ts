@@ -17,8 +17,8 @@ import type { SyncedUpTo } from '../format/sync-marker';
 import { hasUnwrittenSector, judgeTail } from '../format/tail-verdict';
 import { type OpenFile, readRange, withFile } from '../io/file-system';
 import { bridgeHole, type KnownControls } from './controls';
+import { type DamagedRange, type FramesEnd, findDamagedRanges, seqBefore } from './damaged-ranges';
 import { isHole } from './remedy';
-import { type FramesEnd, findStretches, type Stretch, seqBefore } from './stretches';
 
 /** Progress of the verification: records so far, and bytes of the segment files. */
 export interface ScanProgress {
@@ -59,7 +59,7 @@ export interface ScanParams extends StorePlace {
   readonly controls?: KnownControls;
   /** Receives each record once the outline has it. Throws to make it a fault. */
   readonly onFrame: (frame: Frame, segment: Segment) => void;
-  readonly onHole?: (hole: Stretch, segment: Segment) => void;
+  readonly onHole?: (hole: DamagedRange, segment: Segment) => void;
   /** Returns whether the scan is to pass the fault, if it can. */
   readonly onFault: (fault: LogFault) => boolean;
   /** Awaited between chunks of some MiB. */
@@ -84,7 +84,7 @@ export class LogScan {
   /** Each ends with its last record or hole. */
   readonly segments: Segment[];
   /** Ascending. */
-  readonly holes: Stretch[] = [];
+  readonly holes: DamagedRange[] = [];
   /** Of the segments whose header is intact. */
   readonly storeIds = new Set<string>();
   readonly bytesTotal: number;
@@ -92,7 +92,7 @@ export class LogScan {
   tornBytes = 0;
   private bytesBefore = 0;
   /** Those of the segment that is being scanned. */
-  private stretches: readonly Stretch[] = [];
+  private ranges: readonly DamagedRange[] = [];
 
   constructor(private readonly params: ScanParams) {
     this.segments = [...(params.covered ?? [])];
@@ -183,21 +183,21 @@ export class LogScan {
   }
 
   /** Continues the outline over the damage behind `before`. Null, and no change, unless that is a hole. */
-  private async skipHole(file: OpenFile, before: ScanPlace, end: SegmentEnd): Promise<Stretch | null> {
+  private async skipHole(file: OpenFile, before: ScanPlace, end: SegmentEnd): Promise<DamagedRange | null> {
     const { outline, commit, controls } = this.params;
     if (controls === undefined || before.index >= commit) return null;
-    const isHere = (each: Stretch): boolean => each.before.index === before.index;
-    if (!this.stretches.some(isHere)) this.stretches = await findStretches(file, before, end);
-    const stretch = this.stretches.find(isHere);
-    if (stretch === undefined || !isHole(stretch, { commit, otherHoles: this.holes.length })) return null;
-    const { after, header } = stretch;
+    const isHere = (each: DamagedRange): boolean => each.before.index === before.index;
+    if (!this.ranges.some(isHere)) this.ranges = await findDamagedRanges(file, before, end);
+    const range = this.ranges.find(isHere);
+    if (range === undefined || !isHole(range, { commit, otherHoles: this.holes.length })) return null;
+    const { after, header } = range;
     const seq = header === null ? end.seq : header.index === after.index ? header.seq : seqBefore(header);
     if (!bridgeHole(outline, { index: after.index, seq }, controls)) {
       outline.truncateAfter(before.index);
       return null;
     }
-    this.holes.push(stretch);
-    return stretch;
+    this.holes.push(range);
+    return range;
   }
 
   /** What the next segment, or else the marker, tells of the end of this one. */

@@ -7,7 +7,7 @@
  * - Otherwise a *set-aside*: the log ends before the damage, and the rest moves to a folder (repair/plan.ts).
  *   The store gets a new id, because it may have acknowledged what it now lacks.
  */
-import type { Stretch } from './stretches';
+import type { DamagedRange } from './damaged-ranges';
 
 /** A disk with more is failing, and gets the repair that counts towards replacing it. */
 export const HOLES_MAX = 1_024;
@@ -25,7 +25,10 @@ interface DamagedStore {
 }
 
 /** `commit`: the saved commit index. The control records in the stretch have to be known too. */
-export function isHole({ before, after }: Stretch, store: Readonly<Record<'commit' | 'otherHoles', number>>): boolean {
+export function isHole(
+  { before, after }: DamagedRange,
+  store: Readonly<Record<'commit' | 'otherHoles', number>>,
+): boolean {
   return after.index <= store.commit && after.offset - before.offset <= HOLE_BYTES_MAX && store.otherHoles < HOLES_MAX;
 }
 

@@ -18,8 +18,8 @@ import { onUnreadable } from '../io/bad-sectors';
 import { type OpenFile, withFile } from '../io/file-system';
 import { openDirectory, readSmallFile, replaceSmallFile } from '../io/small-file';
 import { nextFolderName, placeOf } from '../set-aside/folder';
+import { type DamagedRange, intactParts } from './damaged-ranges';
 import { rewriteFile } from './rewrite';
-import { intactParts, type Stretch } from './stretches';
 
 const NOTE = 'split.json';
 /** A segment that is being written. */
@@ -39,7 +39,7 @@ export interface Piece {
   readonly segment: Segment;
   readonly at: ScanPlace;
   /** Ascending. Their bytes move as they are. */
-  readonly holes: readonly Stretch[];
+  readonly holes: readonly DamagedRange[];
 }
 
 interface SplitPlace extends StorePlace {

@@ -17,13 +17,13 @@ import {
   encodeFences,
   encodeTrailer,
   type HashRange,
+  type RecordRange,
   Run,
   runName,
-  type Stretch,
 } from './run';
 
 /** What a run is to be. */
-export interface RunPlan extends Stretch {
+export interface RunPlan extends RecordRange {
   readonly storeId: string;
   readonly salt: string;
   readonly level: number;

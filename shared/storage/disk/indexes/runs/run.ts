@@ -55,7 +55,7 @@ const FILTER_CHUNK_BYTES = 1024 * 1024;
 const UNFILTERED_SHARE = 4;
 
 /** The range of indexes that a run answers for, both ends inclusive. */
-export interface Stretch {
+export interface RecordRange {
   readonly from: number;
   readonly to: number;
 }
@@ -68,7 +68,7 @@ export interface HashRange {
 
 export const ALL_HASHES: HashRange = { from: 0, end: 2 ** 48 };
 
-interface RunTrailer extends Stretch {
+interface RunTrailer extends RecordRange {
   /** The store that wrote it, whose records its indexes are of. */
   readonly storeId: string;
   /** Of the hashes: see hash.ts. */
@@ -82,12 +82,12 @@ interface RunTrailer extends Stretch {
 }
 
 /** File name of the run of this range. */
-export function runName({ from, to }: Stretch): string {
+export function runName({ from, to }: RecordRange): string {
   return `${String(from).padStart(16, '0')}-${String(to).padStart(16, '0')}.ids`;
 }
 
 /** The range in a run's file name; null when the name is not that of a run. */
-export function stretchOf(name: string): Stretch | null {
+export function rangeOf(name: string): RecordRange | null {
   const match = NAME.exec(name);
   return match === null ? null : { from: Number(match[1]), to: Number(match[2]) };
 }
@@ -172,7 +172,7 @@ export class Run {
    * End of the range in the file's name: the last index that the run will answer for after a crash.
    */
   get savedTo(): number {
-    return stretchOf(this.name)?.to ?? this.trailer.to;
+    return rangeOf(this.name)?.to ?? this.trailer.to;
   }
 
   get from(): number {
@@ -341,9 +341,9 @@ export class Run {
     const bytes = Buffer.alloc(TRAILER_BYTES);
     await file.read(bytes, Math.max(size - TRAILER_BYTES, 0));
     const trailer = decodeTrailer(bytes);
-    const stretch = stretchOf(name);
-    if (trailer === null || stretch === null || trailer.storeId !== (storeId ?? trailer.storeId)) return null;
-    if (stretch.from !== trailer.from || stretch.to > trailer.to) return null;
+    const range = rangeOf(name);
+    if (trailer === null || range === null || trailer.storeId !== (storeId ?? trailer.storeId)) return null;
+    if (range.from !== trailer.from || range.to > trailer.to) return null;
     const blocks = Math.ceil(trailer.count / ENTRIES_PER_BLOCK);
     const memoryBytes = blocks * FENCE_BYTES + trailer.filterBytes;
     if (size !== blocks * BLOCK_BYTES + memoryBytes + TRAILER_BYTES) return null;

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import type { StorePlace } from '#storage/disk/format/files';
-import { Run, stretchOf } from './run';
+import { Run, rangeOf } from './run';
 import { TEMPORARY_RUN } from './run-writer';
 
 /** Places in memory that become a run: 400 kB, and as many entries to parse at open. */
@@ -33,7 +33,7 @@ export async function openRuns(
   lazyFrom?: number,
 ): Promise<FoundRuns> {
   const all = (await fileSystem.list(directory).catch(nullIfMissing)) ?? [];
-  const names = all.filter((name) => stretchOf(name) !== null || TEMPORARY_RUN.test(name));
+  const names = all.filter((name) => rangeOf(name) !== null || TEMPORARY_RUN.test(name));
   const runs: Run[] = [];
   const unusable: string[] = [];
   // Of several runs with the same start, the longest is the merged one.
@@ -60,7 +60,7 @@ export async function idsUpTo(place: StorePlace, storeId: string | null): Promis
 
 /** First index of the run's stretch; −1 for a leftover file. */
 function fromOf(name: string): number {
-  return stretchOf(name)?.from ?? -1;
+  return rangeOf(name)?.from ?? -1;
 }
 
 /** The level that a run of so many ids has by merges. */

@@ -12,7 +12,7 @@ import { type OpenFile, readRange } from '../io/file-system';
 import type { Between } from './verifier';
 
 /** Consecutive frames that cannot be verified, between two known checksums. */
-export interface Stretch {
+export interface DamagedRange {
   readonly before: ScanPlace;
   readonly after: ScanPlace;
   /** The first intact header: that of its last frame, or of the next one. Null: it reaches the end. */
@@ -39,12 +39,12 @@ const FRAME_BYTES_MIN = FRAME_HEADER_BYTES + 20;
 const TURN_BYTES = 1024 * 1024;
 
 /** Ascending. Damage that no checksum follows is left out. Rejects with the system error. */
-export async function findStretches(file: OpenFile, start: ScanPlace, end: FramesEnd): Promise<Stretch[]> {
-  return stretchesIn(await readRange(file, start.offset, end.offset - start.offset), start, end);
+export async function findDamagedRanges(file: OpenFile, start: ScanPlace, end: FramesEnd): Promise<DamagedRange[]> {
+  return damagedRangesIn(await readRange(file, start.offset, end.offset - start.offset), start, end);
 }
 
-/** As `findStretches`, with the bytes from `start` to `end`. */
-export async function stretchesIn(bytes: Buffer, start: ScanPlace, end: FramesEnd): Promise<Stretch[]> {
+/** As `findDamagedRanges`, with the bytes from `start` to `end`. */
+export async function damagedRangesIn(bytes: Buffer, start: ScanPlace, end: FramesEnd): Promise<DamagedRange[]> {
   const chains = await findChains(bytes, start, end);
   const { running } = end;
   const longest = bestBefore(chains, null) as Chain;
@@ -54,19 +54,19 @@ export async function stretchesIn(bytes: Buffer, start: ScanPlace, end: FramesEn
   const whole = chains.find((each) => each.end.offset === end.offset && each.end.running === running);
   const cut = whole !== undefined || isOpen ? null : bestBefore(chains, end);
   let chain = whole ?? cut ?? longest;
-  const stretches: Stretch[] = [];
+  const ranges: DamagedRange[] = [];
   if (running !== undefined && cut !== null && cut.end.index < end.index)
-    stretches.push({ before: cut.end, after: { ...end, running }, header: null });
+    ranges.push({ before: cut.end, after: { ...end, running }, header: null });
   for (; chain.previous !== null && chain.header !== null; chain = chain.previous) {
     const [before, header] = [chain.previous.end, chain.header];
-    stretches.push({ before, after: endOf(bytes.subarray(before.offset - start.offset), before, header), header });
+    ranges.push({ before, after: endOf(bytes.subarray(before.offset - start.offset), before, header), header });
   }
-  return stretches.reverse();
+  return ranges.reverse();
 }
 
 /** What lies before, between and behind the ascending stretches; a part may be empty. */
-export function intactParts(start: ScanPlace, stretches: readonly Stretch[], end: ScanPlace): Between[] {
-  return [start, ...stretches.map(({ after }) => after)].map((from, at) => [from, stretches[at]?.before ?? end]);
+export function intactParts(start: ScanPlace, ranges: readonly DamagedRange[], end: ScanPlace): Between[] {
+  return [start, ...ranges.map(({ after }) => after)].map((from, at) => [from, ranges[at]?.before ?? end]);
 }
 
 /** Seq of the last entry before a frame. */
