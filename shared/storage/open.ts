@@ -146,7 +146,7 @@ export function logOpened(logger: Logger, store: LogStore, report: OpenReport): 
 }
 
 /**
- * Opens the store, and repairs it as disk/segments/remedy.ts decides.
+ * Opens the store, and repairs it as disk/segments/damage-policy.ts decides.
  * Rejects with a `StorageError`: `locked`, `full`, `failed`,
  * `unknown-format`, `unfinished`; or with a `ForeignStoreError`.
  */

@@ -13,9 +13,9 @@ import { DamagedFrame, type ScanPlace, scanBuffer } from '../format/frame-scan';
 import type { Segment } from '../format/segment';
 import { errorCode, type OpenFile, readRange } from '../io/file-system';
 import { trimmedIndexOf } from '../segments/controls';
+import { isHole } from '../segments/damage-policy';
 import { type DamagedRange, findDamagedRanges, intactParts } from '../segments/damaged-ranges';
 import { missingFault } from '../segments/patch';
-import { isHole } from '../segments/remedy';
 import type { Between, Pace, SegmentFiles } from '../segments/verifier';
 import type { StoreParts } from '../store-parts';
 

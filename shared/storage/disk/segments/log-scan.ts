@@ -17,8 +17,8 @@ import type { SyncedUpTo } from '../format/sync-marker';
 import { hasUnwrittenSector, judgeTail } from '../format/tail-verdict';
 import { type OpenFile, readRange, withFile } from '../io/file-system';
 import { bridgeHole, type KnownControls } from './controls';
+import { isHole } from './damage-policy';
 import { type DamagedRange, type FramesEnd, findDamagedRanges, seqBefore } from './damaged-ranges';
-import { isHole } from './remedy';
 
 /** Progress of the verification: records so far, and bytes of the segment files. */
 export interface ScanProgress {
