@@ -46,7 +46,7 @@ async function newestConfiguration(folders: readonly string[]): Promise<MembersC
 }
 
 async function savedControls(directory: string): Promise<OutlineFacts['controls']> {
-  const place = { fileSystem: nodeFileSystem, directory };
-  const { controls } = await readControls(place, (await readManifest(place))?.storeId ?? '');
-  return [...(await readBase(place)).outline.controls, ...controls];
+  const location = { fileSystem: nodeFileSystem, directory };
+  const { controls } = await readControls(location, (await readManifest(location))?.storeId ?? '');
+  return [...(await readBase(location)).outline.controls, ...controls];
 }

@@ -12,7 +12,7 @@ import { removeSmallFile, replaceSmallFile } from './disk/io/small-file';
 
 const BEGIN = 'begin';
 
-interface Place {
+interface StoreLocation {
   readonly fileSystem: FileSystem;
   readonly directory: string;
 }
@@ -21,7 +21,7 @@ interface Place {
  * Resolves with whether the folder holds the permission. Looks at the file's name only: the file is
  * written as a whole or not at all. Rejects with the system error when the file cannot be read.
  */
-export async function hasBeginPermission({ fileSystem, directory }: Place): Promise<boolean> {
+export async function hasBeginPermission({ fileSystem, directory }: StoreLocation): Promise<boolean> {
   return (await fileSystem.readAll(join(directory, BEGIN))) !== null;
 }
 
@@ -29,7 +29,7 @@ export async function hasBeginPermission({ fileSystem, directory }: Place): Prom
  * Writes the permission durably; one that exists is replaced. Rejects with a `StorageError`
  * (`full`, `failed`).
  */
-export function createBeginPermission({ fileSystem, directory }: Place): Promise<void> {
+export function createBeginPermission({ fileSystem, directory }: StoreLocation): Promise<void> {
   return replaceSmallFile(fileSystem, { directory, name: BEGIN }, { mayBegin: 'one log' });
 }
 
@@ -38,6 +38,6 @@ export function createBeginPermission({ fileSystem, directory }: Place): Promise
  * survives a power loss. Rejects with a `StorageError` `full` when no descriptor is free, otherwise
  * with the system error of the file operation.
  */
-export function removeBeginPermission({ fileSystem, directory }: Place): Promise<void> {
+export function removeBeginPermission({ fileSystem, directory }: StoreLocation): Promise<void> {
   return removeSmallFile(fileSystem, { directory, name: BEGIN });
 }

@@ -3,9 +3,9 @@ import { crc32 } from 'node:zlib';
 import { nullIfMissing } from '#process/system-error';
 import type { Identity } from '#protocol/identity';
 import { decodeRecord } from '#protocol/record';
-import type { StorePlace } from './disk/format/files';
+import type { StoreLocation } from './disk/format/files';
 import { type Frame, FrameKind } from './disk/format/frame';
-import { formerLogIn, placeOf, readNote, setAsideAmong } from './disk/set-aside/folder';
+import { formerLogIn, locationOf, readNote, setAsideAmong } from './disk/set-aside/folder';
 import { framesOf } from './disk/set-aside/frames';
 import { lossOf } from './disk/set-aside/keeper';
 import { loadSegment, segmentsAmong } from './disk/set-aside/parts';
@@ -29,7 +29,7 @@ export interface Unreached {
 }
 
 /** A folder with segments, and the log that they are of. */
-type Source = StorePlace & { readonly log: Identity | null; isUnreadable?: true };
+type Source = StoreLocation & { readonly log: Identity | null; isUnreadable?: true };
 
 /** A frame with an intact header. */
 interface Found extends Pick<Frame, 'index' | 'epoch' | 'seq' | 'kind' | 'running' | 'bytes' | 'isIntact'> {
@@ -40,12 +40,12 @@ interface Found extends Pick<Frame, 'index' | 'epoch' | 'seq' | 'kind' | 'runnin
  * Hands over, once each, the retained entries behind the damage and those of set-aside folders that the log
  * has not caught up with. Resolves with the losses that these folders stand for.
  */
-export async function inspectUnreached(place: StorePlace, unreached: Unreached): Promise<string[]> {
+export async function inspectUnreached(location: StoreLocation, unreached: Unreached): Promise<string[]> {
   const { own, log, isDamaged, takeEntries } = unreached;
-  const sources: Source[] = isDamaged ? [{ ...place, log }] : [];
+  const sources: Source[] = isDamaged ? [{ ...location, log }] : [];
   const losses: string[] = [];
-  for (const name of setAsideAmong(await place.fileSystem.list(place.directory))) {
-    const folder = placeOf(place, name);
+  for (const name of setAsideAmong(await location.fileSystem.list(location.directory))) {
+    const folder = locationOf(location, name);
     const note = await readNote(folder);
     // A running node may remove a folder meanwhile.
     const former = note ?? (takeEntries && (await formerLogIn(folder).catch(nullIfMissing)));

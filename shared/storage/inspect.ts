@@ -26,7 +26,7 @@ import {
   readHardState,
   readManifest,
   STREAMS,
-  type StorePlace,
+  type StoreLocation,
 } from './disk/format/files';
 import { firstIndexOf } from './disk/format/segment';
 import { NOTHING_SYNCED, readSynced, type SyncedUpTo } from './disk/format/sync-marker';
@@ -125,7 +125,7 @@ export async function inspectStore(
   directory: string,
   takeEntries: TakeEntries | null = null,
 ): Promise<Inspection | null> {
-  const place = { fileSystem: toleratingBadSectors(fileSystem), directory };
+  const location = { fileSystem: toleratingBadSectors(fileSystem), directory };
   const takeNew = takeEntries && withoutRepeats(takeEntries);
   for (let scans = 1, previous = ''; ; scans += 1) {
     const isFinal = (fault: string): boolean => {
@@ -135,13 +135,13 @@ export async function inspectStore(
     };
     const names = await fileSystem.list(directory).catch(nullIfMissing);
     if (names === null) return null;
-    const scan = await new Inspector(place, takeNew).run(names).catch((error: unknown) => {
+    const scan = await new Inspector(location, takeNew).run(names).catch((error: unknown) => {
       if (systemErrorCode(error) !== 'ENOENT' || isFinal(String(error))) throw error;
       return undefined;
     });
     if (scan === null) return null;
     if (scan === undefined || (scan.found.damages.length > 0 && !isFinal(JSON.stringify(scan.found.damages)))) continue;
-    return { ...scan.found, losses: await inspectUnreached(place, { ...scan.reached, takeEntries }) };
+    return { ...scan.found, losses: await inspectUnreached(location, { ...scan.reached, takeEntries }) };
   }
 }
 
@@ -166,40 +166,40 @@ class Inspector {
   private readonly damages: DamageFound[] = [];
 
   constructor(
-    private readonly place: StorePlace,
+    private readonly location: StoreLocation,
     private readonly takeEntries: TakeEntries | null,
   ) {}
 
   async run(names: readonly string[]): Promise<Scan | null> {
-    const { fileSystem, directory } = this.place;
-    const base = (await this.unlessDamaged(readBase(this.place), BASE)) ?? NO_BASE;
+    const { fileSystem, directory } = this.location;
+    const base = (await this.unlessDamaged(readBase(this.location), BASE)) ?? NO_BASE;
     const baseIndex = base.outline.lastIndex;
     // What a crash has left of dropped segments is removed by the next open.
     const segments = names.filter((name) => (firstIndexOf(name) ?? 0) > baseIndex).sort();
-    const salvage = (await this.unlessDamaged(readSalvage(this.place), 'salvage.json')) ?? (await this.repair());
-    const manifest = await this.unlessDamaged(readManifest(this.place), MANIFEST);
-    if ((await readRestoreNote(this.place))?.log === null)
+    const salvage = (await this.unlessDamaged(readSalvage(this.location), 'salvage.json')) ?? (await this.repair());
+    const manifest = await this.unlessDamaged(readManifest(this.location), MANIFEST);
+    if ((await readRestoreNote(this.location))?.log === null)
       this.damage({ file: directory, what: 'a restore into it has not finished' });
     const isStore = names.includes(MANIFEST) || segmentsAmong(names).length > 0 || names.includes('salvage.json');
     if (!isStore) return null;
     if (!names.includes(MANIFEST) && salvage === null) this.damage({ file: MANIFEST, what: 'it is missing' });
-    const hardState = await this.unlessDamaged(readHardState(this.place), 'promise.json');
+    const hardState = await this.unlessDamaged(readHardState(this.location), 'promise.json');
     // Read before the segments, so that the records of a running node up to the marker are there.
     const synced = (await readSynced(fileSystem, join(directory, MARKER))) ?? NOTHING_SYNCED;
     const commit = hardState?.commit ?? 0;
     const log = manifest?.log ?? salvage?.kept.log ?? null;
-    const { controls } = await readControls(this.place, manifest?.storeId ?? '');
+    const { controls } = await readControls(this.location, manifest?.storeId ?? '');
     const first = controls.reduce(
       (seq, { control }) => (control.control === 'trim' ? Math.max(seq, control.first) : seq),
       hardState?.trimmed?.log === log ? hardState.trimmed.first : 1,
     );
-    const walked = await walkLog(this.place, segments, {
+    const walked = await walkLog(this.location, segments, {
       first,
       commit,
       storeId: manifest?.storeId ?? null,
       synced,
       base,
-      split: await readSplit(this.place),
+      split: await readSplit(this.location),
       takeEntries: this.takeEntries,
       damage: (found) => this.damage(found),
     });
@@ -234,10 +234,10 @@ class Inspector {
       segments: segments.length,
       tornBytes: walked.tornBytes,
       damages: this.damages.map((found) => (found.record === null ? found : { ...found, seq: outline.lastSeq + 1 })),
-      checkpoint: storeId === null ? null : ((await readCheckpoint(this.place, storeId))?.outline.lastIndex ?? null),
+      checkpoint: storeId === null ? null : ((await readCheckpoint(this.location, storeId))?.outline.lastIndex ?? null),
       salvage: salvage === null ? null : withoutKept(salvage),
-      hasBeginPermission: await hasBeginPermission(this.place),
-      isRenewalAsked: await isRenewalAsked(this.place),
+      hasBeginPermission: await hasBeginPermission(this.location),
+      isRenewalAsked: await isRenewalAsked(this.location),
       runningPid: await this.runningPid(),
       setAside: setAsideAmong(names),
     };
@@ -245,7 +245,7 @@ class Inspector {
   }
 
   private async repair(): Promise<Salvage | null> {
-    const plan = await readRepair(this.place);
+    const plan = await readRepair(this.location);
     if (plan === null) return null;
     const { why, note, folder, manifest, promised: hardState } = plan;
     return { phase: 'moving', why, what: note.what, folder, kept: { ...manifest, promised: hardState } };
@@ -269,12 +269,12 @@ class Inspector {
       outline.lastIndex < synced.index
         ? `the log ends at record ${outline.lastIndex}, but up to record ${synced.index} was durable`
         : `the log ends at record ${outline.lastIndex}, but record ${commit} was known to be committed`;
-    this.damage({ file: this.place.directory, record, what });
+    this.damage({ file: this.location.directory, record, what });
   }
 
   /** The ids and stream versions of entries that were dropped are nowhere else. */
   private async checkIndex(folder: string, baseIndex: number, storeId: string | null): Promise<void> {
-    const { fileSystem, directory } = this.place;
+    const { fileSystem, directory } = this.location;
     const known =
       (await idsUpTo({ fileSystem, directory: join(directory, folder) }, storeId).catch(nullIfMissing)) ?? 0;
     for (const { from, block } of await readMarks({ fileSystem, directory: join(directory, folder) }))
@@ -302,7 +302,7 @@ class Inspector {
   }
 
   private async runningPid(): Promise<number | null> {
-    const lock = await this.place.fileSystem.readAll(join(this.place.directory, 'lock'));
+    const lock = await this.location.fileSystem.readAll(join(this.location.directory, 'lock'));
     return lock === null ? null : runningHolderOf(lock.toString());
   }
 }

@@ -7,7 +7,7 @@ import type { Part } from '#protocol/entry';
 import { LogOutline } from '#protocol/log/outline';
 import { entryOf, type Voter } from '#protocol/record';
 import { type LogBase, pointOf } from './disk/format/base';
-import type { StorePlace } from './disk/format/files';
+import type { StoreLocation } from './disk/format/files';
 import { FrameKind } from './disk/format/frame';
 import { type OpenFile, withOperations } from './disk/io/file-system';
 import { LogScan, type ScanParams } from './disk/segments/log-scan';
@@ -70,8 +70,12 @@ interface WalkOptions extends Pick<ScanParams, 'storeId' | 'synced' | 'commit'> 
 }
 
 /** Scans the segments up to the first fault. */
-export async function walkLog(place: StorePlace, names: readonly string[], options: WalkOptions): Promise<Walked> {
-  const { fileSystem, directory } = place;
+export async function walkLog(
+  location: StoreLocation,
+  names: readonly string[],
+  options: WalkOptions,
+): Promise<Walked> {
+  const { fileSystem, directory } = location;
   const { split } = options;
   const [files, sizes] = [new Map<string, OpenFile>(), new Map<string, number>()];
   const open = async (path: string): Promise<OpenFile> =>
@@ -89,7 +93,7 @@ export async function walkLog(place: StorePlace, names: readonly string[], optio
   }
 }
 
-async function walkFiles(place: StorePlace, sizes: ScanParams['sizes'], options: WalkOptions): Promise<Walked> {
+async function walkFiles(location: StoreLocation, sizes: ScanParams['sizes'], options: WalkOptions): Promise<Walked> {
   const { base, first, takeEntries, damage } = options;
   const outline = new LogOutline();
   outline.restore(base.outline);
@@ -98,7 +102,7 @@ async function walkFiles(place: StorePlace, sizes: ScanParams['sizes'], options:
   let lastLine: Uint8Array | null = null;
   let lastPart: Part | undefined;
   const { bytesTotal, tornBytes, storeIds } = await new LogScan({
-    ...{ ...place, ...options, sizes, outline, base: pointOf(base) },
+    ...{ ...location, ...options, sizes, outline, base: pointOf(base) },
     onFrame({ kind, seq, bytes }) {
       lastLine = bytes;
       if (kind !== FrameKind.control && seq >= first && takeEntries !== null) lines.push(Buffer.from(bytes));

@@ -10,7 +10,7 @@ import { StorageError } from './log-store';
 
 export const RESTORE_NOTE = 'restore.json';
 
-interface Place {
+interface StoreLocation {
   readonly fileSystem: FileSystem;
   readonly directory: string;
 }
@@ -21,7 +21,7 @@ interface RestoreNote {
 }
 
 /** Durable when it resolves. Rejects with a `StorageError`. */
-export function writeRestoreNote({ fileSystem, directory }: Place, note: RestoreNote): Promise<void> {
+export function writeRestoreNote({ fileSystem, directory }: StoreLocation, note: RestoreNote): Promise<void> {
   return replaceSmallFile(fileSystem, { directory, name: RESTORE_NOTE }, note);
 }
 
@@ -29,7 +29,7 @@ export function writeRestoreNote({ fileSystem, directory }: Place, note: Restore
  * Null when the folder was not restored, or the file is damaged: it is written as a whole, so a
  * damaged one is old. Rejects with the system error when the file cannot be read.
  */
-export async function readRestoreNote({ fileSystem, directory }: Place): Promise<RestoreNote | null> {
+export async function readRestoreNote({ fileSystem, directory }: StoreLocation): Promise<RestoreNote | null> {
   try {
     return (await readSmallFile(fileSystem, { directory, name: RESTORE_NOTE })) as RestoreNote | null;
   } catch (error) {
@@ -39,9 +39,9 @@ export async function readRestoreNote({ fileSystem, directory }: Place): Promise
 }
 
 /** Throws a `StorageError` `unfinished` when a restore into the folder has not finished. */
-export async function checkRestored(place: Place): Promise<void> {
-  const note = await readRestoreNote(place);
+export async function checkRestored(location: StoreLocation): Promise<void> {
+  const note = await readRestoreNote(location);
   if (note === null || note.log !== null) return;
-  const what = `a restore into ${place.directory} has not finished: empty the folder, and restore again`;
+  const what = `a restore into ${location.directory} has not finished: empty the folder, and restore again`;
   throw new StorageError(what, { code: 'unfinished', fatal: true });
 }

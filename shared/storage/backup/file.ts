@@ -124,8 +124,8 @@ export function withSnapshot(
 ): Promise<void> {
   return withFile(fileSystem, backup.path, async (file) => {
     await checkBase(file, backup);
-    const place = snapshotPlaceOf(file, backup);
-    if (place !== null) await use(await openSnapshot(place));
+    const location = snapshotLocationOf(file, backup);
+    if (location !== null) await use(await openSnapshot(location));
   });
 }
 
@@ -144,17 +144,17 @@ export function startOf(fileSystem: FileSystem, backup: BackupFile): Promise<Log
   });
 }
 
-function snapshotPlaceOf(file: OpenFile, { header, framesFrom }: BackupFile) {
+function snapshotLocationOf(file: OpenFile, { header, framesFrom }: BackupFile) {
   const { snapshotBytes: size } = header;
   return size === undefined ? null : { file, from: framesFrom - size, size };
 }
 
 /** Verifies the snapshot, if there is one. */
 async function checkBase(file: OpenFile, backup: BackupFile): Promise<LogBase | null> {
-  const place = snapshotPlaceOf(file, backup);
-  if (place === null) return null;
+  const location = snapshotLocationOf(file, backup);
+  if (location === null) return null;
   const { after } = backup.header;
-  const base = await verifySnapshot(place).catch((error: unknown) => {
+  const base = await verifySnapshot(location).catch((error: unknown) => {
     if (error instanceof StorageError) return null;
     throw error;
   });

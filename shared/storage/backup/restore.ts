@@ -127,11 +127,11 @@ async function planOf(options: RestoreOptions, first: BackupFile): Promise<Resto
 }
 
 async function restoreInto(directory: string, fillStore: () => Promise<Restored>): Promise<Restored> {
-  const place = { fileSystem: nodeFileSystem, directory };
+  const location = { fileSystem: nodeFileSystem, directory };
   try {
-    await writeRestoreNote(place, { log: null });
+    await writeRestoreNote(location, { log: null });
     const restored = await fillStore();
-    await writeRestoreNote(place, { log: restored.log });
+    await writeRestoreNote(location, { log: restored.log });
     return restored;
   } catch (error) {
     // A node was started on the folder at the same moment, and what is there is its own.
@@ -175,15 +175,19 @@ async function beginTrimmed(
   backup: BackupFile,
 ): Promise<MembersControl | null> {
   const former = new LogOutline();
-  const place = { fileSystem: nodeFileSystem, directory };
+  const location = { fileSystem: nodeFileSystem, directory };
   await withSnapshot(nodeFileSystem, backup, async (snapshot) => {
     former.restore(snapshot.base.outline);
     const lock = await takeStoreLock(directory);
     try {
       const storeId = newStoreId();
       const self = { node, store: storeId };
-      await beginWithSnapshot(place, storeId, sameLog ? snapshot : asNewLog(snapshot, bootstrapRecordOf(self, origin)));
-      await createStore(place, { logName, storeId });
+      await beginWithSnapshot(
+        location,
+        storeId,
+        sameLog ? snapshot : asNewLog(snapshot, bootstrapRecordOf(self, origin)),
+      );
+      await createStore(location, { logName, storeId });
     } finally {
       await lock.release();
     }

@@ -9,7 +9,7 @@ import { StorageError } from '../log-store';
 import { damagedFault, fatalFault, isFailedSync, isOutOfSpace, storageFault, unlessDamaged } from '../storage-fault';
 import { ForeignStoreError } from '../store-identity';
 import { NO_BASE, readBase } from './format/base';
-import { isRenewalAsked, readManifest, readRenewal, type StorePlace } from './format/files';
+import { isRenewalAsked, readManifest, readRenewal, type StoreLocation } from './format/files';
 import { NOTHING_SYNCED } from './format/sync-marker';
 import { toleratingBadSectors } from './io/bad-sectors';
 import { type DiskOptions, type OpenedDiskStore, openDiskLogStore, TornUnit } from './open';
@@ -119,8 +119,8 @@ async function keepTrimmed({ store }: OpenedDiskStore): Promise<void> {
   });
 }
 
-async function repair(place: StorePlace, plan: RepairPlan): Promise<Change> {
-  await carryOut(place, plan);
+async function repair(location: StoreLocation, plan: RepairPlan): Promise<Change> {
+  await carryOut(location, plan);
   return { why: plan.why, what: plan.note.what, folder: plan.folder };
 }
 
@@ -150,7 +150,7 @@ function withBallast<T>({ space }: DiskOptions, work: () => Promise<T>): Promise
   return space.spend(() => work().catch(classified), true);
 }
 
-function replacedBy({ why, what, folder }: Change, { directory }: StorePlace, { store }: OpenedDiskStore): Replaced {
+function replacedBy({ why, what, folder }: Change, { directory }: StoreLocation, { store }: OpenedDiskStore): Replaced {
   const { lastIndex: keptIndex, lastSeq: keptSeq } = store.opened;
   return { why, what, keptIndex, keptSeq, setAsideIn: join(directory, folder) };
 }
@@ -173,8 +173,8 @@ async function checkBelongs(
 /**
  * Reign of record 1, which is the log id; null when there is no such record or it cannot be read.
  */
-async function firstReignIn(place: StorePlace): Promise<Identity | null> {
-  const base = (await unlessDamaged(readBase(place))) ?? NO_BASE;
+async function firstReignIn(location: StoreLocation): Promise<Identity | null> {
+  const base = (await unlessDamaged(readBase(location))) ?? NO_BASE;
   const params = { base, log: null, synced: NOTHING_SYNCED, commit: 0, keptIndex: 1, onProgress: () => undefined };
-  return (await findPrefix({ ...place, ...params })).outline.reignAt(1) || null;
+  return (await findPrefix({ ...location, ...params })).outline.reignAt(1) || null;
 }

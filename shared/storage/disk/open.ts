@@ -191,7 +191,7 @@ async function recoverStore(
   if (wholeIndex < outline.lastIndex && setAside.endsAtTruncation) throw new TornUnit(wholeIndex);
   const store = new DiskLogStore({
     ...parts,
-    place: { fileSystem, directory },
+    location: { fileSystem, directory },
     syncs: options.syncs,
     checkpoints: new CheckpointKeeper(options, checkpointBytes, log.bytes - log.unreadBytes, coveredIndex),
     setAside,

@@ -1,6 +1,6 @@
 /** Names the components of an open store that its reads, drops, repairs and snapshots work with. */
 import type { LogOutline } from '#protocol/log/outline';
-import type { StoreFiles, StorePlace } from './format/files';
+import type { StoreFiles, StoreLocation } from './format/files';
 import type { CheckpointKeeper } from './indexes/checkpoint';
 import type { StoreIndexes } from './indexes/indexes';
 import type { RepairReport } from './segments/patch';
@@ -9,7 +9,7 @@ import type { SegmentedLog } from './segments/segmented-log';
 import type { SetAsideKeeper } from './set-aside/keeper';
 
 export interface StoreParts {
-  readonly place: StorePlace;
+  readonly location: StoreLocation;
   readonly files: StoreFiles;
   /** Of what was appended. */
   readonly outline: LogOutline;

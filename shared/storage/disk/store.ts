@@ -254,7 +254,7 @@ export class DiskLogStore implements LogStore {
 
   async probe(bytes: number): Promise<void> {
     this.changes.checkWritable();
-    await probeDisk(this.parts.place, bytes).catch((cause: unknown) => {
+    await probeDisk(this.parts.location, bytes).catch((cause: unknown) => {
       throw storageFault('the disk could not be timed', cause);
     });
   }

@@ -17,7 +17,7 @@ import { type OutlineFacts, type OutlineView, withoutSupersededTrims } from '#pr
 import { isOutOfResources, isOutOfSpace, isTransient, unlessDamaged } from '#storage/storage-fault';
 import { withCheck } from '../io/checked-line';
 import { readSmallFile, replaceSmallFile } from '../io/small-file';
-import { BASE, type StorePlace } from './files';
+import { BASE, type StoreLocation } from './files';
 import { firstIndexOf, segmentName } from './segment';
 
 /** File name of the copy. Older releases neither read nor update it. */
@@ -57,12 +57,12 @@ export function pointOf({ running, outline }: LogBase): LogPoint {
  * The base of the log in the folder. Rejects with a `StorageError` `damaged` when it does not match
  * its checksum: the records after it cannot be understood then.
  */
-export async function readBase({ fileSystem, directory }: StorePlace): Promise<LogBase> {
+export async function readBase({ fileSystem, directory }: StoreLocation): Promise<LogBase> {
   return ((await readSmallFile(fileSystem, { directory, name: BASE })) as LogBase | null) ?? NO_BASE;
 }
 
 /** Whether base.json is there and matches its checksum. It is not parsed. */
-export async function isBaseIntact({ fileSystem, directory }: StorePlace): Promise<boolean> {
+export async function isBaseIntact({ fileSystem, directory }: StoreLocation): Promise<boolean> {
   return isChecked(await fileSystem.readAll(join(directory, BASE)));
 }
 
@@ -95,7 +95,7 @@ export async function encodeBase({ running, outline, salt }: LogBase): Promise<B
  * Rejects with a `StorageError`, as `replaceSmallFile`.
  * @param base or the result of `encodeBase`
  */
-export async function writeBase({ fileSystem, directory }: StorePlace, base: LogBase | Buffer): Promise<void> {
+export async function writeBase({ fileSystem, directory }: StoreLocation, base: LogBase | Buffer): Promise<void> {
   const content = withCheck(Buffer.isBuffer(base) ? base : await encodeBase(base));
   const write = (): Promise<void> => replaceSmallFile(fileSystem, { directory, name: BASE }, content);
   await write().catch(async (error: unknown) => {
@@ -111,7 +111,7 @@ export async function writeBase({ fileSystem, directory }: StorePlace, base: Log
  * Makes the spare equal to the base, which was just read or written, if the disk has room for it.
  * Rejects like `writeBase` otherwise.
  */
-export async function keepSpare({ fileSystem, directory }: StorePlace): Promise<void> {
+export async function keepSpare({ fileSystem, directory }: StoreLocation): Promise<void> {
   try {
     const content = await fileSystem.readAll(join(directory, BASE));
     if (!isChecked(content) || (await fileSystem.readAll(join(directory, SPARE_BASE)))?.equals(content)) return;
@@ -125,18 +125,18 @@ export async function keepSpare({ fileSystem, directory }: StorePlace): Promise<
  * The base of a store that is being repaired. One that is damaged or missing is restored from the spare,
  * if a segment begins there. Null when it is lost.
  */
-export async function recoverBase(place: StorePlace): Promise<LogBase | null> {
-  const base = await unlessDamaged(readBase(place));
+export async function recoverBase(location: StoreLocation): Promise<LogBase | null> {
+  const base = await unlessDamaged(readBase(location));
   if (base !== null && base !== NO_BASE) return base;
-  const segments = (await place.fileSystem.list(place.directory)).filter((name) => firstIndexOf(name) !== null);
+  const segments = (await location.fileSystem.list(location.directory)).filter((name) => firstIndexOf(name) !== null);
   if (base !== null && segments.includes(segmentName(1))) return base;
-  const spare = await readSpare(place);
+  const spare = await readSpare(location);
   if (spare === null || !segments.includes(segmentName(spare.outline.lastIndex + 1))) return null;
   // Not `writeBase`, which deletes the spare on a full disk.
-  await replaceSmallFile(place.fileSystem, { directory: place.directory, name: BASE }, spare);
+  await replaceSmallFile(location.fileSystem, { directory: location.directory, name: BASE }, spare);
   return spare;
 }
 
-async function readSpare({ fileSystem, directory }: StorePlace): Promise<LogBase | null> {
+async function readSpare({ fileSystem, directory }: StoreLocation): Promise<LogBase | null> {
   return (await unlessDamaged(readSmallFile(fileSystem, { directory, name: SPARE_BASE }))) as LogBase | null;
 }

@@ -7,12 +7,15 @@ import type { ConsumerNames, SavedConsumer } from '#storage/consumer-names';
 import { isTransient, unlessDamaged } from '#storage/storage-fault';
 import { checkedLine } from '../io/checked-line';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from '../io/small-file';
-import type { StorePlace } from './files';
+import type { StoreLocation } from './files';
 
 const name = 'consumers.json';
 
 /** None if the file is damaged. */
-export async function readDroppedConsumers({ fileSystem, directory }: StorePlace): Promise<readonly SavedConsumer[]> {
+export async function readDroppedConsumers({
+  fileSystem,
+  directory,
+}: StoreLocation): Promise<readonly SavedConsumer[]> {
   return ((await unlessDamaged(readSmallFile(fileSystem, { directory, name }))) as SavedConsumer[] | null) ?? [];
 }
 
@@ -21,7 +24,7 @@ export async function readDroppedConsumers({ fileSystem, directory }: StorePlace
  * removed, with any purged name in it. Rejects like `removeSmallFile`.
  */
 export async function keepDroppedConsumers(
-  { fileSystem, directory }: StorePlace,
+  { fileSystem, directory }: StoreLocation,
   { saved }: ConsumerNames,
   baseSeq: number,
 ): Promise<void> {

@@ -50,7 +50,7 @@ export const IDS = 'ids';
 export const STREAMS = 'streams';
 
 /** The folder of a store, and the file system that it is on. */
-export interface StorePlace {
+export interface StoreLocation {
   readonly fileSystem: FileSystem;
   readonly directory: string;
 }
@@ -72,7 +72,7 @@ export interface Manifest {
  * Reads store.json; resolves with null when the folder holds no store. Rejects with a
  * `StorageError` `damaged`, or `unknown-format`.
  */
-export async function readManifest({ fileSystem, directory }: StorePlace): Promise<Manifest | null> {
+export async function readManifest({ fileSystem, directory }: StoreLocation): Promise<Manifest | null> {
   const value = await readSmallFile(fileSystem, { directory, name: MANIFEST });
   if (value === null) return null;
   const { format, storeId, logName, log } = value as Readonly<Record<string, unknown>>;
@@ -94,7 +94,7 @@ export async function readManifest({ fileSystem, directory }: StorePlace): Promi
  * Reads promise.json. `identity` is null in the result: the manifest holds it. Rejects with a
  * `StorageError` `damaged` when the file is missing or does not match its checksum.
  */
-export async function readHardState({ fileSystem, directory }: StorePlace): Promise<HardState> {
+export async function readHardState({ fileSystem, directory }: StoreLocation): Promise<HardState> {
   const value = await readSmallFile(fileSystem, { directory, name: HARD_STATE_FILE });
   if (value === null)
     throw damagedFault(`${join(directory, HARD_STATE_FILE)} is missing: the epoch and vote of this node are unknown`);
@@ -103,17 +103,17 @@ export async function readHardState({ fileSystem, directory }: StorePlace): Prom
 }
 
 /** Resolves with whether a renewal was asked for with `StoreFiles.askRenewal`. */
-export function isRenewalAsked({ fileSystem, directory }: StorePlace): Promise<boolean> {
+export function isRenewalAsked({ fileSystem, directory }: StoreLocation): Promise<boolean> {
   return fileSystem.readAll(join(directory, RENEW)).then((bytes) => bytes !== null);
 }
 
 /** The decision for which the renewal was asked; empty: it has another reason. Release 0.5.0 wrote no `keptIndex`. */
-export async function readRenewal({ fileSystem, directory }: StorePlace): Promise<Partial<Abandonment>> {
+export async function readRenewal({ fileSystem, directory }: StoreLocation): Promise<Partial<Abandonment>> {
   return (await unlessDamaged(readSmallFile(fileSystem, { directory, name: RENEW }))) ?? {};
 }
 
 /** Number of the control records up to the saved commit index. Releases up to 0.5.0 do not save it. */
-export async function readControlCount({ fileSystem, directory }: StorePlace): Promise<number | undefined> {
+export async function readControlCount({ fileSystem, directory }: StoreLocation): Promise<number | undefined> {
   const saved = await unlessDamaged(readSmallFile(fileSystem, { directory, name: HARD_STATE_FILE }));
   return (saved as { readonly controlCount?: number } | null)?.controlCount;
 }
@@ -129,7 +129,7 @@ export function newStoreId(): string {
  * segments or a promise but no store.json, or with `full` or `failed`.
  */
 export async function createStore(
-  { fileSystem, directory }: StorePlace,
+  { fileSystem, directory }: StoreLocation,
   { logName, storeId = newStoreId() }: { readonly logName: string; readonly storeId?: string | undefined },
 ): Promise<Manifest> {
   const names = await fileSystem.list(directory);
@@ -179,7 +179,7 @@ export class StoreFiles {
   hardState: HardState;
 
   constructor(
-    private readonly place: StorePlace,
+    private readonly location: StoreLocation,
     private manifest: Manifest,
     hardState: HardState,
   ) {
@@ -207,18 +207,18 @@ export class StoreFiles {
   async save(hardState: HardState, controlCount?: number): Promise<void> {
     if (hardState.identity !== this.manifest.log)
       await this.replaceManifest({ ...this.manifest, log: hardState.identity });
-    await writeHardState(this.place, hardState, controlCount);
+    await writeHardState(this.location, hardState, controlCount);
     this.hardState = hardState;
   }
 
   /** Writes a damaged store.json or promise.json again. Resolves with the names of those. */
-  async rewriteDamaged(place: StorePlace, outline: OutlineView): Promise<string[]> {
+  async rewriteDamaged(location: StoreLocation, outline: OutlineView): Promise<string[]> {
     const names: string[] = [];
-    if ((await unlessDamaged(readManifest(place))) === null) names.push(MANIFEST);
-    if ((await unlessDamaged(readHardState(place))) === null) names.push(HARD_STATE_FILE);
-    if (names.includes(MANIFEST)) await writeManifest(place, this.manifest);
+    if ((await unlessDamaged(readManifest(location))) === null) names.push(MANIFEST);
+    if ((await unlessDamaged(readHardState(location))) === null) names.push(HARD_STATE_FILE);
+    if (names.includes(MANIFEST)) await writeManifest(location, this.manifest);
     if (names.includes(HARD_STATE_FILE))
-      await writeHardState(place, this.hardState, outline.controlCountAt(this.hardState.commit));
+      await writeHardState(location, this.hardState, outline.controlCountAt(this.hardState.commit));
     return names;
   }
 
@@ -229,29 +229,29 @@ export class StoreFiles {
 
   /** Makes the next open give this store a new id (open-or-salvage.ts). */
   askRenewal(abandonment?: Abandonment): Promise<void> {
-    const { fileSystem, directory } = this.place;
+    const { fileSystem, directory } = this.location;
     return replaceSmallFile(fileSystem, { directory, name: RENEW }, { storeId: this.storeId, ...abandonment });
   }
 
   removePermission(): Promise<void> {
-    return removeBeginPermission(this.place);
+    return removeBeginPermission(this.location);
   }
 
   private async replaceManifest(manifest: Manifest): Promise<void> {
-    await writeManifest(this.place, manifest);
+    await writeManifest(this.location, manifest);
     this.manifest = manifest;
     this.hardState = { ...this.hardState, identity: manifest.log };
   }
 }
 
 /** Replaces store.json durably. */
-export function writeManifest({ fileSystem, directory }: StorePlace, manifest: Manifest): Promise<void> {
+export function writeManifest({ fileSystem, directory }: StoreLocation, manifest: Manifest): Promise<void> {
   return replaceSmallFile(fileSystem, { directory, name: MANIFEST }, manifest);
 }
 
 /** Replaces promise.json durably. */
 export function writeHardState(
-  { fileSystem, directory }: StorePlace,
+  { fileSystem, directory }: StoreLocation,
   { identity: _, ...kept }: HardState,
   controlCount?: number,
 ): Promise<void> {

@@ -2,12 +2,12 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { withFile } from '../io/file-system';
-import type { StorePlace } from './files';
+import type { StoreLocation } from './files';
 
 const PROBE = 'probe';
 
 /** The file has no name while it is written, so a crash leaves no bytes. Rejects with a system error. */
-export async function probeDisk({ fileSystem, directory }: StorePlace, bytes: number): Promise<void> {
+export async function probeDisk({ fileSystem, directory }: StoreLocation, bytes: number): Promise<void> {
   const path = join(directory, PROBE);
   await withFile(fileSystem.open(path, 'create'), async (file) => {
     await fileSystem.remove(path);

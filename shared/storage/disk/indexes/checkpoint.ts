@@ -14,7 +14,7 @@
  */
 import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
 import { isDamage, unlessDamaged } from '#storage/storage-fault';
-import { CHECKPOINT, type StorePlace } from '../format/files';
+import { CHECKPOINT, type StoreLocation } from '../format/files';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from '../io/small-file';
 import type { CoveredLog } from '../segments/covered-log';
 import type { SavedIndexes } from './indexes';
@@ -54,7 +54,7 @@ export function outlineToSave(
 
 /** The checkpoint of this store; null when there is none that this version can use. */
 export async function readCheckpoint(
-  { fileSystem, directory }: StorePlace,
+  { fileSystem, directory }: StoreLocation,
   storeId: string,
 ): Promise<Checkpoint | null> {
   const value = await unlessDamaged(readSmallFile(fileSystem, { directory, name: CHECKPOINT }));
@@ -69,7 +69,7 @@ export class CheckpointKeeper {
   private isForbidden = false;
 
   constructor(
-    private readonly place: StorePlace,
+    private readonly location: StoreLocation,
     private readonly everyBytes: number,
     /** Bytes of the log after the checkpoint. */
     private bytes: number,
@@ -101,7 +101,7 @@ export class CheckpointKeeper {
   async dropAbove(index: number): Promise<void> {
     await this.writing;
     if (this.index <= index) return;
-    const { fileSystem, directory } = this.place;
+    const { fileSystem, directory } = this.location;
     await removeSmallFile(fileSystem, { directory, name: CHECKPOINT });
     this.index = 0;
   }
@@ -127,7 +127,7 @@ export class CheckpointKeeper {
 
   private save(checkpoint: Checkpoint | null): void {
     if (checkpoint === null || this.isForbidden) return;
-    const { fileSystem, directory } = this.place;
+    const { fileSystem, directory } = this.location;
     this.bytes = 0;
     this.index = checkpoint.outline.lastIndex;
     this.isWriting = true;

@@ -105,9 +105,9 @@ export class Dropping {
   }
 
   /** As `keepDroppedConsumers`; to be called in `keep`. */
-  keepConsumers(baseIndex: number, place = this.parts.place): Promise<void> {
+  keepConsumers(baseIndex: number, location = this.parts.location): Promise<void> {
     const { indexes, outline } = this.parts;
-    return keepDroppedConsumers(place, indexes.consumers, outline.seqAt(baseIndex)).catch((cause) =>
+    return keepDroppedConsumers(location, indexes.consumers, outline.seqAt(baseIndex)).catch((cause) =>
       Promise.reject(storageFault('the consumers could not be saved', cause)),
     );
   }
@@ -173,7 +173,7 @@ export class Dropping {
   }
 
   private async dropSegments(index: number): Promise<void> {
-    const { place, files, outline, indexes, log, keep, flushableIndex, invalidateReads } = this.parts;
+    const { location, files, outline, indexes, log, keep, flushableIndex, invalidateReads } = this.parts;
     const base = log.baseUpTo(index);
     if (base.index <= log.base.index) return;
     // Merges of many ids take their time, and promises should not wait for them.
@@ -183,11 +183,11 @@ export class Dropping {
     await keep('the beginning of the log could not be removed', async () => {
       await files.raiseFormat(TRIMMED_FORMAT);
       await this.keepConsumers(base.index);
-      await writeBase(place, encoded);
+      await writeBase(location, encoded);
       indexes.beginAfter(base.index);
       invalidateReads();
       await log.beginAfter(base);
-      await keepSpare(place);
+      await keepSpare(location);
       // A full disk may have refused the file above.
       await this.keepConsumers(base.index);
     });

@@ -116,7 +116,7 @@ export class Repairing {
 
   /** Does nothing to a segment that a drop or a truncation has removed. */
   private readonly patchSegment = async (segment: Segment, offset: number, bytes: Buffer): Promise<void> => {
-    const { place, log, space, setAside } = this.parts;
+    const { location, log, space, setAside } = this.parts;
     // An unreadable header is not worth a copy of the segment: it is written with the first records.
     if (offset === SEGMENT_HEADER_BYTES)
       return this.patchSegment(segment, 0, Buffer.concat([segment.headerFor(this.parts.files.storeId), bytes]));
@@ -125,7 +125,7 @@ export class Repairing {
     await this.changes.inTurn(async () => {
       if (await log.isGone(segment)) return;
       const patch = { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end };
-      if (await space.spend(() => patchSegment(place, patch)).catch(postpone)) return;
+      if (await space.spend(() => patchSegment(location, patch)).catch(postpone)) return;
       // A copy lies on other sectors. One attempt is enough, because each takes the room of a segment.
       if (setAside.originalsOf(segment.name).length === 0) throw new Unreadable(segment.name);
       throw repairingFault(`the disk does not keep the repair of ${segment.name}`);

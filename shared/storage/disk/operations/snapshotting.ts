@@ -40,13 +40,13 @@ export class Snapshotting {
   }
 
   async installSnapshot(): Promise<void> {
-    const { place, setAside } = this.parts;
+    const { location, setAside } = this.parts;
     // Only a running node can tell what it may delete of them, so it has to wait for the room.
     if (!setAside.isEmpty)
       await this.changes.orFault('the snapshot cannot be unpacked', () =>
-        checkSpaceToUnpack(place, this.parts.log.bytes),
+        checkSpaceToUnpack(location, this.parts.log.bytes),
       );
-    return this.changes.keep('the snapshot could not be installed', () => beginInstallation(place, Date.now()));
+    return this.changes.keep('the snapshot could not be installed', () => beginInstallation(location, Date.now()));
   }
 
   async installIndexes(): Promise<boolean> {

@@ -7,7 +7,7 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { StorageError } from '#storage/log-store';
-import { HARD_STATE_FILE, IDS, MANIFEST, MARKER, STREAMS, type StorePlace } from '../format/files';
+import { HARD_STATE_FILE, IDS, MANIFEST, MARKER, STREAMS, type StoreLocation } from '../format/files';
 import { ifUnreadable } from '../io/bad-sectors';
 import { type OpenFile, withFile } from '../io/file-system';
 import type { ScanProgress } from '../segments/log-scan';
@@ -16,7 +16,7 @@ const CHUNK_BYTES = 4 * 1024 * 1024;
 /** Reports of progress are this far apart. */
 const PROGRESS_BYTES = 16 * CHUNK_BYTES;
 
-interface Reading extends StorePlace {
+interface Reading extends StoreLocation {
   readonly onProgress: (progress: ScanProgress) => void;
 }
 
@@ -51,7 +51,7 @@ export function explainUnreadableLock(directory: string, cause: unknown): never 
 }
 
 /** The small files first, because a failing disk shows in them at once. */
-async function filesOf({ fileSystem, directory }: StorePlace): Promise<string[]> {
+async function filesOf({ fileSystem, directory }: StoreLocation): Promise<string[]> {
   const names = await fileSystem.list(directory);
   const runsIn = async (folder: string): Promise<string[]> =>
     names.includes(folder) ? (await fileSystem.list(join(directory, folder))).map((name) => join(folder, name)) : [];

@@ -78,14 +78,14 @@ export class Filling {
   }
 
   private async repairHole(hole: OpenHole): Promise<void> {
-    const { holes, place, setAside } = this.parts;
+    const { holes, location, setAside } = this.parts;
     const { before, after, segment } = hole;
     if (holes.at(after.index) !== hole) return;
     const own = await holes.bytesOf(hole);
     if ((await this.fillFrom(hole, own)) || (await this.narrow(hole, own))) return;
     const read = (file: OpenFile): Promise<Buffer> => readRange(file, before.offset, own.length);
     for (const path of setAside.originalsOf(segment.name)) {
-      const bytes = await withFile(place.fileSystem.open(path, 'read'), read).catch(nullIfMissing);
+      const bytes = await withFile(location.fileSystem.open(path, 'read'), read).catch(nullIfMissing);
       if (bytes !== null && ((await this.fillFrom(hole, bytes)) || (await this.narrow(hole, bytes, true)))) return;
     }
     if (hole.joined === undefined) return;

@@ -11,11 +11,11 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import type { LogBase } from '../format/base';
-import { IDS, isUpgraded, STREAMS, type StorePlace } from '../format/files';
+import { IDS, isUpgraded, STREAMS, type StoreLocation } from '../format/files';
 import { markDamaged } from '../indexes/runs/damage-marks';
 import { encodeTrailer, type RecordRange, Run, rangeOf, runName, SALT_LENGTH } from '../indexes/runs/run';
 import { TEMPORARY_RUN } from '../indexes/runs/run-writer';
-import { placeOf } from '../set-aside/folder';
+import { locationOf } from '../set-aside/folder';
 import { type RunOwner, repairRun, writePlaceholder } from './repair-run';
 
 /** A run that stays, and the trailer that makes it one of the repaired store. */
@@ -29,7 +29,7 @@ export interface RunStamp {
 
 /** Can be repeated after a crash. The store must have no checkpoint. Rejects with the system error. */
 export async function repairIndexes(
-  place: StorePlace,
+  location: StoreLocation,
   base: LogBase,
   { storeId, damagedIndex }: { readonly storeId: string; readonly damagedIndex: number },
 ): Promise<RunStamp[]> {
@@ -37,14 +37,17 @@ export async function repairIndexes(
   const stamps: RunStamp[] = [];
   for (const name of [IDS, STREAMS]) {
     const neededTo = name === IDS || isUpgraded(base) ? base.outline.lastIndex : 0;
-    const kept = await repairIndex(placeOf(place, name), owner, { neededTo, keptTo: Math.max(neededTo, damagedIndex) });
+    const kept = await repairIndex(locationOf(location, name), owner, {
+      neededTo,
+      keptTo: Math.max(neededTo, damagedIndex),
+    });
     stamps.push(...kept.map((stamp) => ({ ...stamp, path: join(name, stamp.path) })));
   }
   return stamps;
 }
 
 async function repairIndex(
-  folder: StorePlace,
+  folder: StoreLocation,
   owner: RunOwner,
   { neededTo, keptTo }: { readonly neededTo: number; readonly keptTo: number },
 ): Promise<RunStamp[]> {
@@ -79,7 +82,7 @@ async function repairIndex(
 
 /** Opens the longest run that begins at `from` and can be used, or else a placeholder for trimmed records. */
 async function runFrom(
-  folder: StorePlace,
+  folder: StoreLocation,
   owner: RunOwner,
   {
     ranges,
@@ -107,7 +110,7 @@ async function runFrom(
   return placeholder;
 }
 
-async function openRun({ fileSystem, directory }: StorePlace, range: RecordRange): Promise<Run | null> {
+async function openRun({ fileSystem, directory }: StoreLocation, range: RecordRange): Promise<Run | null> {
   const name = runName(range);
   return Run.open(await fileSystem.open(join(directory, name), 'read'), name, null);
 }

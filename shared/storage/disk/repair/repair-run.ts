@@ -1,7 +1,7 @@
 /** Makes a run open again whose fences, filter or trailer are damaged, or writes a placeholder for it. */
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import type { StorePlace } from '../format/files';
+import type { StoreLocation } from '../format/files';
 import { BloomFilter, filterBytesFor } from '../indexes/runs/filter';
 import { highAt, indexAt, lowAt, PLACE_BYTES } from '../indexes/runs/places';
 import {
@@ -28,7 +28,7 @@ export interface RunOwner {
  * unless the trailer or the fences prove that every block is there and intact.
  */
 export async function repairRun(
-  { fileSystem, directory }: StorePlace,
+  { fileSystem, directory }: StoreLocation,
   range: RecordRange,
   owner: RunOwner,
 ): Promise<boolean> {
@@ -63,7 +63,7 @@ export async function repairRun(
  * that the keys never existed; this one fails each lookup, in older releases too.
  */
 export async function writePlaceholder(
-  { fileSystem, directory }: StorePlace,
+  { fileSystem, directory }: StoreLocation,
   range: RecordRange,
   owner: RunOwner,
 ): Promise<void> {

@@ -6,7 +6,7 @@
  * - The places of trimmed and of damaged entries, in the runs. No node may have those entries any more.
  */
 import { isOutOfResources, isTransient } from '#storage/storage-fault';
-import type { StorePlace } from '../format/files';
+import type { StoreLocation } from '../format/files';
 import { controlsOf, readControls, trimmedIndexOf, writeControls } from '../segments/controls';
 import type { StoreParts } from '../store-parts';
 
@@ -32,7 +32,7 @@ export class Safeguards {
    * The hard state or the holes may have changed.
    * @param disk given: controls.json is read from there first
    */
-  update(disk?: StorePlace): void {
+  update(disk?: StoreLocation): void {
     if (this.isQueued && disk === undefined) return;
     this.isQueued = true;
     this.last = this.last
@@ -45,8 +45,8 @@ export class Safeguards {
     return this.last;
   }
 
-  private async save(disk?: StorePlace): Promise<void> {
-    const { place, files, outline, log, indexes, damagedIndex, flushableIndex } = this.parts;
+  private async save(disk?: StoreLocation): Promise<void> {
+    const { location, files, outline, log, indexes, damagedIndex, flushableIndex } = this.parts;
     this.isQueued = false;
     if (disk !== undefined) this.count = (await readControls(disk, files.storeId)).count;
     const { hardState, storeId } = files;
@@ -54,7 +54,7 @@ export class Safeguards {
     const trimmed = Math.min(trimmedIndexOf(outline, hardState), commit);
     const count = outline.controlCountAt(commit);
     if (count > Math.max(this.count, outline.controlCountAt(log.base.index))) {
-      await writeControls(place, controlsOf(storeId, outline, commit, log.base.index));
+      await writeControls(location, controlsOf(storeId, outline, commit, log.base.index));
       this.count = count;
     }
     const needed = Math.min(Math.max(trimmed, damagedIndex()), commit, indexes.completeTo);

@@ -25,10 +25,10 @@ import {
   readManifest,
   STREAMS,
   StoreFiles,
-  type StorePlace,
+  type StoreLocation,
 } from '../format/files';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from '../io/small-file';
-import { placeOf, removeFolder } from '../set-aside/folder';
+import { locationOf, removeFolder } from '../set-aside/folder';
 import { checkSnapshot, unpackSnapshot } from '../snapshots/snapshot';
 import type { Belongings, Finding } from './plan';
 
@@ -57,7 +57,7 @@ const STORE_FILE =
  * The salvage that was begun and is not finished; null when there is none. Rejects with a
  * `StorageError` `damaged`.
  */
-export async function readSalvage({ fileSystem, directory }: StorePlace): Promise<Salvage | null> {
+export async function readSalvage({ fileSystem, directory }: StoreLocation): Promise<Salvage | null> {
   return (await readSmallFile(fileSystem, { directory, name: SALVAGE })) as Salvage | null;
 }
 
@@ -65,42 +65,50 @@ export async function readSalvage({ fileSystem, directory }: StorePlace): Promis
  * Records durably that the store in the folder is to begin with the snapshot in it, unless it is to be
  * renewed: that has to come first, since a snapshot leaves the store id. Rejects with a `StorageError`.
  */
-export async function beginInstallation(place: StorePlace, now: number): Promise<void> {
-  if (await isRenewalAsked(place)) return;
-  const manifest = await readManifest(place);
-  if (manifest === null) throw new Error(`${place.directory} holds no store`);
+export async function beginInstallation(location: StoreLocation, now: number): Promise<void> {
+  if (await isRenewalAsked(location)) return;
+  const manifest = await readManifest(location);
+  if (manifest === null) throw new Error(`${location.directory} holds no store`);
   const { storeId, logName, log } = manifest;
   const what = 'this node was behind the retained log';
-  const kept = { logName, log, promised: await readHardState(place) };
-  await note(place, { phase: 'moving', why: 'snapshot', what, folder: `replaced-${now}`, storeId, kept });
+  const kept = { logName, log, promised: await readHardState(location) };
+  await note(location, { phase: 'moving', why: 'snapshot', what, folder: `replaced-${now}`, storeId, kept });
 }
 
 /**
  * Replaces the store by one that begins with the snapshot. Resolves with false, and changes nothing,
  * when the salvage has no intact snapshot.
  */
-export async function install(place: StorePlace & { readonly logName: string }, salvage: Salvage): Promise<boolean> {
+export async function install(
+  location: StoreLocation & { readonly logName: string },
+  salvage: Salvage,
+): Promise<boolean> {
   const { storeId, kept } = salvage;
-  if (storeId === undefined || (await unlessDamaged(checkSnapshot(place)).catch(nullIfMissing)) === null) return false;
-  await note(place, { ...salvage, phase: 'copying' });
-  await removeStore(place);
-  await removeFolder(placeOf(place, salvage.folder));
+  if (storeId === undefined || (await unlessDamaged(checkSnapshot(location)).catch(nullIfMissing)) === null)
+    return false;
+  await note(location, { ...salvage, phase: 'copying' });
+  await removeStore(location);
+  await removeFolder(locationOf(location, salvage.folder));
   const outline = new LogOutline();
-  outline.restore((await unpackSnapshot(place, storeId)).outline);
-  const files = new StoreFiles(place, await createStore(place, { logName: place.logName, storeId }), NO_HARD_STATE);
+  outline.restore((await unpackSnapshot(location, storeId)).outline);
+  const files = new StoreFiles(
+    location,
+    await createStore(location, { logName: location.logName, storeId }),
+    NO_HARD_STATE,
+  );
   const identity = longerOf(identityOfRecords(outline), kept.log);
   await files.save({ ...(kept.promised ?? NO_HARD_STATE), identity, commit: outline.lastIndex });
   return true;
 }
 
 /** Removes a partial copy, and moves back what is left of the old store. */
-export async function undo(place: StorePlace, salvage: Salvage): Promise<void> {
-  const { fileSystem, directory } = place;
+export async function undo(location: StoreLocation, salvage: Salvage): Promise<void> {
+  const { fileSystem, directory } = location;
   if (salvage.phase === 'copying') {
-    await removeStore(place);
-    await note(place, { ...salvage, phase: 'moving' });
+    await removeStore(location);
+    await note(location, { ...salvage, phase: 'moving' });
   }
-  const folder = placeOf(place, salvage.folder);
+  const folder = locationOf(location, salvage.folder);
   for (const name of (await fileSystem.list(folder.directory).catch(nullIfMissing)) ?? [])
     await fileSystem.rename(join(folder.directory, name), join(directory, name));
   await fileSystem.syncDirectory(directory);
@@ -108,20 +116,20 @@ export async function undo(place: StorePlace, salvage: Salvage): Promise<void> {
 }
 
 /** Removes salvage.json durably. */
-export function endSalvage({ fileSystem, directory }: StorePlace): Promise<void> {
+export function endSalvage({ fileSystem, directory }: StoreLocation): Promise<void> {
   return removeSmallFile(fileSystem, { directory, name: SALVAGE });
 }
 
-function note({ fileSystem, directory }: StorePlace, salvage: Salvage): Promise<void> {
+function note({ fileSystem, directory }: StoreLocation, salvage: Salvage): Promise<void> {
   return replaceSmallFile(fileSystem, { directory, name: SALVAGE }, salvage);
 }
 
 /** The manifest goes first: without it the other files are not a store. */
-async function removeStore(place: StorePlace): Promise<void> {
-  const { fileSystem, directory } = place;
+async function removeStore(location: StoreLocation): Promise<void> {
+  const { fileSystem, directory } = location;
   const names = (await fileSystem.list(directory)).filter((name) => STORE_FILE.test(name));
   for (const name of names.sort((a, b) => Number(b === MANIFEST) - Number(a === MANIFEST))) {
-    if (name === IDS || name === STREAMS) await removeFolder(placeOf(place, name));
+    if (name === IDS || name === STREAMS) await removeFolder(locationOf(location, name));
     else await fileSystem.remove(join(directory, name));
   }
   await fileSystem.syncDirectory(directory);

@@ -9,7 +9,7 @@ import { nullIfMissing } from '#process/system-error';
 import type { ScrubSource } from '#storage/log-store';
 import { damagedFault, isDamage, storageFault, unlessDamaged } from '#storage/storage-fault';
 import { baseAt, isBaseIntact, keepSpare, writeBase } from '../format/base';
-import { BASE, CHECKPOINT, IDS, MANIFEST, STREAMS, type StorePlace } from '../format/files';
+import { BASE, CHECKPOINT, IDS, MANIFEST, STREAMS, type StoreLocation } from '../format/files';
 import { SEGMENT_HEADER_BYTES, type Segment } from '../format/segment';
 import type { Run } from '../indexes/runs/run';
 import {
@@ -25,7 +25,7 @@ import { readSmallFile } from '../io/small-file';
 import { rewriteFile } from '../segments/rewrite';
 import { COPY } from '../segments/split';
 import type { Pace, SegmentFiles } from '../segments/verifier';
-import { placeOf } from '../set-aside/folder';
+import { locationOf } from '../set-aside/folder';
 import type { StoreParts } from '../store-parts';
 import type { Holes } from './holes';
 import type { Safeguards } from './safeguards';
@@ -38,7 +38,7 @@ const ATTEMPTS_MAX = 3;
 /** What a scrub needs of the store's drops. */
 interface ScrubDropping {
   between<T>(work: () => Promise<T>): Promise<T>;
-  keepConsumers(baseIndex: number, place: StorePlace): Promise<void>;
+  keepConsumers(baseIndex: number, location: StoreLocation): Promise<void>;
   replaceCheckpoint(): Promise<void>;
 }
 
@@ -56,7 +56,7 @@ interface ScrubParts extends StoreParts {
 /** One pass. */
 export class Scrub {
   /** The store's folder, read past the page cache. */
-  private readonly disk: StorePlace;
+  private readonly disk: StoreLocation;
   private readonly byName: SegmentFiles = { withSegment: ({ name }, read) => this.withName(name, read) };
   private source: ScrubSource = 'disk';
 
@@ -64,7 +64,7 @@ export class Scrub {
     private readonly parts: ScrubParts,
     private readonly pace: Pace,
   ) {
-    const { fileSystem, directory } = parts.place;
+    const { fileSystem, directory } = parts.location;
     const readAll: FileSystem['readAll'] = (path) => readWhole(fileSystem.open(path, 'direct'));
     this.disk = { directory, fileSystem: withOperations(fileSystem, { readAll }) };
   }
@@ -133,17 +133,17 @@ export class Scrub {
 
   /** Resolves with false unless this process has a better copy than the folder. */
   private async restore(segment: Segment): Promise<boolean> {
-    const { place, log, holes, dropping, inTurn } = this.parts;
+    const { location, log, holes, dropping, inTurn } = this.parts;
     let isRestored = true;
     const restore = async (): Promise<void> => {
       if (await log.isGone(segment)) return;
-      const isMissing = !(await place.fileSystem.list(place.directory)).includes(segment.name);
+      const isMissing = !(await location.fileSystem.list(location.directory)).includes(segment.name);
       isRestored = await log
         .withOwnFile(segment, async (own) => isMissing || (await holes.newIn(segment, own)).length === 0)
         .catch(() => false);
       if (!isRestored) return;
       await log.rewrite(segment, { temporary: COPY });
-      this.parts.report('store.repaired', { what: join(place.directory, segment.name) });
+      this.parts.report('store.repaired', { what: join(location.directory, segment.name) });
     };
     await dropping.between(() => inTurn(restore));
     return isRestored;
@@ -158,7 +158,7 @@ export class Scrub {
     if (goesOn !== null) return goesOn;
     await index.whileUnchanged(run, async () => {
       await run.verify(run.file, async () => true);
-      await rewriteFile(placeOf(this.parts.place, name), run.file, { name: run.name, temporary: 'new.run' });
+      await rewriteFile(locationOf(this.parts.location, name), run.file, { name: run.name, temporary: 'new.run' });
       this.parts.report('store.repaired', { what: join(this.disk.directory, name, run.name) });
     });
     return true;

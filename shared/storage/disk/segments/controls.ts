@@ -6,7 +6,7 @@
 import type { HardState } from '#protocol/hard-state';
 import type { LogOutline, OutlineFacts, OutlineView } from '#protocol/log/outline';
 import { unlessDamaged } from '#storage/storage-fault';
-import { readControlCount, type StorePlace } from '../format/files';
+import { readControlCount, type StoreLocation } from '../format/files';
 import { readSmallFile, replaceSmallFile } from '../io/small-file';
 
 const CONTROLS = 'controls.json';
@@ -24,11 +24,11 @@ export interface KnownControls extends SavedControls {
 }
 
 /** Those of this store; none if the file is missing or damaged. */
-export async function readControls(place: StorePlace, storeId: string): Promise<KnownControls> {
-  const { fileSystem, directory } = place;
+export async function readControls(location: StoreLocation, storeId: string): Promise<KnownControls> {
+  const { fileSystem, directory } = location;
   const saved = (await unlessDamaged(readSmallFile(fileSystem, { directory, name: CONTROLS }))) as SavedControls | null;
   const own = saved?.storeId === storeId ? saved : { storeId, count: 0, epochs: [], controls: [] };
-  return { ...own, committedCount: await readControlCount(place) };
+  return { ...own, committedCount: await readControlCount(location) };
 }
 
 export function controlsOf(storeId: string, outline: OutlineView, commit: number, baseIndex: number): SavedControls {
@@ -36,7 +36,7 @@ export function controlsOf(storeId: string, outline: OutlineView, commit: number
   return { storeId, count: outline.controlCountAt(commit), epochs, controls };
 }
 
-export function writeControls({ fileSystem, directory }: StorePlace, controls: SavedControls): Promise<void> {
+export function writeControls({ fileSystem, directory }: StoreLocation, controls: SavedControls): Promise<void> {
   return replaceSmallFile(fileSystem, { directory, name: CONTROLS }, controls);
 }
 

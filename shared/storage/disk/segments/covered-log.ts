@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path';
 import type { LogPoint } from '../format/base';
-import type { StorePlace } from '../format/files';
+import type { StoreLocation } from '../format/files';
 import { type ScanPlace, scanFile } from '../format/frame-scan';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment, startFault } from '../format/segment';
 import { type OpenFile, readRange, withFile } from '../io/file-system';
@@ -36,19 +36,19 @@ export function coveredLogOf(segments: readonly Segment[]): CoveredLog {
  * dropped since is not looked for. Rejects with the system error of a file operation.
  */
 export async function confirmedSegments(
-  place: StorePlace & { readonly storeId: string; readonly base: LogPoint; readonly synced: LogPoint },
+  location: StoreLocation & { readonly storeId: string; readonly base: LogPoint; readonly synced: LogPoint },
   names: readonly string[],
   { segments, readFrom }: CoveredLog,
 ): Promise<Segment[] | null> {
   const confirmed: Segment[] = [];
-  const kept = segments.filter(({ firstIndex }) => firstIndex > place.base.index);
-  let before = { lastIndex: place.base.index, running: place.base.running };
+  const kept = segments.filter(({ firstIndex }) => firstIndex > location.base.index);
+  let before = { lastIndex: location.base.index, running: location.base.running };
   for (const [at, { firstIndex, ...end }] of kept.entries()) {
     const segment = new Segment({ firstIndex, running: before.running });
     const isLast = at === kept.length - 1;
-    const expected = { ...before, storeId: place.storeId, end, readFrom: isLast ? readFrom : null };
+    const expected = { ...before, storeId: location.storeId, end, readFrom: isLast ? readFrom : null };
     if (names[at] !== segment.name || firstIndex !== before.lastIndex + 1) return null;
-    const opening = place.fileSystem.open(join(place.directory, segment.name), 'read');
+    const opening = location.fileSystem.open(join(location.directory, segment.name), 'read');
     if (!(await withFile(opening, (file) => holds(file, segment, expected)))) return null;
     segment.endAt(end);
     if (isLast) segment.addPoint(readFrom);
@@ -56,7 +56,7 @@ export async function confirmedSegments(
     confirmed.push(segment);
     before = segment;
   }
-  return before.lastIndex === place.synced.index && before.running !== place.synced.running ? null : confirmed;
+  return before.lastIndex === location.synced.index && before.running !== location.synced.running ? null : confirmed;
 }
 
 interface Expected {

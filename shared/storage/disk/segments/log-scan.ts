@@ -8,7 +8,7 @@ import type { LogOutline } from '#protocol/log/outline';
 import { decodeRecord, UnknownControlError } from '#protocol/record';
 import { laterVersionFault, unlessDamaged } from '#storage/storage-fault';
 import type { LogPoint } from '../format/base';
-import type { StorePlace } from '../format/files';
+import type { StoreLocation } from '../format/files';
 import { FRAME_HEADER_BYTES, Frame, FrameKind, readFrameHeader } from '../format/frame';
 import { headerFault, type ScanEnd, type ScanPlace, scanBuffer, scanFile } from '../format/frame-scan';
 import { spacingFor } from '../format/read-points';
@@ -41,7 +41,7 @@ export interface LogFault {
   readonly what: string;
 }
 
-export interface ScanParams extends StorePlace {
+export interface ScanParams extends StoreLocation {
   /** As `segmentSizes`. */
   readonly sizes: ReadonlyMap<string, number>;
   /** Where the log begins: what lies before it was dropped. */
@@ -73,10 +73,10 @@ type SegmentEnd = FramesEnd & { readonly seq?: number | undefined };
 const RESUMED_CHUNK_BYTES = 64 * 1024;
 
 /** The segment files after the base, ascending, each with its size. */
-export async function segmentSizes(place: StorePlace, baseIndex: number): Promise<Map<string, number>> {
+export async function segmentSizes(location: StoreLocation, baseIndex: number): Promise<Map<string, number>> {
   const sizes = new Map<string, number>();
-  for (const name of (await place.fileSystem.list(place.directory)).toSorted())
-    if ((firstIndexOf(name) ?? 0) > baseIndex) sizes.set(name, await withName(place, name, (file) => file.size()));
+  for (const name of (await location.fileSystem.list(location.directory)).toSorted())
+    if ((firstIndexOf(name) ?? 0) > baseIndex) sizes.set(name, await withName(location, name, (file) => file.size()));
   return sizes;
 }
 
@@ -232,6 +232,6 @@ export class LogScan {
   }
 }
 
-function withName<T>(place: StorePlace, name: string, read: (file: OpenFile) => Promise<T>): Promise<T> {
-  return withFile(place.fileSystem.open(join(place.directory, name), 'read'), read);
+function withName<T>(location: StoreLocation, name: string, read: (file: OpenFile) => Promise<T>): Promise<T> {
+  return withFile(location.fileSystem.open(join(location.directory, name), 'read'), read);
 }

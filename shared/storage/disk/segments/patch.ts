@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { fatalFault, repairingFault, storageFault, unlessDamaged } from '#storage/storage-fault';
-import { MARKER, type StorePlace } from '../format/files';
+import { MARKER, type StoreLocation } from '../format/files';
 import { readSynced } from '../format/sync-marker';
 import { errorCode, type OpenFile, readRange, SECTOR_BYTES, withFile } from '../io/file-system';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from '../io/small-file';
@@ -39,8 +39,8 @@ interface Journal extends Omit<Patch, 'bytes' | 'framesEnd'> {
  * Rejects with `Unreadable`, and changes nothing, if the patch shares a sector with unreadable records.
  * Resolves with false if the disk does not return what was written.
  */
-export async function patchSegment(place: StorePlace, patch: Patch): Promise<boolean> {
-  const { fileSystem, directory } = place;
+export async function patchSegment(location: StoreLocation, patch: Patch): Promise<boolean> {
+  const { fileSystem, directory } = location;
   const { name, offset, lastIndex } = patch;
   const what = `${name} could not be repaired`;
   const fail = (cause: unknown): Promise<never> => Promise.reject(fatalFault(what, cause));
@@ -95,8 +95,8 @@ export function missingFault(name: string): Error {
 }
 
 /** Repeats a patch that a crash has interrupted. Rejects with the system error. */
-export async function finishPatch(place: StorePlace): Promise<void> {
-  const { fileSystem, directory } = place;
+export async function finishPatch(location: StoreLocation): Promise<void> {
+  const { fileSystem, directory } = location;
   const names = (await fileSystem.list(directory)).filter((name) => name.startsWith(JOURNAL));
   if (names.length === 0) return;
   // After a kill the journal's name may not be durable yet.

@@ -7,7 +7,7 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { fatalFault, isFailedSync, storageFault } from '#storage/storage-fault';
-import type { StorePlace } from '../format/files';
+import type { StoreLocation } from '../format/files';
 import { type OpenFile, readRange, withFile } from '../io/file-system';
 import { setAsideAmong } from '../set-aside/folder';
 
@@ -23,16 +23,16 @@ export interface Rewrite {
   /** Replaces the first bytes. */
   readonly header?: Buffer;
   /** Creates the folder for the original. Left out: it is not kept, so all of the source must be readable. */
-  readonly keepIn?: () => Promise<StorePlace>;
+  readonly keepIn?: () => Promise<StoreLocation>;
 }
 
 /** Durably. Rejects with a `StorageError`; after `full` nothing has changed. */
-export async function rewriteFile(place: StorePlace, source: OpenFile, rewrite: Rewrite): Promise<void> {
-  const { fileSystem, directory } = place;
+export async function rewriteFile(location: StoreLocation, source: OpenFile, rewrite: Rewrite): Promise<void> {
+  const { fileSystem, directory } = location;
   const { name, temporary = `${name}.new`, size = await source.size(), header, keepIn } = rewrite;
   const [copyPath, path] = [join(directory, temporary), join(directory, name)];
   const what = `${path} could not be written again`;
-  let folder: StorePlace | undefined;
+  let folder: StoreLocation | undefined;
   try {
     await fileSystem.makeDirectory(directory);
     await withFile(fileSystem.open(copyPath, 'create'), async (copy) => {
@@ -63,7 +63,7 @@ export async function rewriteFile(place: StorePlace, source: OpenFile, rewrite: 
 }
 
 /** Completes or discards the interrupted rewrite of a segment. Rejects with the system error. */
-export async function finishRewrite({ fileSystem, directory }: StorePlace): Promise<void> {
+export async function finishRewrite({ fileSystem, directory }: StoreLocation): Promise<void> {
   const names = await fileSystem.list(directory);
   for (const [copy, name] of names.map((each) => SEGMENT_COPY.exec(each) ?? [])) {
     if (copy === undefined || name === undefined) continue;

@@ -11,13 +11,13 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { fatalFault, storageFault, unlessDamaged } from '#storage/storage-fault';
-import type { StorePlace } from '../format/files';
+import type { StoreLocation } from '../format/files';
 import { DamagedFrame, type ScanPlace, scanBuffer } from '../format/frame-scan';
 import { SEGMENT_HEADER_BYTES, Segment } from '../format/segment';
 import { onUnreadable } from '../io/bad-sectors';
 import { type OpenFile, withFile } from '../io/file-system';
 import { openDirectory, readSmallFile, replaceSmallFile } from '../io/small-file';
-import { nextFolderName, placeOf } from '../set-aside/folder';
+import { locationOf, nextFolderName } from '../set-aside/folder';
 import { type DamagedRange, intactParts } from './damaged-ranges';
 import { rewriteFile } from './rewrite';
 
@@ -42,7 +42,7 @@ export interface Piece {
   readonly holes: readonly DamagedRange[];
 }
 
-interface SplitPlace extends StorePlace {
+interface SplitLocation extends StoreLocation {
   readonly storeId: string;
 }
 
@@ -52,11 +52,11 @@ interface SplitPlace extends StorePlace {
  * @param adopt called when the new segment is durable, just before the old file loses its frames
  */
 export async function splitSegment(
-  place: SplitPlace,
+  location: SplitLocation,
   piece: Piece,
   adopt: (next: Segment) => Promise<void>,
 ): Promise<void> {
-  const { fileSystem, directory } = place;
+  const { fileSystem, directory } = location;
   const { segment, at } = piece;
   const what = `${segment.name} could not be split`;
   const next = new Segment({ firstIndex: at.index + 1, running: at.running });
@@ -67,9 +67,9 @@ export async function splitSegment(
       file = await fileSystem.open(join(directory, segment.name), 'write');
       const split: Split = { name: segment.name, size: at.offset, next: next.name };
       await replaceSmallFile(fileSystem, { directory, name: NOTE }, split);
-      await writeCopy(place, await readPiece(place, file, piece, next));
+      await writeCopy(location, await readPiece(location, file, piece, next));
     } catch (cause) {
-      await removeLeftovers(place, () => folder.sync()).catch((error) => Promise.reject(fatalFault(what, error)));
+      await removeLeftovers(location, () => folder.sync()).catch((error) => Promise.reject(fatalFault(what, error)));
       throw storageFault(what, cause);
     }
     try {
@@ -90,7 +90,7 @@ export async function splitSegment(
 }
 
 /** The split whose copy is a segment already, so that the old file may be too long; null: none. */
-export async function readSplit({ fileSystem, directory }: StorePlace): Promise<Split | null> {
+export async function readSplit({ fileSystem, directory }: StoreLocation): Promise<Split | null> {
   const names = await fileSystem.list(directory);
   if (!names.includes(NOTE)) return null;
   const split = (await unlessDamaged(readSmallFile(fileSystem, { directory, name: NOTE }))) as Split | null;
@@ -98,28 +98,28 @@ export async function readSplit({ fileSystem, directory }: StorePlace): Promise<
 }
 
 /** Completes or discards a split that a crash has interrupted. Rejects with the system error. */
-export async function finishSplit(place: StorePlace): Promise<void> {
-  const { fileSystem, directory } = place;
-  const split = await readSplit(place);
+export async function finishSplit(location: StoreLocation): Promise<void> {
+  const { fileSystem, directory } = location;
+  const split = await readSplit(location);
   if (split !== null) {
     // After a kill the new name may not be durable yet.
     await fileSystem.syncDirectory(directory);
-    const folder = placeOf(place, await nextFolderName(place, 'damaged', Date.now()));
-    const keepIn = (): Promise<StorePlace> => fileSystem.makeDirectory(folder.directory).then(() => folder);
+    const folder = locationOf(location, await nextFolderName(location, 'damaged', Date.now()));
+    const keepIn = (): Promise<StoreLocation> => fileSystem.makeDirectory(folder.directory).then(() => folder);
     await withFile(fileSystem.open(join(directory, split.name), 'write'), async (file) => {
       if ((await file.size()) > split.size)
-        await file.truncate(split.size).catch(onUnreadable(() => rewriteFile(place, file, { ...split, keepIn })));
+        await file.truncate(split.size).catch(onUnreadable(() => rewriteFile(location, file, { ...split, keepIn })));
       await file.sync();
     });
   }
   const names = await fileSystem.list(directory);
   if (names.includes(NOTE) || names.includes(COPY))
-    await removeLeftovers(place, () => fileSystem.syncDirectory(directory));
+    await removeLeftovers(location, () => fileSystem.syncDirectory(directory));
 }
 
 /** The content of the new segment's file, verified. `next` gets its read points and its end. */
 async function readPiece(
-  { directory, storeId }: SplitPlace,
+  { directory, storeId }: SplitLocation,
   file: OpenFile,
   { segment, at, holes }: Piece,
   next: Segment,
@@ -144,7 +144,7 @@ async function readPiece(
   return content;
 }
 
-function writeCopy({ fileSystem, directory }: StorePlace, content: Buffer): Promise<void> {
+function writeCopy({ fileSystem, directory }: StoreLocation, content: Buffer): Promise<void> {
   return withFile(fileSystem.open(join(directory, COPY), 'create'), async (file) => {
     await file.write(content, 0);
     await file.sync().catch((cause: unknown) => Promise.reject(fatalFault(`${COPY} could not be synced`, cause)));
@@ -152,7 +152,7 @@ function writeCopy({ fileSystem, directory }: StorePlace, content: Buffer): Prom
 }
 
 /** Durably, because the note must not come back when its two names mean other files. */
-async function removeLeftovers({ fileSystem, directory }: StorePlace, sync: () => Promise<void>): Promise<void> {
+async function removeLeftovers({ fileSystem, directory }: StoreLocation, sync: () => Promise<void>): Promise<void> {
   for (const name of [COPY, NOTE, `${NOTE}.new`]) await fileSystem.remove(join(directory, name)).catch(nullIfMissing);
   await sync();
 }

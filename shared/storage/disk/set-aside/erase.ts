@@ -7,7 +7,7 @@
  * Each step can be repeated after a crash, and the kept frames can be verified at every moment.
  */
 import { join } from 'node:path';
-import type { StorePlace } from '../format/files';
+import type { StoreLocation } from '../format/files';
 import { CHECKPOINT } from '../format/files';
 import { FRAME_HEADER_BYTES } from '../format/frame';
 import { firstIndexOf, SEGMENT_HEADER_BYTES } from '../format/segment';
@@ -32,7 +32,7 @@ interface Boundary {
  * Resolves with the lowest seq that the folder may still hold; infinite for none. Rejects with `Unreadable`.
  * @param mustFree zeros are not enough: the kept bytes of a file move to new parts, and the file is removed
  */
-export async function eraseUpTo(folder: StorePlace, seq: number, mustFree = false): Promise<number> {
+export async function eraseUpTo(folder: StoreLocation, seq: number, mustFree = false): Promise<number> {
   const { fileSystem, directory } = folder;
   const names = await fileSystem.list(directory);
   for (const name of LEFTOVERS) if (names.includes(name)) await fileSystem.remove(join(directory, name));
@@ -69,7 +69,7 @@ function boundaryOf({ name, bytes }: LoadedSegment, seq: number): Boundary | nul
 }
 
 async function eraseBefore(
-  folder: StorePlace,
+  folder: StoreLocation,
   segment: LoadedSegment,
   { offset, running, seq, mustFree }: Boundary & { readonly seq: number; readonly mustFree: boolean },
 ): Promise<void> {
@@ -89,7 +89,7 @@ async function eraseBefore(
 
 /** Makes the part agree with `bytes`, which begin at offset `at` of the segment. Writes only what differs. */
 async function overwrite(
-  { fileSystem, directory }: StorePlace,
+  { fileSystem, directory }: StoreLocation,
   part: LoadedSegment['parts'][number],
   { at, bytes }: { readonly at: number; readonly bytes: Buffer },
 ): Promise<void> {

@@ -4,7 +4,7 @@
  * A frame is verified with the running CRC of the one before it. Where that one was cut off or erased,
  * a *stub* stands in for it: a frame of index 0 without a record.
  */
-import type { StorePlace } from '../format/files';
+import type { StoreLocation } from '../format/files';
 import { encodeGroup, type Frame, FrameKind, RUNNING_AT } from '../format/frame';
 import { framesIn } from '../format/resync';
 import { SEGMENT_HEADER_BYTES } from '../format/segment';
@@ -30,7 +30,7 @@ export function framesOf(bytes: Buffer, before = 0): ReturnType<typeof framesIn>
 }
 
 /** The last frame of a folder whose header is intact; null for none. */
-export async function lastFrameIn(folder: StorePlace): Promise<FramePlace | null> {
+export async function lastFrameIn(folder: StoreLocation): Promise<FramePlace | null> {
   for (const segment of segmentsAmong(await folder.fileSystem.list(folder.directory)).reverse()) {
     let last: FramePlace | null = null;
     for (const [{ index, epoch, seq }] of framesOf((await loadSegment(folder, segment)).bytes))

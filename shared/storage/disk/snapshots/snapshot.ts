@@ -19,7 +19,7 @@ import { crc32 } from 'node:zlib';
 import { LogOutline } from '#protocol/log/outline';
 import { damagedFault } from '#storage/storage-fault';
 import { type LogBase, writeBase } from '../format/base';
-import { IDS, isUpgraded, STREAMS, type StorePlace } from '../format/files';
+import { IDS, isUpgraded, STREAMS, type StoreLocation } from '../format/files';
 import { PLACE_BYTES, type Places } from '../indexes/runs/places';
 import { writeRun } from '../indexes/runs/run-writer';
 import { levelOf } from '../indexes/runs/runs';
@@ -44,7 +44,7 @@ const CRC_BYTES = 4;
 const CHUNK_BYTES = 1024 * PLACE_BYTES;
 
 /** Where a snapshot lies. */
-export interface SnapshotPlace {
+export interface SnapshotLocation {
   readonly file: OpenFile;
   /** Its first byte. */
   readonly from: number;
@@ -83,8 +83,8 @@ export function encodeTail(base: LogBase, streamBytes: number, crc: number): Buf
  * Reads the base of a snapshot that was taken, and checks the whole file. Rejects with a
  * `StorageError` `damaged` when it is not intact.
  */
-export async function checkSnapshot(place: StorePlace): Promise<LogOutline> {
-  const base = await withSnapshot(place, SNAPSHOT_IN, verifySnapshot);
+export async function checkSnapshot(location: StoreLocation): Promise<LogOutline> {
+  const base = await withSnapshot(location, SNAPSHOT_IN, verifySnapshot);
   const outline = new LogOutline();
   outline.restore(base.outline);
   return outline;
@@ -94,11 +94,11 @@ export async function checkSnapshot(place: StorePlace): Promise<LogOutline> {
  * Makes the indexes and the base of a store that is to begin with the snapshot that was taken; the
  * folder has no store yet. Resolves with the base. Rejects as `verifySnapshot`, before anything is made.
  */
-export async function unpackSnapshot(place: StorePlace, storeId: string): Promise<LogBase> {
-  return withSnapshot(place, SNAPSHOT_IN, async (taken) => {
+export async function unpackSnapshot(location: StoreLocation, storeId: string): Promise<LogBase> {
+  return withSnapshot(location, SNAPSHOT_IN, async (taken) => {
     await verifySnapshot(taken);
     const snapshot = await openSnapshot(taken);
-    await beginWithSnapshot(place, storeId, snapshot);
+    await beginWithSnapshot(location, storeId, snapshot);
     return snapshot.base;
   });
 }
@@ -107,10 +107,10 @@ export async function unpackSnapshot(place: StorePlace, storeId: string): Promis
  * Rejects with the system error unless the disk can take the unpacked snapshot, once `freedBytes` are
  * deleted. It writes as much, because only that also tests a quota.
  */
-export async function checkSpaceToUnpack(place: StorePlace, freedBytes: number): Promise<void> {
-  const { fileSystem, directory } = place;
+export async function checkSpaceToUnpack(location: StoreLocation, freedBytes: number): Promise<void> {
+  const { fileSystem, directory } = location;
   const bytes = await withSnapshot(
-    place,
+    location,
     SNAPSHOT_IN,
     async ({ size }) => size * UNPACKED_SHARE + UNPACKED_BYTES_MIN - freedBytes,
   );
@@ -125,8 +125,8 @@ export async function checkSpaceToUnpack(place: StorePlace, freedBytes: number):
 }
 
 /** Checks every byte of a snapshot. Rejects with a `StorageError` `damaged` when it is not intact. */
-export async function verifySnapshot(place: SnapshotPlace): Promise<LogBase> {
-  const { file, from, size } = place;
+export async function verifySnapshot(location: SnapshotLocation): Promise<LogBase> {
+  const { file, from, size } = location;
   const chunk = Buffer.alloc(CHUNK_BYTES);
   let crc = 0;
   for (let offset = 0; offset < size - CRC_BYTES; offset += chunk.length) {
@@ -136,11 +136,11 @@ export async function verifySnapshot(place: SnapshotPlace): Promise<LogBase> {
   }
   const end = await readRange(file, from + size - CRC_BYTES, CRC_BYTES);
   if (size < HEAD_BYTES + CRC_BYTES || end.readUInt32BE() !== crc) throw damagedFault('a snapshot is corrupt');
-  return (await openSnapshot(place)).base;
+  return (await openSnapshot(location)).base;
 }
 
 /** Begins to read a snapshot, which was verified. */
-export async function openSnapshot({ file, from, size }: SnapshotPlace): Promise<Snapshot> {
+export async function openSnapshot({ file, from, size }: SnapshotLocation): Promise<Snapshot> {
   const head = await readRange(file, from, HEAD_BYTES);
   const magic = head.toString('latin1', 0, MAGIC.length);
   if (magic !== MAGIC && magic !== STREAMS_MAGIC) throw damagedFault('a snapshot has an unknown format');
@@ -166,11 +166,11 @@ export async function openSnapshot({ file, from, size }: SnapshotPlace): Promise
 
 /** Makes the indexes and the base of a store that is to begin so; the folder has no store yet. */
 export async function beginWithSnapshot(
-  place: StorePlace,
+  location: StoreLocation,
   storeId: string,
   { base, idCount, ids, streamCount, streams }: Snapshot,
 ): Promise<void> {
-  const { fileSystem, directory } = place;
+  const { fileSystem, directory } = location;
   const { salt, outline } = base;
   const writeIndex = async (name: string, idsMax: number, places: Places) => {
     const plan = { storeId, salt, from: 1, to: outline.lastIndex, level: levelOf(idsMax), idsMax };
@@ -181,11 +181,11 @@ export async function beginWithSnapshot(
   };
   await writeIndex(IDS, idCount, ids);
   if (isUpgraded(base)) await writeIndex(STREAMS, streamCount, streams);
-  await writeBase(place, base);
+  await writeBase(location, base);
 }
 
 /** Removes what is left of snapshots, while none is being installed. Rejects with the system error. */
-export async function removeSnapshots({ fileSystem, directory }: StorePlace): Promise<void> {
+export async function removeSnapshots({ fileSystem, directory }: StoreLocation): Promise<void> {
   const names = await fileSystem.list(directory);
   for (const name of [SNAPSHOT_IN, SNAPSHOT_OUT, SPACE_PROBE])
     if (names.includes(name)) await fileSystem.remove(join(directory, name));
@@ -193,9 +193,9 @@ export async function removeSnapshots({ fileSystem, directory }: StorePlace): Pr
 
 /** Reads the snapshot in the file of this name. */
 export async function withSnapshot<T>(
-  { fileSystem, directory }: StorePlace,
+  { fileSystem, directory }: StoreLocation,
   name: string,
-  use: (snapshot: SnapshotPlace) => Promise<T>,
+  use: (snapshot: SnapshotLocation) => Promise<T>,
 ): Promise<T> {
   return withFile(fileSystem.open(join(directory, name), 'read'), async (file) =>
     use({ file, from: 0, size: await file.size() }),

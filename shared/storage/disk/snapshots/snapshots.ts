@@ -60,12 +60,12 @@ export class Snapshots {
   /** The base of the snapshot that was taken; null unless all of it is here. */
   async takenBase(): Promise<LogBase | null> {
     if (this.file?.isWhole !== true) return null;
-    return (await withSnapshot(this.parts.place, SNAPSHOT_IN, openSnapshot)).base;
+    return (await withSnapshot(this.parts.location, SNAPSHOT_IN, openSnapshot)).base;
   }
 
   /** Gives the snapshot that was taken another name, durably. */
   async keepAs(name: string): Promise<void> {
-    const { fileSystem, directory } = this.parts.place;
+    const { fileSystem, directory } = this.parts.location;
     this.file = null;
     await fileSystem.rename(join(directory, SNAPSHOT_IN), join(directory, name));
     await fileSystem.syncDirectory(directory);
@@ -74,11 +74,11 @@ export class Snapshots {
   /** Removes a snapshot whose transfer was abandoned, or which the log has overtaken since. */
   async removeUnused(): Promise<void> {
     const { file } = this;
-    const { place, log } = this.parts;
+    const { location, log } = this.parts;
     if (file === null || performance.now() - file.at < IDLE_MS || (file.isWhole && file.baseIndex > log.lastIndex))
       return;
     [this.file, this.taken] = [null, null];
-    await place.fileSystem.remove(join(place.directory, SNAPSHOT_IN)).catch(nullIfMissing);
+    await location.fileSystem.remove(join(location.directory, SNAPSHOT_IN)).catch(nullIfMissing);
   }
 
   /** Takes the piece, if it is the one that is missing. */
@@ -88,7 +88,7 @@ export class Snapshots {
     const { taken } = this;
     if (taken === null || taken.baseIndex !== baseIndex || taken.size !== size) return { next: 0, outline: null };
     if (offset !== taken.next || crc32(bytes) !== crc) return { next: taken.next, outline: null };
-    const { fileSystem, directory } = this.parts.place;
+    const { fileSystem, directory } = this.parts.location;
     const path = join(directory, SNAPSHOT_IN);
     this.file = { baseIndex, at: performance.now(), isWhole: false };
     const file = await fileSystem.open(path, offset === 0 ? 'create' : 'write');
@@ -109,8 +109,8 @@ export class Snapshots {
 
   private async check(): Promise<LogOutline> {
     this.taken = null;
-    const outline = await checkSnapshot(this.parts.place);
-    await this.parts.place.fileSystem.syncDirectory(this.parts.place.directory);
+    const outline = await checkSnapshot(this.parts.location);
+    await this.parts.location.fileSystem.syncDirectory(this.parts.location.directory);
     this.file = { baseIndex: outline.lastIndex, at: performance.now(), isWhole: true };
     return outline;
   }

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
-import type { StorePlace } from '#storage/disk/format/files';
+import type { StoreLocation } from '#storage/disk/format/files';
 import type { Run } from './run';
 
 const MARK = /^([0-9]+)\.([0-9]+)\.damaged$/;
@@ -17,13 +17,17 @@ interface Mark {
 }
 
 /** Marks the run that begins at record `from`, durably. Rejects with the system error. */
-export async function markDamaged({ fileSystem, directory }: StorePlace, from: number, block: number): Promise<void> {
+export async function markDamaged(
+  { fileSystem, directory }: StoreLocation,
+  from: number,
+  block: number,
+): Promise<void> {
   await (await fileSystem.open(join(directory, `${from}.${block}.damaged`), 'create')).close();
   await fileSystem.syncDirectory(directory);
 }
 
 /** The marks in a folder. */
-export async function readMarks({ fileSystem, directory }: StorePlace): Promise<Mark[]> {
+export async function readMarks({ fileSystem, directory }: StoreLocation): Promise<Mark[]> {
   return ((await fileSystem.list(directory).catch(nullIfMissing)) ?? []).flatMap((name) => {
     const [, from, block] = MARK.exec(name) ?? [];
     return from === undefined ? [] : [{ name, from: Number(from), block: Number(block) }];
@@ -31,10 +35,10 @@ export async function readMarks({ fileSystem, directory }: StorePlace): Promise<
 }
 
 /** Sets `isLossy` of the runs whose marked block is still damaged, and removes the other marks. */
-export async function applyMarks(place: StorePlace, runs: readonly Run[]): Promise<void> {
-  for (const { name, from, block } of await readMarks(place)) {
+export async function applyMarks(location: StoreLocation, runs: readonly Run[]): Promise<void> {
+  for (const { name, from, block } of await readMarks(location)) {
     const run = runs.find((each) => each.from === from);
     if (run !== undefined && (await run.isBlockDamaged(block))) run.isLossy = true;
-    else await place.fileSystem.remove(join(place.directory, name));
+    else await location.fileSystem.remove(join(location.directory, name));
   }
 }

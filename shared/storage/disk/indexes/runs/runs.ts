@@ -1,7 +1,7 @@
 /** Finds the runs of a folder that can be used. */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
-import type { StorePlace } from '#storage/disk/format/files';
+import type { StoreLocation } from '#storage/disk/format/files';
 import { Run, rangeOf } from './run';
 import { TEMPORARY_RUN } from './run-writer';
 
@@ -28,7 +28,7 @@ interface FoundRuns {
  * @param lazyFrom as for `Run.open`
  */
 export async function openRuns(
-  { fileSystem, directory }: StorePlace,
+  { fileSystem, directory }: StoreLocation,
   storeId: string | null,
   lazyFrom?: number,
 ): Promise<FoundRuns> {
@@ -52,8 +52,8 @@ export async function openRuns(
  * The last record up to which the folder of a store has the ids of all entries; 0 for none. Changes
  * nothing. Rejects with the system error of a file operation.
  */
-export async function idsUpTo(place: StorePlace, storeId: string | null): Promise<number> {
-  const { runs } = await openRuns(place, storeId);
+export async function idsUpTo(location: StoreLocation, storeId: string | null): Promise<number> {
+  const { runs } = await openRuns(location, storeId);
   for (const run of runs) await run.close();
   return runs.at(-1)?.visibleTo ?? 0;
 }

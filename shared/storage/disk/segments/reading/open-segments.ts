@@ -30,10 +30,10 @@ export class OpenSegments {
   private uses = 0;
   private isClosed = false;
 
-  constructor(private readonly place: { readonly fileSystem: FileSystem; readonly directory: string }) {}
+  constructor(private readonly location: { readonly fileSystem: FileSystem; readonly directory: string }) {}
 
   pathOf({ name }: Segment): string {
-    return join(this.place.directory, name);
+    return join(this.location.directory, name);
   }
 
   /** Rejects with a `StorageError`. */
@@ -98,7 +98,7 @@ export class OpenSegments {
   }
 
   private open(segment: Segment): Lease {
-    const opening = this.place.fileSystem.open(this.pathOf(segment), 'read');
+    const opening = this.location.fileSystem.open(this.pathOf(segment), 'read');
     const lease: Lease = { segment, opening, file: null, users: 1, usedAt: this.uses };
     opening.then(
       (file) => {
