@@ -4,7 +4,7 @@
  */
 import { partitionPoint } from './partition-point';
 import type { LogRecord } from './record';
-import type { StreamPlace } from './stream';
+import type { StreamPosting } from './stream';
 
 /** Record indexes, both ends inclusive. With `desc`, `limit` keeps the newest. */
 export interface StreamRange {
@@ -20,11 +20,11 @@ export interface StreamLookups {
    * The stream's newest entry at or below `upToIndex`, even if it was dropped; null: none.
    * `upToIndex` must not be below the log's base.
    */
-  streamAt(stream: string, upToIndex: number): StreamPlace | null;
+  streamAt(stream: string, upToIndex: number): StreamPosting | null;
   /** The newest position in the stream, under the same rules; null: none. */
   positionAt(stream: string, upToIndex: number): number | null;
   /** The stream's entries in a range, which must begin above the log's base. */
-  streamPlaces(stream: string, range: StreamRange): StreamPlace[];
+  streamPostings(stream: string, range: StreamRange): StreamPosting[];
 }
 
 interface Indexed {
@@ -34,7 +34,7 @@ interface Indexed {
 /** A stream index in memory. Its size follows the retained entries, plus one place for each stream. */
 export class StreamIndex implements StreamLookups {
   /** Each list is ascending by index, and never empty. */
-  private readonly versions = new Map<string, StreamPlace[]>();
+  private readonly versions = new Map<string, StreamPosting[]>();
   private readonly positions = new Map<string, (Indexed & { readonly position: number })[]>();
 
   /** Adds the log's next record; one without a stream is ignored. */
@@ -44,28 +44,28 @@ export class StreamIndex implements StreamLookups {
     if (position !== undefined) push(this.positions, stream, { index, position });
   }
 
-  streamAt(stream: string, upToIndex: number): StreamPlace | null {
-    const places = this.versions.get(stream) ?? [];
-    return places[countUpTo(places, upToIndex) - 1] ?? null;
+  streamAt(stream: string, upToIndex: number): StreamPosting | null {
+    const postings = this.versions.get(stream) ?? [];
+    return postings[countUpTo(postings, upToIndex) - 1] ?? null;
   }
 
   positionAt(stream: string, upToIndex: number): number | null {
-    const places = this.positions.get(stream) ?? [];
-    return places[countUpTo(places, upToIndex) - 1]?.position ?? null;
+    const postings = this.positions.get(stream) ?? [];
+    return postings[countUpTo(postings, upToIndex) - 1]?.position ?? null;
   }
 
-  streamPlaces(stream: string, { from, to, limit, order }: StreamRange): StreamPlace[] {
-    const places = this.versions.get(stream) ?? [];
-    const [start, end] = [countUpTo(places, from - 1), countUpTo(places, to)];
-    if (order === 'asc') return places.slice(start, Math.min(end, start + limit));
-    return places.slice(Math.max(start, end - limit), end).reverse();
+  streamPostings(stream: string, { from, to, limit, order }: StreamRange): StreamPosting[] {
+    const postings = this.versions.get(stream) ?? [];
+    const [start, end] = [countUpTo(postings, from - 1), countUpTo(postings, to)];
+    if (order === 'asc') return postings.slice(start, Math.min(end, start + limit));
+    return postings.slice(Math.max(start, end - limit), end).reverse();
   }
 
   truncateAfter(index: number): void {
     for (const lists of [this.versions, this.positions]) {
-      for (const [stream, places] of lists) {
-        places.length = countUpTo(places, index);
-        if (places.length === 0) lists.delete(stream);
+      for (const [stream, postings] of lists) {
+        postings.length = countUpTo(postings, index);
+        if (postings.length === 0) lists.delete(stream);
       }
     }
   }
@@ -73,25 +73,25 @@ export class StreamIndex implements StreamLookups {
   /** Keeps only each stream's newest version and position among the records up to `index`. */
   dropUpTo(index: number): void {
     for (const lists of [this.versions, this.positions])
-      for (const places of lists.values()) places.splice(0, countUpTo(places, index) - 1);
+      for (const postings of lists.values()) postings.splice(0, countUpTo(postings, index) - 1);
   }
 
   /** An independent index of the records up to `index`. */
   copyUpTo(index: number): StreamIndex {
     const copy = new StreamIndex();
-    for (const [stream, places] of this.versions) copy.versions.set(stream, [...places]);
-    for (const [stream, places] of this.positions) copy.positions.set(stream, [...places]);
+    for (const [stream, postings] of this.versions) copy.versions.set(stream, [...postings]);
+    for (const [stream, postings] of this.positions) copy.positions.set(stream, [...postings]);
     copy.truncateAfter(index);
     return copy;
   }
 }
 
-function push<Place>(lists: Map<string, Place[]>, stream: string, place: Place): void {
-  const places = lists.get(stream);
-  if (places === undefined) lists.set(stream, [place]);
-  else places.push(place);
+function push<Posting>(lists: Map<string, Posting[]>, stream: string, posting: Posting): void {
+  const postings = lists.get(stream);
+  if (postings === undefined) lists.set(stream, [posting]);
+  else postings.push(posting);
 }
 
-function countUpTo(places: readonly Indexed[], index: number): number {
-  return partitionPoint(0, places.length, (at) => (places[at] as Indexed).index <= index);
+function countUpTo(postings: readonly Indexed[], index: number): number {
+  return partitionPoint(0, postings.length, (at) => (postings[at] as Indexed).index <= index);
 }

@@ -6,15 +6,15 @@
  * is therefore known before any entry is read.
  */
 import type { OutlineView } from './log/outline';
-import type { StreamPlace } from './stream';
+import type { StreamPosting } from './stream';
 import type { StreamRange } from './stream-index';
 
 /** The stream index of a store, by record index. See `LogStore`. */
 export interface StreamSource {
   readonly baseIndex: number;
-  streamAt(stream: string, upToIndex: number): StreamPlace | null;
+  streamAt(stream: string, upToIndex: number): StreamPosting | null;
   positionAt(stream: string, upToIndex: number): number | null;
-  streamPlaces(stream: string, range: StreamRange): readonly StreamPlace[];
+  streamPostings(stream: string, range: StreamRange): readonly StreamPosting[];
 }
 
 /** The seqs that a reader sees: from the first retained one to the head or the commit. */
@@ -72,8 +72,8 @@ export class StreamLookup {
 
   /** The newest entry up to `seq`, even if trimmed. `seq` is visible or the last trimmed seq. */
   headAt(stream: string, seq: number): StreamHead {
-    const place = this.index.streamAt(stream, this.indexAt(seq));
-    return place === null ? UNWRITTEN : { version: place.version, seq: this.outline.seqAt(place.index) };
+    const posting = this.index.streamAt(stream, this.indexAt(seq));
+    return posting === null ? UNWRITTEN : { version: posting.version, seq: this.outline.seqAt(posting.index) };
   }
 
   /** @param head saves a lookup, if the caller knows it */
@@ -125,8 +125,8 @@ export class StreamLookup {
     const { baseIndex } = index;
     if (from === null || to === null || to <= baseIndex) return [];
     if (from <= baseIndex && (index.streamAt(stream, baseIndex)?.index ?? 0) >= from) return [];
-    const places = index.streamPlaces(stream, { ...scan, from: Math.max(from, baseIndex + 1), to });
-    return places.map((place) => outline.seqAt(place.index));
+    const postings = index.streamPostings(stream, { ...scan, from: Math.max(from, baseIndex + 1), to });
+    return postings.map((posting) => outline.seqAt(posting.index));
   }
 
   /** Null: trimmed. */

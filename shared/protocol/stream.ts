@@ -18,7 +18,7 @@ export const UNIT_STREAMS_MAX = 1_000;
 export const POSITION_BYTES_MAX = 16 * 1024;
 
 /** An entry of a stream, by the index of its record. */
-export interface StreamPlace {
+export interface StreamPosting {
   readonly index: number;
   readonly version: number;
 }

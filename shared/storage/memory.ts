@@ -11,13 +11,13 @@ import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
 import { NO_DAMAGE } from '#protocol/log/repair';
 import type { LogRecord } from '#protocol/record';
-import type { StreamPlace } from '#protocol/stream';
+import type { StreamPosting } from '#protocol/stream';
 import { StreamIndex, type StreamRange } from '#protocol/stream-index';
 import { ConsumerNames } from './consumer-names';
 import { type LogBase, NO_BASE } from './disk/format/base';
 import { crcOf } from './disk/format/crc';
 import { encodeGroup, FrameKind } from './disk/format/frame';
-import type { Found } from './disk/indexes/runs/places';
+import type { Found } from './disk/indexes/runs/postings';
 import { messageHashOf, textHashOf } from './disk/indexes/text-hash';
 import { joinEntries, withinLimits } from './disk/segments/reading/tail-cache';
 import {
@@ -276,7 +276,7 @@ export class MemoryLogStore implements LogStore {
     return found === undefined ? null : seqOfNamed(this.outline, found.index, this.hardState.commit);
   }
 
-  streamAt(stream: string, upToIndex: number): StreamPlace | null {
+  streamAt(stream: string, upToIndex: number): StreamPosting | null {
     this.checkOpen();
     return this.streams.streamAt(stream, upToIndex);
   }
@@ -286,9 +286,9 @@ export class MemoryLogStore implements LogStore {
     return this.streams.positionAt(stream, upToIndex);
   }
 
-  streamPlaces(stream: string, range: StreamRange): StreamPlace[] {
+  streamPostings(stream: string, range: StreamRange): StreamPosting[] {
     this.checkOpen();
-    return this.streams.streamPlaces(stream, range);
+    return this.streams.streamPostings(stream, range);
   }
 
   hadText(id: string, content: EntryContent): boolean | null {

@@ -32,8 +32,8 @@ export function checkStreams(store: LogStore, log: readonly LogRecord[]): void {
       for (const from of [baseIndex + 1, middle + 1]) {
         const within = places.filter(({ index }) => index >= from);
         for (const limit of [3, log.length]) {
-          same(store.streamPlaces(stream, { from, to, limit, order: 'asc' }), within.slice(0, limit));
-          same(store.streamPlaces(stream, { from, to, limit, order: 'desc' }), [...within].reverse().slice(0, limit));
+          same(store.streamPostings(stream, { from, to, limit, order: 'asc' }), within.slice(0, limit));
+          same(store.streamPostings(stream, { from, to, limit, order: 'desc' }), [...within].reverse().slice(0, limit));
         }
       }
     }

@@ -56,7 +56,7 @@ export function checkReads(node: StoreNode, { log, first, random }: World): Prom
         stream,
         () =>
           store
-            .streamPlaces(stream, range)
+            .streamPostings(stream, range)
             .map(({ index }) => index)
             .join(),
         indexes.join(),

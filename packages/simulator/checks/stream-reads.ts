@@ -62,7 +62,7 @@ function lookupOf({ disk: { streams, base }, shown }: SimProcess): StreamLookup 
       baseIndex: base,
       streamAt: (stream, index) => streams.streamAt(stream, index),
       positionAt: (stream, index) => streams.positionAt(stream, index),
-      streamPlaces: (stream, scan) => streams.streamPlaces(stream, scan),
+      streamPostings: (stream, scan) => streams.streamPostings(stream, scan),
     },
     shown.outline,
   );

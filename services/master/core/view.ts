@@ -3,7 +3,7 @@ import type { NewEntry } from '#protocol/entry';
 import type { SeqRange } from '#protocol/log/replica-log';
 import { nodeLabel } from '#protocol/node-label';
 import type { LogRecord } from '#protocol/record';
-import type { StreamPlace } from '#protocol/stream';
+import type { StreamPosting } from '#protocol/stream';
 import type { EpochId } from '#protocol/wire/messages';
 import { nodeCount, requiredAcks, type WriteConcern } from '#protocol/write-concern';
 import { type AvailabilityFacts, refusalOf } from './admission/availability';
@@ -265,7 +265,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /** The stream's newest entry if it is not durable yet; otherwise null. */
-  pendingHead(stream: string): StreamPlace | null {
+  pendingHead(stream: string): StreamPosting | null {
     return this.state.pendingIds.headOf(stream);
   }
 

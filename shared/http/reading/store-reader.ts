@@ -97,7 +97,7 @@ export class StoreReader implements LogReader {
       },
       streamAt: (stream, index) => this.inOwnLog(() => store.streamAt(stream, index)),
       positionAt: (stream, index) => this.inOwnLog(() => store.positionAt(stream, index)),
-      streamPlaces: (stream, scan) => this.inOwnLog(() => store.streamPlaces(stream, scan)),
+      streamPostings: (stream, scan) => this.inOwnLog(() => store.streamPostings(stream, scan)),
     };
   }
 

@@ -13,7 +13,7 @@ import { randomBytes } from 'node:crypto';
 import { REIGN_LENGTH } from '#protocol/entry';
 import { LogOutline } from '#protocol/log/outline';
 import type { Control, EpochControl, Voter } from '#protocol/record';
-import { type Places, withIndexes } from '../disk/indexes/runs/places';
+import { type Postings, withIndexes } from '../disk/indexes/runs/postings';
 import type { Snapshot } from '../disk/snapshots/snapshot';
 
 /** What the first record of a new log says of its past. */
@@ -70,6 +70,6 @@ function epochsWithEntries(log: LogOutline) {
   return epochs.filter(({ epoch, index }) => log.seqAt(log.endOfEpoch(epoch).index) > log.seqAt(index - 1));
 }
 
-async function* moved(ids: Places, indexOf: (index: number) => number): Places {
+async function* moved(ids: Postings, indexOf: (index: number) => number): Postings {
   for await (const some of ids) yield withIndexes(some, indexOf);
 }

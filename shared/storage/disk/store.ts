@@ -7,7 +7,7 @@
  *               damage is found ─────┤  └── patched, or dropped ── open with holes (repair/holes.ts)
  *                                    └──▶ if it is no hole: the node closes the store, and the open repairs it
  *
- * An open store may also be short of room (io/disk-space.ts), or have a lossy index (indexes/place-index.ts).
+ * An open store may also be short of room (io/disk-space.ts), or have a lossy index (indexes/key-index.ts).
  *
  * Invariants:
  * 1. The *appended* view (outline, tail cache, indexes) changes within the call, except for the indexes
@@ -41,7 +41,7 @@ import type { HardState } from '#protocol/hard-state';
 import type { LogOutline, OutlineFacts } from '#protocol/log/outline';
 import { type Damage, NO_DAMAGE } from '#protocol/log/repair';
 import type { LogRecord } from '#protocol/record';
-import type { StreamPlace } from '#protocol/stream';
+import type { StreamPosting } from '#protocol/stream';
 import type { StreamRange } from '#protocol/stream-index';
 import type { ConsumerNames } from '../consumer-names';
 import type {
@@ -404,7 +404,7 @@ export class DiskLogStore implements LogStore {
     return found === null ? null : seqOfNamed(this.outline, found.index, this.hardState.commit);
   }
 
-  streamAt(stream: string, upToIndex: number): StreamPlace | null {
+  streamAt(stream: string, upToIndex: number): StreamPosting | null {
     if (this.isClosed) throw closedFault();
     return this.parts.indexes.streamAt(stream, upToIndex);
   }
@@ -414,9 +414,9 @@ export class DiskLogStore implements LogStore {
     return this.parts.indexes.positionAt(stream, upToIndex);
   }
 
-  streamPlaces(stream: string, range: StreamRange): StreamPlace[] {
+  streamPostings(stream: string, range: StreamRange): StreamPosting[] {
     if (this.isClosed) throw closedFault();
-    return this.parts.indexes.streamPlaces(stream, range);
+    return this.parts.indexes.streamPostings(stream, range);
   }
 
   lookUp<T>(find: () => T): Promise<T> {

@@ -26,7 +26,7 @@ export class FakeLogReader implements LogReader {
   readonly outline = new LogOutline();
   /** Its entries belong to no stream. */
   readonly streams = new StreamLookup(
-    { baseIndex: 0, streamAt: () => null, positionAt: () => null, streamPlaces: () => [] },
+    { baseIndex: 0, streamAt: () => null, positionAt: () => null, streamPostings: () => [] },
     this.outline,
   );
   readonly consumers = new ConsumerNames();

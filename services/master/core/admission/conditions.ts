@@ -10,7 +10,7 @@
  */
 import { hasPosition, isPlainContent, type NewEntry } from '#protocol/entry';
 import type { OutlineView } from '#protocol/log/outline';
-import { type StreamPlace, UNIT_STREAMS_MAX } from '#protocol/stream';
+import { type StreamPosting, UNIT_STREAMS_MAX } from '#protocol/stream';
 import type { Check, StreamVersions } from '../append';
 import type { Answer, Append } from '../events';
 
@@ -18,7 +18,7 @@ import type { Answer, Append } from '../events';
  * The newest entry of a stream among all entries that the store was given, trimmed ones included.
  * Null: the stream was never written. `unreadable`: the store cannot tell.
  */
-export type HeadOf = (stream: string) => StreamPlace | null | 'unreadable';
+export type HeadOf = (stream: string) => StreamPosting | null | 'unreadable';
 
 /** The facts about the log that conditions are compared with. */
 export interface LogEnd {
@@ -32,7 +32,7 @@ export interface LogEnd {
   /** How often the log was cut. */
   readonly truncations: number;
   /** The stream's newest entry if it is not durable yet; otherwise null. */
-  pendingHead(stream: string): StreamPlace | null;
+  pendingHead(stream: string): StreamPosting | null;
 }
 
 /** The entries may be appended. */
@@ -47,7 +47,7 @@ export interface Admitted {
 /** A stream while the lines of one append are checked. */
 interface Tally {
   /** Its newest entry in the log. */
-  readonly head: StreamPlace;
+  readonly head: StreamPosting;
   /** Its version, counting the lines so far. */
   version: number;
 }
@@ -56,7 +56,7 @@ type Tallies = Map<string, Tally>;
 type Unmet = Extract<Answer, { outcome: 'wrong-expected-version' | 'unreadable' }>;
 
 const NO_CHECKS: readonly Check[] = [];
-const NEVER_WRITTEN: StreamPlace = { index: 0, version: 0 };
+const NEVER_WRITTEN: StreamPosting = { index: 0, version: 0 };
 const WITHOUT_STREAMS: Admitted = { outcome: 'admitted', versions: [] };
 
 export class Conditions {

@@ -8,7 +8,7 @@
  * again after the reign would be told that its entry is in no log.
  */
 import type { LogRecord } from '#protocol/record';
-import type { StreamPlace } from '#protocol/stream';
+import type { StreamPosting } from '#protocol/stream';
 
 /** Keeps the cost of copying the map linear in the records. */
 const COPIED_PER_RECORD_MAX = 4;
@@ -16,7 +16,7 @@ const COPIED_PER_RECORD_MAX = 4;
 /** Ids that clients chose, each with its record, and the newest entry of each stream. */
 export class PendingIds {
   private byId = new Map<string, LogRecord>();
-  private readonly heads = new Map<string, StreamPlace>();
+  private readonly heads = new Map<string, StreamPosting>();
 
   get(id: string): LogRecord | null {
     return this.byId.get(id) ?? null;
@@ -33,7 +33,7 @@ export class PendingIds {
     this.byId = large;
   }
 
-  headOf(stream: string): StreamPlace | null {
+  headOf(stream: string): StreamPosting | null {
     return this.heads.get(stream) ?? null;
   }
 

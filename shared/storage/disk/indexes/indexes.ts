@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { FENCE_TYPE } from '#protocol/bookkeeping';
 import type { OutlineView } from '#protocol/log/outline';
 import { decodeRecord, type LogRecord } from '#protocol/record';
-import type { StreamPlace } from '#protocol/stream';
+import type { StreamPosting } from '#protocol/stream';
 import type { StreamLookups, StreamRange } from '#protocol/stream-index';
 import { ConsumerNames, type SavedConsumers } from '#storage/consumer-names';
 import type { LogStore, StorageError } from '#storage/log-store';
@@ -23,10 +23,10 @@ import { IDS, isUpgraded, STREAMS } from '../format/files';
 import { type Frame, FrameKind, type KindedRecords } from '../format/frame';
 import type { Gatherer } from '../io/gathering/gatherer';
 import type { DamagedRange } from '../segments/damaged-ranges';
-import { PlaceIndex, type PlaceIndexOptions, type SavedPlaces } from './place-index';
+import { KeyIndex, type KeyIndexOptions, type SavedPostings } from './key-index';
 import { BlockCache } from './runs/block-cache';
 import type { KeyHash } from './runs/hash';
-import type { Found } from './runs/places';
+import type { Found } from './runs/postings';
 import { RUN_IDS } from './runs/runs';
 import { textHashOf } from './text-hash';
 
@@ -40,9 +40,9 @@ const KEYS = { [IDS]: 'ids', [STREAMS]: 'stream versions and positions' } as con
 
 /** The part of a checkpoint that restores the indexes. */
 export interface SavedIndexes {
-  readonly ids: SavedPlaces;
+  readonly ids: SavedPostings;
   /** Absent in a checkpoint of version 2. */
-  readonly streams?: SavedPlaces;
+  readonly streams?: SavedPostings;
   /** Absent in a checkpoint of 0.4.0 or earlier. */
   readonly consumers?: SavedConsumers;
 }
@@ -55,7 +55,7 @@ interface Gap {
   readonly lacksStreams: boolean;
 }
 
-/** Methods without a comment do for both indexes what `PlaceIndex` documents. */
+/** Methods without a comment do for both indexes what `KeyIndex` documents. */
 export class StoreIndexes implements StreamLookups {
   readonly consumers = new ConsumerNames(() => {
     const { outline, streams } = this;
@@ -74,8 +74,8 @@ export class StoreIndexes implements StreamLookups {
   private constructor(
     private readonly directory: string,
     private readonly outline: OutlineView,
-    readonly ids: PlaceIndex,
-    readonly streams: PlaceIndex,
+    readonly ids: KeyIndex,
+    readonly streams: KeyIndex,
     readonly blocks: BlockCache,
     /** Whether another voter may have what is lost. */
     private readonly hasPeers: () => boolean,
@@ -83,7 +83,7 @@ export class StoreIndexes implements StreamLookups {
 
   /** `options.directory` is the store's folder; the store keeps `outline` current. */
   static async open(
-    options: PlaceIndexOptions & { readonly gatherer: Gatherer; readonly hasPeers: () => boolean },
+    options: KeyIndexOptions & { readonly gatherer: Gatherer; readonly hasPeers: () => boolean },
     outline: OutlineView,
     base: LogBase,
   ): Promise<StoreIndexes> {
@@ -91,10 +91,10 @@ export class StoreIndexes implements StreamLookups {
     const { lastIndex } = base.outline;
     await fileSystem.makeDirectory(join(directory, IDS));
     const blocks = new BlockCache(options.gatherer);
-    const ids = await PlaceIndex.open({ ...options, directory: join(directory, IDS), neededTo: lastIndex, blocks });
+    const ids = await KeyIndex.open({ ...options, directory: join(directory, IDS), neededTo: lastIndex, blocks });
     try {
       const neededTo = isUpgraded(base) ? lastIndex : 0;
-      const streams = await PlaceIndex.open({ ...options, directory: join(directory, STREAMS), neededTo, blocks });
+      const streams = await KeyIndex.open({ ...options, directory: join(directory, STREAMS), neededTo, blocks });
       return new StoreIndexes(directory, outline, ids, streams, blocks, options.hasPeers);
     } catch (error) {
       await ids.close();
@@ -127,7 +127,7 @@ export class StoreIndexes implements StreamLookups {
   }
 
   /** Whether all these records have their places. */
-  hasPlacesOf(first: number, last: number): boolean {
+  hasPostingsOf(first: number, last: number): boolean {
     return !this.gaps.some((gap) => gap.first <= last && gap.last >= first);
   }
 
@@ -186,7 +186,7 @@ export class StoreIndexes implements StreamLookups {
     return waits.length === 0 ? null : Promise.all(waits).then(() => undefined);
   }
 
-  /** The entry with this id. Throws like `PlaceIndex.find`, or `repairing` if it may be in a gap. */
+  /** The entry with this id. Throws like `KeyIndex.find`, or `repairing` if it may be in a gap. */
   findId(id: string): Found | null {
     try {
       const found = this.ids.find(id);
@@ -230,7 +230,7 @@ export class StoreIndexes implements StreamLookups {
     );
   }
 
-  streamAt(stream: string, upToIndex: number): StreamPlace | null {
+  streamAt(stream: string, upToIndex: number): StreamPosting | null {
     const head = this.heads.get(stream);
     if (head !== undefined && head.index <= upToIndex) return { index: head.index, version: head.version };
     const found = this.findVersion(stream, upToIndex);
@@ -239,7 +239,7 @@ export class StoreIndexes implements StreamLookups {
     if (this.heads.size >= HEADS_MAX) this.heads.clear();
     if (upToIndex >= this.outline.lastIndex)
       this.heads.set(stream, { index: found.index, version: found.value, hash: this.streams.hashOf(stream) });
-    return streamPlaceOf(found);
+    return streamPostingOf(found);
   }
 
   positionAt(stream: string, upToIndex: number): number | null {
@@ -252,9 +252,9 @@ export class StoreIndexes implements StreamLookups {
     }
   }
 
-  streamPlaces(stream: string, range: StreamRange): StreamPlace[] {
+  streamPostings(stream: string, range: StreamRange): StreamPosting[] {
     this.checkGaps(stream, range.from, range.to);
-    return this.streams.range(stream, range).map(streamPlaceOf);
+    return this.streams.range(stream, range).map(streamPostingOf);
   }
 
   recentUpTo(index: number): SavedIndexes {
@@ -391,6 +391,6 @@ function mayBeBookkeeping(line: Buffer): boolean {
   return line.includes('"position":') || line.includes(FENCE_TYPE);
 }
 
-function streamPlaceOf({ index, value }: Found): StreamPlace {
+function streamPostingOf({ index, value }: Found): StreamPosting {
   return { index, version: value };
 }

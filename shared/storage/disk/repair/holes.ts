@@ -62,7 +62,7 @@ export class Holes {
       keptIndex,
       next: copy.index + 1 + copy.records.length,
       last: after.index,
-      isIndexed: this.parts.indexes.hasPlacesOf(before.index + 1, after.index),
+      isIndexed: this.parts.indexes.hasPostingsOf(before.index + 1, after.index),
     }));
   }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { StoreLocation } from '../format/files';
 import { BloomFilter, filterBytesFor } from '../indexes/runs/filter';
-import { highAt, indexAt, lowAt, PLACE_BYTES } from '../indexes/runs/places';
+import { highAt, indexAt, lowAt, POSTING_BYTES } from '../indexes/runs/postings';
 import {
   BLOCK_BYTES,
   decodeTrailer,
@@ -35,7 +35,7 @@ export async function repairRun(
   return withFile(fileSystem.open(join(directory, runName(range)), 'write'), async (file) => {
     const size = await file.size();
     const highs: number[] = [];
-    const count = await readPlaces(file, (block, at) => void (at === 0 && highs.push(highAt(block, at))));
+    const count = await readPostings(file, (block, at) => void (at === 0 && highs.push(highAt(block, at))));
     const fences = encodeFences(highs);
     const offset = highs.length * BLOCK_BYTES;
     const filterBytes = size - offset - fences.length - TRAILER_BYTES;
@@ -46,7 +46,7 @@ export async function repairRun(
     if (stored === null ? !hasFences : stored.count !== count || stored.from !== range.from || stored.to < range.to)
       return false;
     const filter = new BloomFilter(Buffer.alloc(filterBytes));
-    await readPlaces(file, (block, at) => filter.add(highAt(block, at), lowAt(block, at)));
+    await readPostings(file, (block, at) => filter.add(highAt(block, at), lowAt(block, at)));
     const memory = Buffer.concat([fences, filter.bytes]);
     const facts = stored ?? { ...owner, ...range, count, level: levelOf(count) };
     await file.write(
@@ -76,7 +76,7 @@ export async function writePlaceholder(
 }
 
 /** Visits the places of the leading intact blocks, and resolves with their number. */
-async function readPlaces(file: OpenFile, visit: (block: Buffer, at: number) => void): Promise<number> {
+async function readPostings(file: OpenFile, visit: (block: Buffer, at: number) => void): Promise<number> {
   const block = Buffer.alloc(BLOCK_BYTES);
   let count = 0;
   for (
@@ -85,7 +85,7 @@ async function readPlaces(file: OpenFile, visit: (block: Buffer, at: number) => 
     offset += BLOCK_BYTES
   ) {
     // No record has index 0, so such a place is padding.
-    for (let at = 0; at < ENTRIES_PER_BLOCK * PLACE_BYTES && indexAt(block, at) > 0; at += PLACE_BYTES) {
+    for (let at = 0; at < ENTRIES_PER_BLOCK * POSTING_BYTES && indexAt(block, at) > 0; at += POSTING_BYTES) {
       visit(block, at);
       count += 1;
     }

@@ -11,13 +11,13 @@ import type { SnapshotPiece } from '#storage/log-store';
 import { encodeBase, type LogBase } from '../format/base';
 import { isUpgraded } from '../format/files';
 import type { StoreIndexes } from '../indexes/indexes';
-import type { PlaceIndex } from '../indexes/place-index';
+import type { KeyIndex } from '../indexes/key-index';
 import { ALL_HASHES, type HashRange } from '../indexes/runs/run';
-import { mergedPlaces } from '../indexes/runs/run-writer';
+import { mergedPostings } from '../indexes/runs/run-writer';
 import { encodeHead, encodeTail } from './snapshot';
 
 /** Places in a range of hashes: a little less than a piece. */
-const PART_PLACES = 10_000;
+const PART_POSTINGS = 10_000;
 
 interface Part {
   readonly offset: number;
@@ -47,7 +47,7 @@ export class OutgoingSnapshot {
       streamsFrom = snapshot.size;
       for (const hashes of await rangesOf(index, lastIndex)) {
         if (isOutdated()) return null;
-        await snapshot.add(() => placesOf(index, lastIndex, hashes));
+        await snapshot.add(() => postingsOf(index, lastIndex, hashes));
       }
     }
     const tail = encodeTail(base, snapshot.size - streamsFrom, snapshot.crc);
@@ -82,21 +82,21 @@ export class OutgoingSnapshot {
 }
 
 /** Hashes are uniform, so equal ranges have about equal numbers of keys. */
-function rangesOf(index: PlaceIndex, upTo: number): Promise<HashRange[]> {
+function rangesOf(index: KeyIndex, upTo: number): Promise<HashRange[]> {
   return index.withRuns(async (runs) => {
-    const places = runs.reduce((sum, { from, trailer }) => sum + (from <= upTo ? trailer.count : 0), 0);
-    const length = Math.ceil(places / PART_PLACES);
+    const postings = runs.reduce((sum, { from, trailer }) => sum + (from <= upTo ? trailer.count : 0), 0);
+    const length = Math.ceil(postings / PART_POSTINGS);
     const width = Math.ceil(ALL_HASHES.end / length);
     return Array.from({ length }, (_, at) => ({ from: at * width, end: (at + 1) * width }));
   });
 }
 
-function placesOf(index: PlaceIndex, upTo: number, hashes: HashRange): Promise<Buffer> {
+function postingsOf(index: KeyIndex, upTo: number, hashes: HashRange): Promise<Buffer> {
   return index.withRuns(async (runs) => {
     const pieces: Buffer[] = [];
     const within = runs.filter(({ from }) => from <= upTo);
     for (const run of within) await run.loadFilter();
-    for await (const some of mergedPlaces(within, upTo, upTo, hashes)) pieces.push(Buffer.from(some));
+    for await (const some of mergedPostings(within, upTo, upTo, hashes)) pieces.push(Buffer.from(some));
     return Buffer.concat(pieces);
   });
 }

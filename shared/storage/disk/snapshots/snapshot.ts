@@ -3,7 +3,7 @@
  * the records after it as any other. It has no entries.
  *
  *     "RLOGSNP1", u32 length of the base, the base as JSON (format/base.ts)
- *     the places of the client-chosen ids of the entries up to the base (indexes/runs/places.ts), ascending
+ *     the places of the client-chosen ids of the entries up to the base (indexes/runs/postings.ts), ascending
  *     u32 CRC-32 of all that
  *
  * A base of format 3 has the magic "RLOGSNP2", which releases without streams refuse. After the ids come
@@ -20,7 +20,7 @@ import { LogOutline } from '#protocol/log/outline';
 import { damagedFault } from '#storage/storage-fault';
 import { type LogBase, writeBase } from '../format/base';
 import { IDS, isUpgraded, STREAMS, type StoreLocation } from '../format/files';
-import { PLACE_BYTES, type Places } from '../indexes/runs/places';
+import { POSTING_BYTES, type Postings } from '../indexes/runs/postings';
 import { writeRun } from '../indexes/runs/run-writer';
 import { levelOf } from '../indexes/runs/runs';
 import { parseMetadata } from '../io/checked-line';
@@ -41,7 +41,7 @@ const STREAMS_MAGIC = 'RLOGSNP2';
 const COUNT_BYTES = 6;
 const HEAD_BYTES = MAGIC.length + 4;
 const CRC_BYTES = 4;
-const CHUNK_BYTES = 1024 * PLACE_BYTES;
+const CHUNK_BYTES = 1024 * POSTING_BYTES;
 
 /** Where a snapshot lies. */
 export interface SnapshotLocation {
@@ -56,10 +56,10 @@ export interface Snapshot {
   readonly base: LogBase;
   readonly idCount: number;
   /** Ascending by hash. */
-  readonly ids: Places;
+  readonly ids: Postings;
   /** Of the stream index; none unless the base has format 3. */
   readonly streamCount: number;
-  readonly streams: Places;
+  readonly streams: Postings;
 }
 
 /** What precedes the places. `json` is the base. */
@@ -74,7 +74,7 @@ export function encodeHead(base: LogBase, json: Buffer): Buffer {
 export function encodeTail(base: LogBase, streamBytes: number, crc: number): Buffer {
   const countBytes = isUpgraded(base) ? COUNT_BYTES : 0;
   const tail = Buffer.alloc(countBytes + CRC_BYTES);
-  if (countBytes > 0) tail.writeUIntBE(streamBytes / PLACE_BYTES, 0, COUNT_BYTES);
+  if (countBytes > 0) tail.writeUIntBE(streamBytes / POSTING_BYTES, 0, COUNT_BYTES);
   tail.writeUInt32BE(crc32(tail.subarray(0, countBytes), crc), countBytes);
   return tail;
 }
@@ -154,13 +154,13 @@ export async function openSnapshot({ file, from, size }: SnapshotLocation): Prom
   const count = Buffer.alloc(COUNT_BYTES);
   if (magic === STREAMS_MAGIC) await file.read(count, end);
   const streamCount = count.readUIntBE(0, COUNT_BYTES);
-  const idCount = Math.floor((end - start) / PLACE_BYTES) - streamCount;
+  const idCount = Math.floor((end - start) / POSTING_BYTES) - streamCount;
   return {
     base: base.value as LogBase,
     idCount,
-    ids: placesIn(file, start, idCount),
+    ids: postingsIn(file, start, idCount),
     streamCount,
-    streams: placesIn(file, start + idCount * PLACE_BYTES, streamCount),
+    streams: postingsIn(file, start + idCount * POSTING_BYTES, streamCount),
   };
 }
 
@@ -172,11 +172,11 @@ export async function beginWithSnapshot(
 ): Promise<void> {
   const { fileSystem, directory } = location;
   const { salt, outline } = base;
-  const writeIndex = async (name: string, idsMax: number, places: Places) => {
+  const writeIndex = async (name: string, idsMax: number, postings: Postings) => {
     const plan = { storeId, salt, from: 1, to: outline.lastIndex, level: levelOf(idsMax), idsMax };
     const folder = join(directory, name);
     await fileSystem.makeDirectory(folder);
-    const run = await writeRun(fileSystem, folder, plan, places);
+    const run = await writeRun(fileSystem, folder, plan, postings);
     await run.close();
   };
   await writeIndex(IDS, idCount, ids);
@@ -202,10 +202,10 @@ export async function withSnapshot<T>(
   );
 }
 
-async function* placesIn(file: OpenFile, start: number, count: number): Places {
+async function* postingsIn(file: OpenFile, start: number, count: number): Postings {
   const chunk = Buffer.alloc(CHUNK_BYTES);
-  for (let at = 0; at < count * PLACE_BYTES; at += chunk.length) {
-    const part = chunk.subarray(0, Math.min(chunk.length, count * PLACE_BYTES - at));
+  for (let at = 0; at < count * POSTING_BYTES; at += chunk.length) {
+    const part = chunk.subarray(0, Math.min(chunk.length, count * POSTING_BYTES - at));
     await file.read(part, start + at);
     yield part;
   }

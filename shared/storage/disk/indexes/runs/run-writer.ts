@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { type FileSystem, type OpenFile, writeFileAs } from '#storage/disk/io/file-system';
 import { BloomFilter, filterBytesFor } from './filter';
-import { copyPlace, highAt, indexAt, lowAt, PLACE_BYTES, type Places } from './places';
+import { copyPosting, highAt, indexAt, lowAt, POSTING_BYTES, type Postings } from './postings';
 import {
   ALL_HASHES,
   BLOCK_BYTES,
@@ -40,19 +40,24 @@ const CHUNK_BLOCKS = 64;
  * Writes one run from `places`, which come in ascending order of hash, and resolves with it open.
  * Rejects with the system error of a file operation; the temporary file is removed then.
  */
-export async function writeRun(fileSystem: FileSystem, directory: string, plan: RunPlan, places: Places): Promise<Run> {
+export async function writeRun(
+  fileSystem: FileSystem,
+  directory: string,
+  plan: RunPlan,
+  postings: Postings,
+): Promise<Run> {
   const temporary = plan.level === 0 ? 'new.run' : `new-${plan.level}.run`;
   const name = runName(plan);
-  await writeFileAs(fileSystem, { directory, temporary, name }, (file) => writeContent(file, plan, places));
+  await writeFileAs(fileSystem, { directory, temporary, name }, (file) => writeContent(file, plan, postings));
   const run = await Run.open(await fileSystem.open(join(directory, name), 'read'), name, plan.storeId);
   if (run === null) throw new Error(`${name} failed verification after writing`);
   return run;
 }
 
-async function writeContent(file: OpenFile, plan: RunPlan, places: Places): Promise<void> {
+async function writeContent(file: OpenFile, plan: RunPlan, postings: Postings): Promise<void> {
   const filter = new BloomFilter(Buffer.alloc(filterBytesFor(plan.idsMax)));
   const blocks = new BlockWriter(file, plan.idsMax);
-  for await (const some of places) {
+  for await (const some of postings) {
     addHashes(filter, some);
     await blocks.add(some);
   }
@@ -68,12 +73,12 @@ async function writeContent(file: OpenFile, plan: RunPlan, places: Places): Prom
 }
 
 /** The places of a stream are adjacent, and its hash is added once. */
-function addHashes(filter: BloomFilter, places: Buffer): void {
+function addHashes(filter: BloomFilter, postings: Buffer): void {
   let lastHigh = -1;
   let lastLow = -1;
-  for (let at = 0; at < places.length; at += PLACE_BYTES) {
-    const high = highAt(places, at);
-    const low = lowAt(places, at);
+  for (let at = 0; at < postings.length; at += POSTING_BYTES) {
+    const high = highAt(postings, at);
+    const low = lowAt(postings, at);
     if (high !== lastHigh || low !== lastLow) filter.add(high, low);
     lastHigh = high;
     lastLow = low;
@@ -92,19 +97,19 @@ class BlockWriter {
 
   constructor(
     private readonly file: OpenFile,
-    placesMax: number,
+    postingsMax: number,
   ) {
     this.chunk = Buffer.allocUnsafe(
-      Math.min(CHUNK_BLOCKS, Math.floor(placesMax / ENTRIES_PER_BLOCK) + 1) * BLOCK_BYTES,
+      Math.min(CHUNK_BLOCKS, Math.floor(postingsMax / ENTRIES_PER_BLOCK) + 1) * BLOCK_BYTES,
     );
   }
 
-  async add(places: Buffer): Promise<void> {
-    for (let at = 0; at < places.length; ) {
-      if (this.inBlock === 0) this.fences.push(highAt(places, at));
-      const count = Math.min(ENTRIES_PER_BLOCK - this.inBlock, (places.length - at) / PLACE_BYTES);
-      places.copy(this.chunk, this.blockAt + this.inBlock * PLACE_BYTES, at, at + count * PLACE_BYTES);
-      at += count * PLACE_BYTES;
+  async add(postings: Buffer): Promise<void> {
+    for (let at = 0; at < postings.length; ) {
+      if (this.inBlock === 0) this.fences.push(highAt(postings, at));
+      const count = Math.min(ENTRIES_PER_BLOCK - this.inBlock, (postings.length - at) / POSTING_BYTES);
+      postings.copy(this.chunk, this.blockAt + this.inBlock * POSTING_BYTES, at, at + count * POSTING_BYTES);
+      at += count * POSTING_BYTES;
       this.inBlock += count;
       this.count += count;
       if (this.inBlock === ENTRIES_PER_BLOCK) this.closeBlock();
@@ -120,7 +125,7 @@ class BlockWriter {
   }
 
   private closeBlock(): void {
-    const block = this.chunk.subarray(this.blockAt, this.blockAt + BLOCK_BYTES).fill(0, this.inBlock * PLACE_BYTES);
+    const block = this.chunk.subarray(this.blockAt, this.blockAt + BLOCK_BYTES).fill(0, this.inBlock * POSTING_BYTES);
     block.writeUInt32BE(crc32(block.subarray(0, BLOCK_CRC_AT)), BLOCK_CRC_AT);
     this.blockAt += BLOCK_BYTES;
     this.inBlock = 0;
@@ -137,8 +142,9 @@ class BlockWriter {
 const PIECE = 1024;
 
 /** Places that are in memory, in pieces. */
-export async function* piecesOf(places: Buffer): AsyncGenerator<Buffer> {
-  for (let at = 0; at < places.length; at += PIECE * PLACE_BYTES) yield places.subarray(at, at + PIECE * PLACE_BYTES);
+export async function* piecesOf(postings: Buffer): AsyncGenerator<Buffer> {
+  for (let at = 0; at < postings.length; at += PIECE * POSTING_BYTES)
+    yield postings.subarray(at, at + PIECE * POSTING_BYTES);
 }
 
 /**
@@ -146,25 +152,26 @@ export async function* piecesOf(places: Buffer): AsyncGenerator<Buffer> {
  * because after a crash they may be needed again. Of a hash's places up to `compactTo`, only the newest
  * is kept.
  */
-export async function* mergedPlaces(
+export async function* mergedPostings(
   runs: readonly Run[],
   index = Number.POSITIVE_INFINITY,
   compactTo = 0,
   hashes = ALL_HASHES,
-): Places {
+): Postings {
   const cursors = runs.map((run) => new RunCursor(run, index, hashes));
   await Promise.all(cursors.map((cursor) => cursor.refill()));
-  const piece = Buffer.allocUnsafe(PIECE * PLACE_BYTES);
+  const piece = Buffer.allocUnsafe(PIECE * POSTING_BYTES);
   let length = 0;
   for (let least = leastOf(cursors); least !== null; least = leastOf(cursors)) {
     if (least.isWanted) {
-      if (length > 0 && least.index <= compactTo && least.hasHashOf(piece, length - PLACE_BYTES)) length -= PLACE_BYTES;
+      if (length > 0 && least.index <= compactTo && least.hasHashOf(piece, length - POSTING_BYTES))
+        length -= POSTING_BYTES;
       if (length === piece.length) {
         yield piece;
         length = 0;
       }
-      copyPlace(least.buffer, least.at, piece, length);
-      length += PLACE_BYTES;
+      copyPosting(least.buffer, least.at, piece, length);
+      length += POSTING_BYTES;
     }
     if (!least.advance()) await least.refill();
   }
@@ -214,8 +221,8 @@ class RunCursor {
     return this.index <= this.lastIndex && this.high >= this.hashes.from && this.high < this.hashes.end;
   }
 
-  hasHashOf(places: Buffer, at: number): boolean {
-    return this.high === highAt(places, at) && this.low === lowAt(places, at);
+  hasHashOf(postings: Buffer, at: number): boolean {
+    return this.high === highAt(postings, at) && this.low === lowAt(postings, at);
   }
 
   async refill(): Promise<void> {
@@ -230,7 +237,7 @@ class RunCursor {
     this.entry += 1;
     if (this.entry >= this.entries) return false;
     const block = Math.floor(this.entry / ENTRIES_PER_BLOCK);
-    this.at = block * BLOCK_BYTES + (this.entry % ENTRIES_PER_BLOCK) * PLACE_BYTES;
+    this.at = block * BLOCK_BYTES + (this.entry % ENTRIES_PER_BLOCK) * POSTING_BYTES;
     this.high = highAt(this.buffer, this.at);
     this.low = lowAt(this.buffer, this.at);
     this.index = indexAt(this.buffer, this.at);

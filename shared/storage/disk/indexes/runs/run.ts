@@ -4,7 +4,7 @@
  * the range that it answers for. A truncation shortens the range by renaming the file; places
  * beyond it are ignored.
  *
- *     blocks    4096 bytes each: up to 170 places (places.ts), ascending; zeros; u32 CRC-32 at 4092
+ *     blocks    4096 bytes each: up to 170 places (postings.ts), ascending; zeros; u32 CRC-32 at 4092
  *     fences    the first 48 bits of each block
  *     filter    see filter.ts
  *     trailer   96 bytes: "RLOGIDS2", store id, salt, u48 from, u48 to, u48 number of ids, u48 bytes
@@ -24,12 +24,12 @@ import type { FileRange } from '#storage/disk/io/gathering/gatherer';
 import { damagedFault, lostFault } from '#storage/storage-fault';
 import { BloomFilter } from './filter';
 import type { KeyHash } from './hash';
-import { type Found, highAt, indexAt, lowAt, PLACE_BYTES, readFound } from './places';
+import { type Found, highAt, indexAt, lowAt, POSTING_BYTES, readFound } from './postings';
 
 /** Bytes of a block: one page. */
 export const BLOCK_BYTES = 4096;
 /** Places in a full block: 170. */
-export const ENTRIES_PER_BLOCK = Math.floor((BLOCK_BYTES - 4) / PLACE_BYTES);
+export const ENTRIES_PER_BLOCK = Math.floor((BLOCK_BYTES - 4) / POSTING_BYTES);
 /** Offset of the CRC-32 in a block. */
 export const BLOCK_CRC_AT = BLOCK_BYTES - 4;
 export const TRAILER_BYTES = 96;
@@ -224,14 +224,14 @@ export class Run {
   range(hash: KeyHash, { from, to, limit, order }: StreamRange): Found[] {
     const last = Math.min(to, this.visibleTo);
     if (last < Math.max(from, this.from) || this.filter?.mayHold(hash) === false) return [];
-    const places: Found[] = [];
+    const postings: Found[] = [];
     const first = order === 'asc' ? this.countUpTo(hash, from - 1) : this.countUpTo(hash, last) - 1;
-    for (let place = first; places.length < limit; place += order === 'asc' ? 1 : -1) {
-      const found = this.foundAt(place, hash);
+    for (let posting = first; postings.length < limit; posting += order === 'asc' ? 1 : -1) {
+      const found = this.foundAt(posting, hash);
       if (found === null || found.index < from || found.index > last) break;
-      places.push(found);
+      postings.push(found);
     }
-    return places;
+    return postings;
   }
 
   /** The block in which the places of the hash begin, unless the filter rules the hash out. */
@@ -360,7 +360,8 @@ export class Run {
     const beginsUpTo = (at: number) => (fences[at] === high ? isUpTo(this.load(at), 0) : (fences[at] as number) < high);
     const last = partitionPoint(0, fences.length, beginsUpTo) - 1;
     const block = last < 0 ? null : this.load(last);
-    const count = block === null ? 0 : partitionPoint(0, this.entriesIn(last), (at) => isUpTo(block, at * PLACE_BYTES));
+    const count =
+      block === null ? 0 : partitionPoint(0, this.entriesIn(last), (at) => isUpTo(block, at * POSTING_BYTES));
     if (!this.hasVerifiedFences) this.checkFences(last, count);
     return Math.max(last, 0) * ENTRIES_PER_BLOCK + count;
   }
@@ -370,10 +371,10 @@ export class Run {
   }
 
   /** Null unless the run's nth place, counted from 0, has this hash. */
-  private foundAt(place: number, { high, low }: KeyHash): Found | null {
-    if (place < 0 || place >= this.trailer.count) return null;
-    const block = this.load(Math.floor(place / ENTRIES_PER_BLOCK));
-    const at = (place % ENTRIES_PER_BLOCK) * PLACE_BYTES;
+  private foundAt(posting: number, { high, low }: KeyHash): Found | null {
+    if (posting < 0 || posting >= this.trailer.count) return null;
+    const block = this.load(Math.floor(posting / ENTRIES_PER_BLOCK));
+    const at = (posting % ENTRIES_PER_BLOCK) * POSTING_BYTES;
     return highAt(block, at) === high && lowAt(block, at) === low ? readFound(block, at) : null;
   }
 

@@ -68,7 +68,7 @@ describe.each(WAYS)('damage that %s finds', (_, shape) => {
       );
       expect([
         store.streamAt('old', END)?.version,
-        store.streamPlaces('busy', { from: 1, to: END, limit: 99, order: 'asc' }).length,
+        store.streamPostings('busy', { from: 1, to: END, limit: 99, order: 'asc' }).length,
       ]).toEqual([5, 35]);
       expect(store.losses).toEqual([]);
     }
@@ -377,7 +377,7 @@ test.each([19, 20])('a hole beside the damaged header of entry %i indexes each r
   await store.verify(TURN);
   expect(store.damage.holes).toMatchObject([{ next: CONTROLS + 20, last: CONTROLS + 20, isIndexed: false }]);
   await patchAll(store, records);
-  const places = store.streamPlaces('busy', { from: 1, to: END, limit: 99, order: 'asc' });
+  const places = store.streamPostings('busy', { from: 1, to: END, limit: 99, order: 'asc' });
   expect(places.map(({ version }) => version)).toEqual(Array.from({ length: 35 }, (_, at) => at + 1));
   expect([store.seqOfId('id-20'), store.seqOfId('new')]).toEqual([20, null]);
 });

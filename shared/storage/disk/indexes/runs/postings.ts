@@ -18,15 +18,15 @@ export interface Found {
 }
 
 /** Bytes of a place. */
-export const PLACE_BYTES = 24;
+export const POSTING_BYTES = 24;
 const INDEX_AT = 12;
 const VALUE_AT = 18;
 
 /** Places in order, some at a time. The buffer may be used again for the next ones. */
-export type Places = AsyncGenerator<Buffer>;
+export type Postings = AsyncGenerator<Buffer>;
 
 /** Writes a place at byte `at`. */
-export function writePlace(into: Buffer, at: number, { high, low }: KeyHash, { index, value }: Found): void {
+export function writePosting(into: Buffer, at: number, { high, low }: KeyHash, { index, value }: Found): void {
   writeUInt48(into, at, high);
   writeUInt48(into, at + 6, low);
   writeUInt48(into, at + INDEX_AT, index);
@@ -34,27 +34,27 @@ export function writePlace(into: Buffer, at: number, { high, low }: KeyHash, { i
 }
 
 /** Reads the place that begins at byte `at`. */
-export function readFound(places: Buffer, at: number): Found {
-  return { index: indexAt(places, at), value: readUInt48(places, at + VALUE_AT) };
+export function readFound(postings: Buffer, at: number): Found {
+  return { index: indexAt(postings, at), value: readUInt48(postings, at + VALUE_AT) };
 }
 
-export function indexAt(places: Buffer, at: number): number {
-  return readUInt48(places, at + INDEX_AT);
+export function indexAt(postings: Buffer, at: number): number {
+  return readUInt48(postings, at + INDEX_AT);
 }
 
 /** The first and the second half of the hash. */
-export function highAt(places: Buffer, at: number): number {
-  return readUInt48(places, at);
+export function highAt(postings: Buffer, at: number): number {
+  return readUInt48(postings, at);
 }
 
-export function lowAt(places: Buffer, at: number): number {
-  return readUInt48(places, at + 6);
+export function lowAt(postings: Buffer, at: number): number {
+  return readUInt48(postings, at + 6);
 }
 
 /** The same places, with other indexes. */
-export function withIndexes(places: Buffer, indexOf: (index: number) => number): Buffer {
-  const moved = Buffer.from(places);
-  for (let at = 0; at < moved.length; at += PLACE_BYTES)
+export function withIndexes(postings: Buffer, indexOf: (index: number) => number): Buffer {
+  const moved = Buffer.from(postings);
+  for (let at = 0; at < moved.length; at += POSTING_BYTES)
     moved.writeUIntBE(indexOf(indexAt(moved, at)), at + INDEX_AT, 6);
   return moved;
 }
@@ -63,55 +63,56 @@ export function withIndexes(places: Buffer, indexOf: (index: number) => number):
 const INSERTION_SORT_MAX = 16;
 
 /** A sorted copy. Hashes are uniform, so a bucket sort by their first bits takes linear time. */
-export function sorted(places: Buffer): Buffer {
-  const count = places.length / PLACE_BYTES;
+export function sorted(postings: Buffer): Buffer {
+  const count = postings.length / POSTING_BYTES;
   const bits = Math.min(24, 32 - Math.clz32(count));
-  const bucketAt = (at: number) => readUInt24(places, at) >>> (24 - bits);
+  const bucketAt = (at: number) => readUInt24(postings, at) >>> (24 - bits);
   // First the size of each bucket, then its start, and finally its end.
   const bounds = new Int32Array(2 ** bits);
-  for (let at = 0; at < places.length; at += PLACE_BYTES) (bounds[bucketAt(at)] as number) += 1;
+  for (let at = 0; at < postings.length; at += POSTING_BYTES) (bounds[bucketAt(at)] as number) += 1;
   for (let bucket = 0, start = 0; bucket < bounds.length; bucket += 1) {
     const size = bounds[bucket] as number;
     bounds[bucket] = start;
     start += size;
   }
   const order = new Int32Array(count);
-  for (let at = 0; at < places.length; at += PLACE_BYTES) order[(bounds[bucketAt(at)] as number)++] = at;
+  for (let at = 0; at < postings.length; at += POSTING_BYTES) order[(bounds[bucketAt(at)] as number)++] = at;
   for (let bucket = 0, start = 0; bucket < bounds.length; bucket += 1) {
     const end = bounds[bucket] as number;
-    if (end - start <= INSERTION_SORT_MAX) insertionSort(places, order, start, end);
+    if (end - start <= INSERTION_SORT_MAX) insertionSort(postings, order, start, end);
     else
       order.set(
-        Array.from(order.subarray(start, end)).sort((a, b) => compareAt(places, a, b)),
+        Array.from(order.subarray(start, end)).sort((a, b) => compareAt(postings, a, b)),
         start,
       );
     start = end;
   }
-  const result = Buffer.allocUnsafe(places.length);
-  for (let each = 0; each < count; each += 1) copyPlace(places, order[each] as number, result, each * PLACE_BYTES);
+  const result = Buffer.allocUnsafe(postings.length);
+  for (let each = 0; each < count; each += 1)
+    copyPosting(postings, order[each] as number, result, each * POSTING_BYTES);
   return result;
 }
 
-function insertionSort(places: Buffer, order: Int32Array, start: number, end: number): void {
+function insertionSort(postings: Buffer, order: Int32Array, start: number, end: number): void {
   for (let each = start + 1; each < end; each += 1) {
     const from = order[each] as number;
     let to = each;
-    for (; to > start && compareAt(places, order[to - 1] as number, from) > 0; to -= 1)
+    for (; to > start && compareAt(postings, order[to - 1] as number, from) > 0; to -= 1)
       order[to] = order[to - 1] as number;
     order[to] = from;
   }
 }
 
 /** Copies one place. A loop: for so few bytes a native copy takes longer to call. */
-export function copyPlace(from: Buffer, at: number, to: Buffer, toAt: number): void {
-  for (let byte = 0; byte < PLACE_BYTES; byte += 1) to[toAt + byte] = from[at + byte] as number;
+export function copyPosting(from: Buffer, at: number, to: Buffer, toAt: number): void {
+  for (let byte = 0; byte < POSTING_BYTES; byte += 1) to[toAt + byte] = from[at + byte] as number;
 }
 
-function compareAt(places: Buffer, a: number, b: number): number {
+function compareAt(postings: Buffer, a: number, b: number): number {
   return (
-    highAt(places, a) - highAt(places, b) ||
-    lowAt(places, a) - lowAt(places, b) ||
-    indexAt(places, a) - indexAt(places, b)
+    highAt(postings, a) - highAt(postings, b) ||
+    lowAt(postings, a) - lowAt(postings, b) ||
+    indexAt(postings, a) - indexAt(postings, b)
   );
 }
 

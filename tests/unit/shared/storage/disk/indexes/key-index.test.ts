@@ -1,12 +1,12 @@
 import fc from 'fast-check';
-import { PlaceIndex } from '#storage/disk/indexes/place-index';
+import { KeyIndex } from '#storage/disk/indexes/key-index';
 import { CrashingFileSystem } from '../crashing-file-system';
 import { randomOf } from '../disk-harness';
 
 const OPTIONS = { directory: '/ids', storeId: '0123456789abcdef', salt: () => 'fedcba9876543210' };
 
-async function filled(fileSystem: CrashingFileSystem, count: number, runIds: number): Promise<PlaceIndex> {
-  const index = await PlaceIndex.open({ ...OPTIONS, fileSystem, runIds });
+async function filled(fileSystem: CrashingFileSystem, count: number, runIds: number): Promise<KeyIndex> {
+  const index = await KeyIndex.open({ ...OPTIONS, fileSystem, runIds });
   for (let at = 1; at <= count; at += 1) {
     index.add(`id-${at}`, { index: at * 2, value: at });
     await index.flushIfLarge(() => at * 2);
@@ -25,7 +25,7 @@ test('ids are found in memory, in runs and in merged runs; others are not', asyn
 });
 
 test('once it has settled, the ids of durable entries are in runs', async () => {
-  const index = await PlaceIndex.open({ ...OPTIONS, fileSystem: CrashingFileSystem.empty(), runIds: 100 });
+  const index = await KeyIndex.open({ ...OPTIONS, fileSystem: CrashingFileSystem.empty(), runIds: 100 });
   for (let at = 1; at <= 1_000; at += 1) index.add(`id-${at}`, { index: at, value: at });
   const flushed = index.flushIfLarge(() => 1_000);
   expect(index.completeTo).toBe(0);
@@ -37,7 +37,7 @@ test('once it has settled, the ids of durable entries are in runs', async () => 
 test('opened again it has what was in runs and says up to where', async () => {
   const fileSystem = CrashingFileSystem.empty();
   await (await filled(fileSystem, 100, 30)).close();
-  const index = await PlaceIndex.open({ ...OPTIONS, fileSystem });
+  const index = await KeyIndex.open({ ...OPTIONS, fileSystem });
   expect(index.completeTo).toBe(180);
   expect([index.find('id-90')?.index, index.find('id-91')]).toEqual([180, null]);
 });
@@ -45,7 +45,7 @@ test('opened again it has what was in runs and says up to where', async () => {
 test('runs of another store are thrown away', async () => {
   const fileSystem = CrashingFileSystem.empty();
   await (await filled(fileSystem, 100, 30)).close();
-  const index = await PlaceIndex.open({ ...OPTIONS, fileSystem, storeId: 'f'.repeat(16) });
+  const index = await KeyIndex.open({ ...OPTIONS, fileSystem, storeId: 'f'.repeat(16) });
   expect([index.completeTo, index.find('id-1')]).toEqual([0, null]);
   expect(fileSystem.paths()).toEqual([]);
 });
@@ -58,12 +58,12 @@ test('a damaged run is found at the start or when it is read, and thrown away wi
   for (let byte = 0; byte < fileSystem.sizeOf(second); byte += 97) {
     const flipped = fileSystem.copy();
     flipped.flipBit(second, byte, byte % 8);
-    let index = await PlaceIndex.open({ ...OPTIONS, fileSystem: flipped });
+    let index = await KeyIndex.open({ ...OPTIONS, fileSystem: flipped });
     if (index.completeTo > 60) {
       late += 1;
       expect(() => index.find('id-31')).toThrow(expect.objectContaining({ code: 'damaged' }));
       await index.close();
-      index = await PlaceIndex.open({ ...OPTIONS, fileSystem: flipped });
+      index = await KeyIndex.open({ ...OPTIONS, fileSystem: flipped });
     }
     expect(index.completeTo).toBe(60);
     expect(flipped.paths()).toEqual([first]);
@@ -77,14 +77,14 @@ test('old runs are replaced by an empty one, and a crash leaves all that is to b
   const bytesOf = (files: CrashingFileSystem) => files.paths().reduce((sum, path) => sum + files.sizeOf(path), 0);
   for (let crashAt = 1; ; crashAt += 1) {
     const crashed = fileSystem.copy();
-    const index = await PlaceIndex.open({ ...OPTIONS, fileSystem: crashed });
+    const index = await KeyIndex.open({ ...OPTIONS, fileSystem: crashed });
     crashed.crashAt = crashed.operations + crashAt;
     const isDone = await index.forgetTo(130).then(
       () => true,
       () => false,
     );
     for (const kind of ['kill', 'power loss'] as const) {
-      const again = await PlaceIndex.open({ ...OPTIONS, fileSystem: crashed.afterCrash(kind, randomOf(crashAt)) });
+      const again = await KeyIndex.open({ ...OPTIONS, fileSystem: crashed.afterCrash(kind, randomOf(crashAt)) });
       expect(again.completeTo).toBe(180);
       for (let at = 66; at <= 90; at += 1) expect(again.find(`id-${at}`)).toEqual({ index: at * 2, value: at });
     }
@@ -105,7 +105,7 @@ test('it does what a map does through cuts and reopens', async () => {
     fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
       const fileSystem = CrashingFileSystem.empty();
       const options = { ...OPTIONS, fileSystem, runIds: 5 };
-      let index = await PlaceIndex.open(options);
+      let index = await KeyIndex.open(options);
       let oracle: string[] = [];
       let made = 0;
       for (const each of steps) {
@@ -121,14 +121,14 @@ test('it does what a map does through cuts and reopens', async () => {
           await index.saveTruncation();
         } else {
           await index.close();
-          index = await PlaceIndex.open(options);
+          index = await KeyIndex.open(options);
           oracle.slice(index.completeTo).forEach((id, at) => {
             index.add(id, { index: index.completeTo + at + 1, value: Number(id.slice(3)) });
           });
         }
         for (let id = 1; id <= made; id += 1) {
-          const place = oracle.indexOf(`id-${id}`);
-          expect(index.find(`id-${id}`)).toEqual(place < 0 ? null : { index: place + 1, value: id });
+          const posting = oracle.indexOf(`id-${id}`);
+          expect(index.find(`id-${id}`)).toEqual(posting < 0 ? null : { index: posting + 1, value: id });
         }
       }
     }),
@@ -138,7 +138,7 @@ test('it does what a map does through cuts and reopens', async () => {
 
 test('a key that spans many blocks is bisected', async () => {
   const fileSystem = CrashingFileSystem.empty();
-  const index = await PlaceIndex.open({ ...OPTIONS, fileSystem, runIds: 3_000 });
+  const index = await KeyIndex.open({ ...OPTIONS, fileSystem, runIds: 3_000 });
   for (let at = 1; at <= 6_000; at += 1) index.add(at % 2 === 0 ? 'busy' : `id-${at}`, { index: at, value: at });
   await index.flushIfLarge(() => 6_000);
   for (let at = 2; at <= 6_000; at += 7) expect(index.find('busy', at)?.value).toBe(at - (at % 2));
@@ -149,7 +149,7 @@ test('a key that spans many blocks is bisected', async () => {
 });
 
 test('a merge keeps only the newest place of a key below the base', async () => {
-  const index = await PlaceIndex.open({ ...OPTIONS, fileSystem: CrashingFileSystem.empty(), runIds: 1 });
+  const index = await KeyIndex.open({ ...OPTIONS, fileSystem: CrashingFileSystem.empty(), runIds: 1 });
   index.compactTo = 6;
   for (let at = 1; at <= 8; at += 1) {
     index.add('busy', { index: at, value: at });
@@ -171,7 +171,7 @@ test('places that arrive during a long merge are flushed before it ends', async 
   add(last);
   await index.flushIfLarge(() => last * 2);
   await index.close();
-  const again = await PlaceIndex.open({ ...OPTIONS, fileSystem });
+  const again = await KeyIndex.open({ ...OPTIONS, fileSystem });
   for (let at = 1; at <= 68; at += 1) expect(again.find(`id-${at}`)?.value).toBe(at);
 });
 

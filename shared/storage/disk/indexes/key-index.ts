@@ -1,6 +1,6 @@
 /**
  * Maps keys (ids or stream names) to their entries, without keeping every key in memory: a small
- * log-structured merge tree (LSM tree). The newest places are in memory (recent-places.ts); at 16,384
+ * log-structured merge tree (LSM tree). The newest places are in memory (recent-postings.ts); at 16,384
  * they become a sorted run on disk (runs/run.ts), and 8 runs of one level are merged into one of the next.
  * Memory holds the filters and fences of the runs: 1.3 to 2 bytes a place, up to some 130 MB.
  *
@@ -27,16 +27,16 @@ import type { DiskSpace } from '../io/disk-space';
 import { type FileSystem, withFile } from '../io/file-system';
 import { openDirectory } from '../io/small-file';
 import { type PrefetchedKey, PrefetchedKeys } from './prefetched-keys';
-import { RecentPlaces } from './recent-places';
+import { RecentPostings } from './recent-postings';
 import type { BlockCache, RunBlock } from './runs/block-cache';
 import { applyMarks, markDamaged, readMarks } from './runs/damage-marks';
 import { hashKey, type KeyHash } from './runs/hash';
-import { type Found, PLACE_BYTES, type Places, sorted } from './runs/places';
+import { type Found, POSTING_BYTES, type Postings, sorted } from './runs/postings';
 import { type Run, runName, SALT_LENGTH } from './runs/run';
-import { mergedPlaces, piecesOf, type RunPlan, writeRun } from './runs/run-writer';
+import { mergedPostings, piecesOf, type RunPlan, writeRun } from './runs/run-writer';
 import { MERGE_RUNS, openRuns, RUN_IDS } from './runs/runs';
 
-export interface PlaceIndexOptions {
+export interface KeyIndexOptions {
   readonly fileSystem: FileSystem;
   readonly directory: string;
   readonly storeId: string;
@@ -53,8 +53,8 @@ export interface PlaceIndexOptions {
 }
 
 /** The places that are in no run, for a checkpoint. */
-export interface SavedPlaces {
-  /** As `PlaceIndex.completeTo`: an index whose runs end before it lacks places. */
+export interface SavedPostings {
+  /** As `KeyIndex.completeTo`: an index whose runs end before it lacks places. */
   readonly completeTo: number;
   /** In log order, as base64. A checkpoint of version 2 has a list instead. */
   readonly places: string | readonly (readonly [key: string, index: number, value: number])[];
@@ -75,12 +75,12 @@ const LONG_LEVEL = 2;
 const POSTPONED = new Error('the merge is postponed');
 
 /** One index of a store. Lookups see every change at once, because memory changes first. */
-export class PlaceIndex {
+export class KeyIndex {
   /** Merges keep only each key's newest place up to this index, so no lookup may end below it. */
   compactTo = 0;
   /** The keys of entries up to this index have expired, so it is no loss if they are damaged. */
   forgottenTo = 0;
-  private readonly recent: RecentPlaces;
+  private readonly recent: RecentPostings;
   private last: { readonly salt: string; readonly key: string; readonly hash: KeyHash } | null = null;
   /** Where the flush in progress ends; a truncation lowers it. */
   private flushingTo = 0;
@@ -98,13 +98,13 @@ export class PlaceIndex {
   private flushAt: number;
 
   private constructor(
-    private readonly options: PlaceIndexOptions,
+    private readonly options: KeyIndexOptions,
     /** Ascending, without a gap. */
     private readonly runs: Run[],
   ) {
     this.runIds = options.runIds ?? RUN_IDS;
     this.flushAt = this.runIds;
-    this.recent = new RecentPlaces(2 * this.runIds);
+    this.recent = new RecentPostings(2 * this.runIds);
     for (const run of runs) this.adopt(run);
   }
 
@@ -112,12 +112,12 @@ export class PlaceIndex {
    * Opens the runs in the folder and removes those that cannot be used. Rejects with the system
    * error of a file operation, or with a `StorageError` `damaged` before it removes a needed run.
    */
-  static async open(options: PlaceIndexOptions): Promise<PlaceIndex> {
+  static async open(options: KeyIndexOptions): Promise<KeyIndex> {
     const { fileSystem, directory, storeId, neededTo = 0 } = options;
     const isMarked = (await readMarks(options)).length > 0;
     const lazyFrom = isMarked ? undefined : LAZY_RUNS * (options.runIds ?? RUN_IDS);
     const { runs, unusable } = await openRuns(options, storeId, lazyFrom);
-    const index = new PlaceIndex(options, runs);
+    const index = new KeyIndex(options, runs);
     if (index.completeTo < neededTo) {
       await index.close();
       throw damagedFault(
@@ -160,14 +160,14 @@ export class PlaceIndex {
   }
 
   /** The places up to `index` that no run holds. */
-  recentUpTo(index: number): SavedPlaces {
+  recentUpTo(index: number): SavedPostings {
     return { completeTo: this.completeTo, places: this.recent.upTo(index).toString('base64') };
   }
 
   /** Takes the places of a checkpoint into an index whose runs are complete up to its `completeTo`. */
-  restore({ places }: SavedPlaces): void {
-    if (typeof places === 'string') this.recent.replace(Buffer.from(places, 'base64'));
-    else for (const [key, index, value] of places) this.add(key, { index, value });
+  restore({ places: postings }: SavedPostings): void {
+    if (typeof postings === 'string') this.recent.replace(Buffer.from(postings, 'base64'));
+    else for (const [key, index, value] of postings) this.add(key, { index, value });
     this.recent.dropUpTo(this.completeTo);
   }
 
@@ -229,12 +229,12 @@ export class PlaceIndex {
     const hash = this.hashOf(key);
     const sources = [...this.runs, this.recent];
     const { from, to, limit, order } = range;
-    const places: Found[] = [];
+    const postings: Found[] = [];
     for (const source of order === 'asc' ? sources : sources.reverse()) {
-      if (places.length >= limit) break;
-      for (const found of source.range(hash, { from, to, limit: limit - places.length, order })) places.push(found);
+      if (postings.length >= limit) break;
+      for (const found of source.range(hash, { from, to, limit: limit - postings.length, order })) postings.push(found);
     }
-    return places;
+    return postings;
   }
 
   /** Removes the places after `index`, in memory. */
@@ -363,9 +363,15 @@ export class PlaceIndex {
     if (this.runs.length === 0) await options.fileSystem.makeDirectory(options.directory);
     while (this.completeTo < this.flushingTo) {
       const to = Math.min(this.flushingTo, recent.indexOf(BACKLOG_RUNS * this.runIds));
-      const places = sorted(recent.upTo(to));
-      const plan = { from: this.completeTo + 1, to, level: 0, salt: this.salt, idsMax: places.length / PLACE_BYTES };
-      const run = await this.write(plan, piecesOf(places));
+      const postings = sorted(recent.upTo(to));
+      const plan = {
+        from: this.completeTo + 1,
+        to,
+        level: 0,
+        salt: this.salt,
+        idsMax: postings.length / POSTING_BYTES,
+      };
+      const run = await this.write(plan, piecesOf(postings));
       run.visibleTo = Math.min(to, this.flushingTo);
       this.runs.push(run);
       this.prefetched = new PrefetchedKeys();
@@ -399,17 +405,17 @@ export class PlaceIndex {
     const { level, salt } = first.trailer;
     const idsMax = inputs.reduce((sum, { trailer }) => sum + trailer.count, 0);
     const plan = { from: first.from, to: last.savedTo, level: level + 1, salt, idsMax };
-    const places = mergedPlaces(inputs, plan.to, this.compactTo);
-    const run = await this.write(plan, this.withFlushes(places, stableIndex, level));
+    const postings = mergedPostings(inputs, plan.to, this.compactTo);
+    const run = await this.write(plan, this.withFlushes(postings, stableIndex, level));
     run.visibleTo = last.visibleTo;
     this.runs.splice(this.runs.indexOf(first), inputs.length, run);
     for (const input of inputs) await this.discard(input);
   }
 
   /** Interrupts a long merge for flushes and lower merges, which bounds memory and the number of runs. */
-  private async *withFlushes(places: Places, stableIndex: () => number, level: number): Places {
+  private async *withFlushes(postings: Postings, stableIndex: () => number, level: number): Postings {
     const backlog = BACKLOG_RUNS * this.runIds;
-    for await (const some of places) {
+    for await (const some of postings) {
       if (!this.mayMerge(level, 0)) throw POSTPONED;
       yield some;
       // A merge of level 0 is short, and interrupting it would only create more of its kind.
@@ -432,9 +438,9 @@ export class PlaceIndex {
     for (const each of old) await this.discard(each);
   }
 
-  private async write(plan: Omit<RunPlan, 'storeId'>, places: Places): Promise<Run> {
+  private async write(plan: Omit<RunPlan, 'storeId'>, postings: Postings): Promise<Run> {
     const { fileSystem, directory, storeId } = this.options;
-    return this.adopt(await writeRun(fileSystem, directory, { ...plan, storeId }, places));
+    return this.adopt(await writeRun(fileSystem, directory, { ...plan, storeId }, postings));
   }
 
   private adopt(run: Run): Run {
