@@ -20,7 +20,7 @@ import {
   type Presence,
   parseResumePoint,
   presenceOfForeign,
-  type ResumePlace,
+  type ResumePosition,
   reignRunAt,
 } from './resume-token';
 
@@ -49,19 +49,24 @@ export function parsePosition(text: string): Position | null {
  * branch can have lower ones.
  * @param idHere id of the node's entry with that seq; null when it has none or was not read
  */
-export function presenceOf(position: Position, place: ResumePlace, outline: LogShape, idHere: string | null): Presence {
-  const { seq, epoch, id, log = place.log } = position;
-  if (isForeign(log, place.log)) return presenceOfForeign(position, place, outline);
+export function presenceOf(
+  position: Position,
+  here: ResumePosition,
+  outline: LogShape,
+  idHere: string | null,
+): Presence {
+  const { seq, epoch, id, log = here.log } = position;
+  if (isForeign(log, here.log)) return presenceOfForeign(position, here, outline);
   const hasOtherId = id !== undefined && idHere !== null && id !== idHere;
-  if (!hasOtherId && isInOutline(position, outline)) return seq <= place.head ? 'held' : 'pending';
+  if (!hasOtherId && isInOutline(position, outline)) return seq <= here.head ? 'held' : 'pending';
   const erasures = outline.formerLogs.length;
   if (erasures > 0 && id !== undefined && epoch !== undefined) {
-    if (seq > place.head && seq <= (place.logHead ?? seq)) return 'pending';
+    if (seq > here.head && seq <= (here.logHead ?? seq)) return 'pending';
     const shift = (reignRunAt(outline, seq)?.epoch ?? 0) - epoch;
     if (id === idHere && shift > 0 && shift <= erasures) return 'held';
   }
-  if (log !== place.log) return extendsLog(place.log, log) ? 'lost' : 'pending';
-  return seq <= place.commit || (epoch !== undefined && outline.lastEpoch > epoch) ? 'lost' : 'pending';
+  if (log !== here.log) return extendsLog(here.log, log) ? 'lost' : 'pending';
+  return seq <= here.commit || (epoch !== undefined && outline.lastEpoch > epoch) ? 'lost' : 'pending';
 }
 
 /** Whether the outline has the entry, durable or not. The logs' identities are not compared. */

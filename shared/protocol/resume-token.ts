@@ -76,7 +76,7 @@ export type ResumePoint =
   { readonly kind: 'token'; readonly token: ResumeToken } | { readonly kind: 'seq'; readonly seq: number };
 
 /** The position of a node in its log. */
-export interface ResumePlace {
+export interface ResumePosition {
   /** Identity of the log; null when the node is blank. */
   readonly log: Identity | null;
   /** First seq that is visible to readers; those below it were trimmed. */
@@ -164,7 +164,7 @@ export function reignRunAt(outline: LogShape, seq: number): ReignRun | null {
  * The token of a reader that has everything up to `seq`, which is 0 or the seq of an entry; null
  * for a blank log.
  */
-export function tokenAt(seq: number, { log, commit }: ResumePlace, outline: LogShape): ResumeToken | null {
+export function tokenAt(seq: number, { log, commit }: ResumePosition, outline: LogShape): ResumeToken | null {
   const run = seq === 0 ? { epoch: 0, reign: '' } : reignRunAt(outline, seq);
   return run === null || log === null ? null : { seq, epoch: run.epoch, reign: run.reign, commit, log };
 }
@@ -173,8 +173,8 @@ export function tokenAt(seq: number, { log, commit }: ResumePlace, outline: LogS
  * How a reader with this token continues, by the rules at the head of this file. After `wait` the
  * caller asks again whenever the node's log, or what it knows of the log, has changed.
  */
-export function judge(token: ResumeToken, place: ResumePlace, outline: LogShape): ResumeVerdict {
-  return afterTrims(judgeWhole(token, place, outline), place);
+export function judge(token: ResumeToken, here: ResumePosition, outline: LogShape): ResumeVerdict {
+  return afterTrims(judgeWhole(token, here, outline), here);
 }
 
 /**
@@ -183,7 +183,7 @@ export function judge(token: ResumeToken, place: ResumePlace, outline: LogShape)
  */
 export function presenceOfForeign(
   { seq, reign, log = '' }: Pick<ResumeToken, 'seq'> & Partial<ResumeToken>,
-  { head, logHead }: Pick<ResumePlace, 'head' | 'logHead'>,
+  { head, logHead }: Pick<ResumePosition, 'head' | 'logHead'>,
   outline: LogShape,
 ): Presence {
   if (!outline.formerLogs.includes(logIdOf(log))) return 'lost';
@@ -192,15 +192,15 @@ export function presenceOfForeign(
 }
 
 /** The verdict for a log that has lost its beginning. The `from` of a reset may be below it. */
-function afterTrims(verdict: ResumeVerdict, { first }: ResumePlace): ResumeVerdict {
+function afterTrims(verdict: ResumeVerdict, { first }: ResumePosition): ResumeVerdict {
   if (verdict.verdict !== 'goOn' || verdict.from >= first) return verdict;
   return { verdict: 'reset', reason: 'trimmed', from: first };
 }
 
-function judgeWhole(token: ResumeToken, place: ResumePlace, outline: LogShape): ResumeVerdict {
-  const { log, head, commit } = place;
+function judgeWhole(token: ResumeToken, here: ResumePosition, outline: LogShape): ResumeVerdict {
+  const { log, head, commit } = here;
   if (log === null) return WAIT;
-  const foreign = isForeign(token.log, log) ? presenceOfForeign(token, place, outline) : null;
+  const foreign = isForeign(token.log, log) ? presenceOfForeign(token, here, outline) : null;
   if (foreign === 'lost') return { verdict: 'reset', reason: 'other-log', from: 1 };
   if (foreign === 'pending') return WAIT;
   if (foreign === 'held' || isHeld(token, head, outline)) return { verdict: 'goOn', from: token.seq + 1 };
@@ -218,9 +218,9 @@ function judgeWhole(token: ResumeToken, place: ResumePlace, outline: LogShape): 
 /**
  * How a reader that names only a seq continues: unchecked, unless the log does not reach that far.
  */
-export function judgeSeq(seq: number, place: ResumePlace): ResumeVerdict {
-  const { head, logHead } = place;
-  if (seq <= Math.max(head, logHead ?? 0)) return afterTrims({ verdict: 'goOn', from: seq + 1 }, place);
+export function judgeSeq(seq: number, here: ResumePosition): ResumeVerdict {
+  const { head, logHead } = here;
+  if (seq <= Math.max(head, logHead ?? 0)) return afterTrims({ verdict: 'goOn', from: seq + 1 }, here);
   return logHead === null ? WAIT : { verdict: 'reset', reason: 'cut', from: Math.max(head, logHead) + 1 };
 }
 

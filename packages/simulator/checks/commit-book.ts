@@ -7,7 +7,7 @@
 import type { Identity } from '#protocol/identity';
 import type { LogRecord } from '#protocol/record';
 import { SecondaryView } from '#secondary/core/view';
-import { isSame, placeOf } from '../model/records';
+import { isSame, positionOf } from '../model/records';
 import type { Shown, SimProcess } from '../model/sim-process';
 import { Violation } from './violation';
 
@@ -67,7 +67,7 @@ export class CommitBook {
       const other = records[index];
       if (other === undefined) records[index] = record;
       else if (!isSame(other, record))
-        throw new Violation('S6', `${node} commits ${placeOf(record)} where ${placeOf(other)} is committed`);
+        throw new Violation('S6', `${node} commits ${positionOf(record)} where ${positionOf(other)} is committed`);
     }
   }
 }

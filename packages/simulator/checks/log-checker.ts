@@ -25,7 +25,7 @@ import type { LogFormat, LogRecord } from '#protocol/record';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import { SecondaryView } from '#secondary/core/view';
 import type { DiskModel } from '../model/disk';
-import { isInsideUnit, isSame, lineOf, placeOf } from '../model/records';
+import { isInsideUnit, isSame, lineOf, positionOf } from '../model/records';
 import type { SimProcess } from '../model/sim-process';
 import type { Watcher } from '../model/world';
 import { CommitBook } from './commit-book';
@@ -143,7 +143,7 @@ export class LogChecker implements Watcher {
     const last = kept.at(-1);
     const same = snapshot[kept.length - 1];
     if (last !== undefined && (same === undefined || !isSame(last, same)))
-      throw new Violation('S3', `${node} gives up ${placeOf(last)} for a snapshot of ${snapshot.length} records`);
+      throw new Violation('S3', `${node} gives up ${positionOf(last)} for a snapshot of ${snapshot.length} records`);
   }
 
   savedHardState(disk: DiskModel, { commit, trimmed }: HardState): void {
@@ -155,7 +155,7 @@ export class LogChecker implements Watcher {
 
   stored(disk: DiskModel, record: LogRecord): void {
     const before = disk.platter[record.index - 2];
-    this.checkPlace(disk, record, before);
+    this.checkPosition(disk, record, before);
     const traced = this.tracedOf(disk);
     const { outline, holder } = traced;
     const prevReign = outline.lastReign;
@@ -167,7 +167,7 @@ export class LogChecker implements Watcher {
     outline.append(record);
     const reign = outline.lastReign;
     if (reign === '')
-      throw new Violation('S1', `${disk.node} has ${placeOf(record)} of an epoch without its first record`);
+      throw new Violation('S1', `${disk.node} has ${positionOf(record)} of an epoch without its first record`);
     this.checkOneLog(disk, reign, outline.identity);
     if (record.control?.control === 'epoch') this.checkFirst(record.epoch, reign, outline.identity);
     this.checkId(disk, record, traced);
@@ -184,7 +184,7 @@ export class LogChecker implements Watcher {
     if (this.ledger.remembers)
       throw new Violation(
         'S1',
-        `${disk.node} has ${lineOf(record)} at ${placeOf(record)}, another has ${lineOf(known.record)}`,
+        `${disk.node} has ${lineOf(record)} at ${positionOf(record)}, another has ${lineOf(known.record)}`,
       );
   }
 
@@ -206,11 +206,11 @@ export class LogChecker implements Watcher {
     }
     if (!this.ledger.remembers) return;
     if (record.index <= savedCommit)
-      throw new Violation('S6', `${disk.node} truncates ${placeOf(record)}, and had saved that it is committed`);
+      throw new Violation('S6', `${disk.node} truncates ${positionOf(record)}, and had saved that it is committed`);
     const identity = this.processes.get(disk)?.shown.identity ?? null;
     const committed = this.committed.at(identity, record.index);
     if (committed !== null && isSame(committed, record))
-      throw new Violation('S6', `${disk.node} truncates ${placeOf(record)}, which is committed`);
+      throw new Violation('S6', `${disk.node} truncates ${positionOf(record)}, which is committed`);
   }
 
   stepped(process: SimProcess, event: { type: string }, effects: readonly { do: string }[]): void {
@@ -278,7 +278,7 @@ export class LogChecker implements Watcher {
     if (own === undefined || !isSame(own, expected))
       throw new Violation(
         'S4',
-        `${node} lacks ${placeOf(expected)}, which is committed; has ${own === undefined ? records.length : placeOf(own)}`,
+        `${node} lacks ${positionOf(expected)}, which is committed; has ${own === undefined ? records.length : positionOf(own)}`,
       );
   }
 
@@ -288,13 +288,13 @@ export class LogChecker implements Watcher {
     else records.set(known.record.index, known);
   }
 
-  private checkPlace(disk: DiskModel, record: LogRecord, before: LogRecord | undefined): void {
+  private checkPosition(disk: DiskModel, record: LogRecord, before: LogRecord | undefined): void {
     const { index, seq, epoch, control } = record;
     const expectedSeq = (before?.seq ?? 0) + (control === null ? 1 : 0);
     if (index !== (before?.index ?? 0) + 1 || seq !== expectedSeq || epoch < (before?.epoch ?? 0))
       throw new Violation(
         'S2',
-        `${disk.node} stores seq ${seq}, ${placeOf(record)} behind ${before === undefined ? 'nothing' : placeOf(before)}`,
+        `${disk.node} stores seq ${seq}, ${positionOf(record)} behind ${before === undefined ? 'nothing' : positionOf(before)}`,
       );
   }
 
@@ -330,7 +330,10 @@ export class LogChecker implements Watcher {
     if (record.id === null) return;
     const there = ids.get(record.id);
     if (there !== undefined && this.ledger.remembers && there.seq >= outline.idsFromAt(record.index))
-      throw new Violation('S5', `${disk.node} has id ${record.id} at ${placeOf(there)} and at ${placeOf(record)}`);
+      throw new Violation(
+        'S5',
+        `${disk.node} has id ${record.id} at ${positionOf(there)} and at ${positionOf(record)}`,
+      );
     ids.set(record.id, record);
   }
 

@@ -9,7 +9,7 @@
  */
 import { type Identity, isPrefixOf } from '#protocol/identity';
 import { entryOf, type LogRecord } from '#protocol/record';
-import { judge, type ResumePlace, type ResumeToken, tokenAt } from '#protocol/resume-token';
+import { judge, type ResumePosition, type ResumeToken, tokenAt } from '#protocol/resume-token';
 import type { SeededRandom } from '#simulator/seeded-random';
 import { isSame, lineOf } from '../model/records';
 import type { SimProcess } from '../model/sim-process';
@@ -129,16 +129,16 @@ class Tail {
 
   contact(process: SimProcess, limit: number): void {
     const { shown: view, disk, node } = process;
-    const place = placeAt(process);
-    if (place.log === null) return;
+    const here = positionAt(process);
+    if (here.log === null) return;
     if (this.token !== null) {
-      const verdict = judge(this.token, place, view.outline);
+      const verdict = judge(this.token, here, view.outline);
       if (verdict.verdict === 'wait') return;
-      if (verdict.verdict === 'reset') this.reset(process, this.token, { ...verdict, log: place.log });
+      if (verdict.verdict === 'reset') this.reset(process, this.token, { ...verdict, log: here.log });
     }
     // It never sees what was trimmed before it came; that stands in its copy for the count.
-    this.copy.push(...entriesOf(disk.platter, place.first - 1).slice(this.copy.length));
-    const shown = entriesOf(disk.platter, place.head);
+    this.copy.push(...entriesOf(disk.platter, here.first - 1).slice(this.copy.length));
+    const shown = entriesOf(disk.platter, here.head);
     this.copy.push(...shown.slice(this.copy.length, this.copy.length + limit));
     for (const [at, record] of this.copy.entries()) {
       const own = shown[at];
@@ -148,12 +148,12 @@ class Tail {
           `a tail has ${lineOf(record)} at ${at + 1}, and goes on at ${node}, which shows ${own === undefined ? 'nothing' : lineOf(own)}`,
         );
     }
-    this.token = tokenAt(this.copy.length, place, view.outline);
+    this.token = tokenAt(this.copy.length, here, view.outline);
   }
 
   finish(process: SimProcess): void {
     this.contact(process, Number.POSITIVE_INFINITY);
-    const { head } = placeAt(process);
+    const { head } = positionAt(process);
     if (this.copy.length !== head)
       throw new Violation(
         'S9',
@@ -178,7 +178,7 @@ class Tail {
   }
 }
 
-function placeAt({ shown, head }: SimProcess): ResumePlace & { readonly log: Identity | null } {
+function positionAt({ shown, head }: SimProcess): ResumePosition & { readonly log: Identity | null } {
   const { outline, firstVisible: first, commit } = shown;
   return { log: outline.identity, first, head, commit, logHead: null };
 }

@@ -11,7 +11,7 @@
  */
 import type { LogFormat, LogRecord } from '#protocol/record';
 import type { DiskModel } from '../model/disk';
-import { isInsideUnit, lineOf, placeOf } from '../model/records';
+import { isInsideUnit, lineOf, positionOf } from '../model/records';
 import type { SimProcess } from '../model/sim-process';
 import { Violation } from './violation';
 
@@ -25,7 +25,7 @@ export function checkNewRecord({ node, platter, base }: DiskModel, record: LogRe
     if (isInsideUnit(before) && !(control.forced === true && index === base + 1))
       throw new Violation(
         'U3',
-        `${node} begins an epoch at ${placeOf(record)}, after part ${before?.part?.join(' of ')}`,
+        `${node} begins an epoch at ${positionOf(record)}, after part ${before?.part?.join(' of ')}`,
       );
   } else if (!continues(before, record))
     throw new Violation('U1', `${node} stores ${lineOf(record)} after part ${before?.part?.join(' of ') ?? 'none'}`);

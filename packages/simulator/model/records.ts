@@ -13,7 +13,7 @@ export function isInsideUnit(record: LogRecord | undefined): boolean {
   return record?.part !== undefined && record.part[0] < record.part[1];
 }
 
-export function placeOf({ index, epoch }: LogRecord): string {
+export function positionOf({ index, epoch }: LogRecord): string {
   return `record ${index} of epoch ${epoch}`;
 }
 

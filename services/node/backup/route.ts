@@ -31,8 +31,8 @@ export const BACKUP_QUERY = z.strictObject({
   ),
   since: once
     .transform((text, context) => {
-      const place = text === 'commit' ? text : parseSince(text);
-      if (place !== null) return place;
+      const position = text === 'commit' ? text : parseSince(text);
+      if (position !== null) return position;
       context.addIssue({
         code: 'custom',
         message: 'must be the position at which a backup ends, index.epoch.reign, or "commit"',

@@ -13,8 +13,8 @@ export type Pin = () => boolean;
 
 /** Pins the visible entries up to `seq`. */
 export function pinHistory(reader: EntryLookups, seq: number): Pin {
-  const place = reader.position();
-  const token = tokenAt(Math.min(seq, place.head), place, reader.outline);
+  const here = reader.position();
+  const token = tokenAt(Math.min(seq, here.head), here, reader.outline);
   return () => token === null || presenceOf(token, reader.position(), reader.outline, null) === 'held';
 }
 
@@ -25,14 +25,14 @@ type PositionCheck =
 
 /** Checks that the log holds all positions. Rejects with a `StorageError`. */
 export async function checkPositions(reader: EntryLookups, positions: readonly Position[]): Promise<PositionCheck> {
-  const place = reader.position();
+  const here = reader.position();
   const isStillHeld = pinHistory(reader, highestSeq(positions));
   let check: PositionCheck = { presence: 'held', isStillHeld };
   for (const position of positions) {
     const { seq } = position;
-    const idHere = await idAt(position, place, reader);
+    const idHere = await idAt(position, here, reader);
     if (!isStillHeld()) return checkPositions(reader, positions);
-    const presence = presenceOf(position, place, reader.outline, idHere);
+    const presence = presenceOf(position, here, reader.outline, idHere);
     if (presence === 'lost') return { presence, seq };
     if (presence === 'pending') check = { presence, seq };
   }

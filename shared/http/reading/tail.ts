@@ -184,8 +184,8 @@ export class EntryTails {
   private readonly judge = (point: ResumePoint, { stream = null, filter }: TailQuery): ResumeVerdict => {
     const { reader } = this.options;
     // For a stream or a filter, the tail decides afterwards whether a trim concerns the reader.
-    const place = stream === null && !filter ? reader.position() : { ...reader.position(), first: 1 };
-    return point.kind === 'seq' ? judgeSeq(point.seq, place) : judge(point.token, place, reader.outline);
+    const here = stream === null && !filter ? reader.position() : { ...reader.position(), first: 1 };
+    return point.kind === 'seq' ? judgeSeq(point.seq, here) : judge(point.token, here, reader.outline);
   };
 
   private readonly resetText = (reset: Reset): string => resetEvent(reset, this.options.reader);

@@ -36,7 +36,7 @@ interface EpochEnd {
 /** In a base, a trim that a later one supersedes. Only its position counts, in every release. */
 type SupersededTrim = { readonly control?: never; readonly forced?: never };
 
-interface ControlPlace {
+interface ControlPosition {
   readonly index: number;
   readonly control: Control | SupersededTrim;
 }
@@ -51,7 +51,7 @@ interface EpochStart {
 /**
  * A configuration and the index of its record; index 0 and null when the log has none.
  */
-interface MembersPlace {
+interface MembersPosition {
   readonly index: number;
   readonly members: MembersControl | null;
 }
@@ -60,7 +60,7 @@ interface MembersPlace {
 export interface OutlineFacts {
   readonly lastIndex: number;
   readonly epochs: readonly EpochStart[];
-  readonly controls: readonly ControlPlace[];
+  readonly controls: readonly ControlPosition[];
 }
 
 /** The outline of one log. Positions are indexes of records unless they say `seq`. */
@@ -70,19 +70,19 @@ export class LogOutline {
   /** Ascending by index and by epoch. */
   private epochs: EpochStart[] = [];
   /** Ascending by index. */
-  private controls: ControlPlace[] = [];
+  private controls: ControlPosition[] = [];
   /** Undefined: it has to be computed again. */
   private knownIdentity: Identity | null | undefined = null;
   /** Asked for many times for each append, while trims pile up behind it. Undefined: as above. */
-  private knownConfiguration: MembersPlace | undefined;
+  private knownConfiguration: MembersPosition | undefined;
 
   /** Index of the format record; null: none. */
   formatIndex: number | null = null;
 
   /** What it knows of the records after `after` and up to `index`, which is not above `lastIndex`. */
   factsUpTo(index: number, after = 0): OutlineFacts {
-    const within = <Place extends { readonly index: number }>(places: readonly Place[]): Place[] =>
-      places.slice(lastAtOrBelow(places, after) + 1, lastAtOrBelow(places, index) + 1);
+    const within = <Position extends { readonly index: number }>(positions: readonly Position[]): Position[] =>
+      positions.slice(lastAtOrBelow(positions, after) + 1, lastAtOrBelow(positions, index) + 1);
     return { lastIndex: index, epochs: within(this.epochs), controls: within(this.controls) };
   }
 
@@ -206,15 +206,15 @@ export class LogOutline {
     let high = this.controls.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      const place = this.controls[middle];
-      if (place !== undefined && place.index - middle <= seq) low = middle + 1;
+      const position = this.controls[middle];
+      if (position !== undefined && position.index - middle <= seq) low = middle + 1;
       else high = middle;
     }
     return seq + low;
   }
 
   /** The newest configuration in the log, committed or not. */
-  newestConfiguration(): MembersPlace {
+  newestConfiguration(): MembersPosition {
     this.knownConfiguration ??= this.findConfiguration(this.lastIndex);
     return this.knownConfiguration;
   }
@@ -229,11 +229,11 @@ export class LogOutline {
   }
 
   /** The newest configuration at or below the index. */
-  findConfiguration(upTo: number): MembersPlace {
+  findConfiguration(upTo: number): MembersPosition {
     for (let at = lastAtOrBelow(this.controls, upTo); at >= 0; at -= 1) {
-      const place = this.controls[at];
-      if (place?.control.control === 'members') {
-        return { index: place.index, members: place.control };
+      const position = this.controls[at];
+      if (position?.control.control === 'members') {
+        return { index: position.index, members: position.control };
       }
     }
     return { index: 0, members: null };
@@ -263,7 +263,7 @@ export class LogOutline {
   lastInputBelow(seq: number): number {
     let lastInput = seq - 1;
     for (let at = this.controls.length - 1; at >= 0 && lastInput > 0; at -= 1) {
-      const { control } = this.controls[at] as ControlPlace;
+      const { control } = this.controls[at] as ControlPosition;
       if (control.control !== 'trim') continue;
       if (control.first < seq) break;
       lastInput = Math.min(lastInput, lastInputIn(control, seq));
@@ -273,8 +273,8 @@ export class LogOutline {
 
   /** Epoch of the last reign that an operator forced; null: none. */
   get forcedEpoch(): number | null {
-    const place = this.forcedPlaces().at(-1);
-    return place === undefined ? null : this.epochAt(place.index);
+    const position = this.forcedPositions().at(-1);
+    return position === undefined ? null : this.epochAt(position.index);
   }
 
   /** Time at which the log was last restored from a backup, in ISO 8601; null: it never was. */
@@ -355,7 +355,7 @@ export class LogOutline {
   private makeOutIdentity(): Identity | null {
     const [first] = this.epochs;
     if (first === undefined) return null;
-    const forced = this.forcedPlaces().flatMap(({ index, control }) => {
+    const forced = this.forcedPositions().flatMap(({ index, control }) => {
       const lost = control.control === 'epoch' ? (control.lost ?? []) : [];
       return [...lost, this.reignAt(index)];
     });
@@ -363,7 +363,7 @@ export class LogOutline {
     return [...new Set(forced)].reduce(branchOf, first.reign);
   }
 
-  private forcedPlaces(): ControlPlace[] {
+  private forcedPositions(): ControlPosition[] {
     return this.controls.filter(({ control }) => control.forced === true);
   }
 
@@ -375,8 +375,8 @@ export class LogOutline {
 /** The facts as a base keeps them: each trim but the last one loses its fields. */
 export function withoutSupersededTrims(facts: OutlineFacts): OutlineFacts {
   const last = facts.controls.findLast(({ control }) => control.control === 'trim');
-  const controls = facts.controls.map((place) =>
-    place.control.control === 'trim' && place !== last ? { index: place.index, control: {} } : place,
+  const controls = facts.controls.map((position) =>
+    position.control.control === 'trim' && position !== last ? { index: position.index, control: {} } : position,
   );
   return { ...facts, controls };
 }
@@ -404,12 +404,12 @@ export function isAtLeastAsUpToDate(ours: LogEnd, theirs: LogEnd): boolean {
 }
 
 /** Position in `places` of the last one at or below `index`; −1 for none. */
-function lastAtOrBelow(places: readonly { readonly index: number }[], index: number): number {
+function lastAtOrBelow(positions: readonly { readonly index: number }[], index: number): number {
   let low = 0;
-  let high = places.length;
+  let high = positions.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if ((places[middle]?.index ?? Number.POSITIVE_INFINITY) <= index) low = middle + 1;
+    if ((positions[middle]?.index ?? Number.POSITIVE_INFINITY) <= index) low = middle + 1;
     else high = middle;
   }
   return low - 1;

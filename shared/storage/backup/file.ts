@@ -11,7 +11,14 @@ import { scanFile } from '../disk/format/frame-scan';
 import { errorCode, type FileSystem, type OpenFile } from '../disk/io/file-system';
 import { openSnapshot, type Snapshot, verifySnapshot } from '../disk/snapshots/snapshot';
 import { StorageError } from '../log-store';
-import { type BackupEnd, type BackupHeader, type BackupPlace, decodeEnd, decodeHeader, LINE_BYTES_MAX } from './format';
+import {
+  type BackupEnd,
+  type BackupHeader,
+  type BackupPosition,
+  decodeEnd,
+  decodeHeader,
+  LINE_BYTES_MAX,
+} from './format';
 
 /** The records of a larger chunk outlive V8's young generation, which slows a restore and costs it 50 MiB. */
 const CHUNK_BYTES = 1024 * 1024;
@@ -73,7 +80,7 @@ export async function readBackups(fileSystem: FileSystem, paths: readonly string
 
 /** Throws a `BackupError` unless the backup begins where `before` ends. */
 export function checkFollows({ path, header: { after } }: BackupFile, before: BackupFile): void {
-  if (isSamePlace(before.end, after)) return;
+  if (isSamePosition(before.end, after)) return;
   const what =
     after.index === before.end.index
       ? `is of another history than ${before.path}`
@@ -162,7 +169,7 @@ async function checkBase(file: OpenFile, backup: BackupFile): Promise<LogBase | 
   throw new BackupError(backup.path, `is damaged before record ${after.index + 1}`);
 }
 
-function isSamePlace(a: BackupPlace, b: BackupPlace): boolean {
+function isSamePosition(a: BackupPosition, b: BackupPosition): boolean {
   return a.index === b.index && a.epoch === b.epoch && a.reign === b.reign && a.checksum === b.checksum;
 }
 

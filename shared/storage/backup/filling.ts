@@ -14,7 +14,7 @@ import {
 } from '#protocol/record';
 import type { Frame } from '../disk/format/frame';
 import type { LogStore } from '../log-store';
-import type { BackupPlace } from './format';
+import type { BackupPosition } from './format';
 import { movedEntry } from './moved-entry';
 import { bootstrapRecordOf, type Origin } from './new-log';
 import type { RecordSink } from './restore-point';
@@ -71,7 +71,7 @@ export class Filling implements RecordSink {
    * last reign when that had no entry yet.
    * @param after the place in the former log where its records begin
    */
-  async begin({ epoch, reign }: BackupPlace): Promise<void> {
+  async begin({ epoch, reign }: BackupPosition): Promise<void> {
     if (this.options.sameLog) return;
     const { self } = this;
     const { lastIndex, lastEpoch, lastSeq: seq } = this.store.opened;
@@ -135,27 +135,27 @@ export class Filling implements RecordSink {
     const { sameLog, erasure } = this.options;
     const record = sameLog
       ? decodeRecord(frame.index, Buffer.from(frame.bytes))
-      : movedEntry(frame.bytes, frame, this.nextPlace(frame.epoch));
+      : movedEntry(frame.bytes, frame, this.nextPosition(frame.epoch));
     this.records.push(erasure?.apply(record) ?? record);
   }
 
   takeControl(record: LogRecord): void {
     const { control, epoch, seq } = record;
-    const place = { ...this.nextPlace(epoch), seq };
+    const position = { ...this.nextPosition(epoch), seq };
     if (control?.control === 'trim') this.trim = control;
     if (this.options.sameLog) this.records.push(record);
     else if (control?.control === 'epoch') {
       const { reign, restoredAt } = control;
       const kept = this.options.keepsAges && restoredAt !== undefined && { restoredAt };
-      this.records.push(controlRecord(place, { control: 'epoch', reign, ...this.self, ...kept }));
+      this.records.push(controlRecord(position, { control: 'epoch', reign, ...this.self, ...kept }));
     } else if (control?.control === 'members') this.configuration = control;
     else if (control?.control === 'trim') this.isTrimDue = true;
     else if (control?.control === 'format' && this.options.erasure !== undefined) this.isUpgraded = true;
-    else if (control !== null) this.records.push(controlRecord(place, control));
+    else if (control !== null) this.records.push(controlRecord(position, control));
   }
 
   /** The place in a new log of the next record, which had this epoch. */
-  private nextPlace(epoch: number): { readonly index: number; readonly epoch: number } {
+  private nextPosition(epoch: number): { readonly index: number; readonly epoch: number } {
     return { index: this.store.opened.lastIndex + this.records.length + 1, epoch: epoch + 1 };
   }
 

@@ -37,7 +37,7 @@ export const SIZE_HEADER = 'Rlog-Size';
 export const LINE_BYTES_MAX = 8 * 1024;
 
 /** The place after a record of a log; all is 0 or '' before the first one. */
-export interface BackupPlace {
+export interface BackupPosition {
   readonly index: number;
   /** Seq of the last entry up to there. */
   readonly seq: number;
@@ -57,7 +57,7 @@ export interface BackupHeader {
   /** Time at which it was asked for, ISO 8601 in UTC. */
   readonly madeAt: string;
   /** It holds the records after this place. */
-  readonly after: BackupPlace;
+  readonly after: BackupPosition;
   /** Bytes of the snapshot of the records up to `after`; left out: it has none. */
   readonly snapshotBytes?: number;
   /** Seq of the first entry that the log retained, if that is more than its records say. */
@@ -65,14 +65,14 @@ export interface BackupHeader {
   /** With `first`: the entries between this seq and `first` were bookkeeping. */
   readonly lastInput?: number;
   /** Its last record, which was the last one known to be committed. */
-  readonly last: Pick<BackupPlace, 'index' | 'seq' | 'epoch'>;
+  readonly last: Pick<BackupPosition, 'index' | 'seq' | 'epoch'>;
 }
 
 /** What a backup ends with. */
 export interface BackupEnd {
   readonly records: number;
   readonly entries: number;
-  readonly end: BackupPlace;
+  readonly end: BackupPosition;
 }
 
 /** The log was trimmed while it was copied, and the file is no backup. */
@@ -82,15 +82,15 @@ interface Stopped {
 
 /** The numbers that steer a scan. A checksum shows that a line is intact, not that it has them. */
 const COUNT = z.int().min(0);
-const PLACE = z.object({ index: COUNT, seq: COUNT, epoch: COUNT });
+const POSITION = z.object({ index: COUNT, seq: COUNT, epoch: COUNT });
 const HEADER = z.object({
-  after: PLACE,
-  last: PLACE,
+  after: POSITION,
+  last: POSITION,
   snapshotBytes: COUNT.optional(),
   first: COUNT.optional(),
   lastInput: COUNT.optional(),
 });
-const END = z.union([z.object({ records: COUNT, entries: COUNT, end: PLACE }), z.object({ stopped: z.string() })]);
+const END = z.union([z.object({ records: COUNT, entries: COUNT, end: POSITION }), z.object({ stopped: z.string() })]);
 
 /** @param logFormat at the last record of the backup */
 export function encodeHeader(header: BackupHeader, logFormat: LogFormat): Buffer {
@@ -128,12 +128,12 @@ export function decodeEnd(bytes: Buffer): { readonly end: BackupEnd | Stopped; r
 }
 
 /** What an increment is asked for with: the place in a word. */
-export function sinceText({ index, epoch, reign }: Omit<BackupPlace, 'seq' | 'checksum'>): string {
+export function sinceText({ index, epoch, reign }: Omit<BackupPosition, 'seq' | 'checksum'>): string {
   return `${index}.${epoch}.${reign}`;
 }
 
 /** Parses such a word; null when it is none. */
-export function parseSince(text: string): Pick<BackupPlace, 'index' | 'epoch' | 'reign'> | null {
+export function parseSince(text: string): Pick<BackupPosition, 'index' | 'epoch' | 'reign'> | null {
   const [, index, epoch, reign] = /^([1-9][0-9]{0,14})\.([1-9][0-9]{0,14})\.(\w*)$/.exec(text) ?? [];
   return reign === undefined ? null : { index: Number(index), epoch: Number(epoch), reign };
 }

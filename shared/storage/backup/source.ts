@@ -12,7 +12,7 @@ import { trimmedRange } from '#protocol/bookkeeping';
 import type { OutlineView } from '#protocol/log/outline';
 import { type FrameBytes, type LogStore, type SnapshotPiece, StorageError, TrimmedError } from '../log-store';
 import { repairingFault } from '../storage-fault';
-import { type BackupPlace, encodeEnd, encodeHeader } from './format';
+import { type BackupPosition, encodeEnd, encodeHeader } from './format';
 
 /** Bytes of records in a chunk, and the number at which it is closed. */
 export const CHUNK_BYTES = 256 * 1024;
@@ -43,7 +43,7 @@ interface SourceParts {
 }
 
 /** Where an increment begins, as who asks for it knows it. */
-type Since = Pick<BackupPlace, 'index' | 'epoch' | 'reign'>;
+type Since = Pick<BackupPosition, 'index' | 'epoch' | 'reign'>;
 
 /**
  * `nothing`: no record is known to be committed here yet. `behind`: this log ends before the place
@@ -63,7 +63,7 @@ interface ChunkParts {
   readonly header: Buffer;
   /** The first piece; null: the backup has no snapshot. */
   readonly snapshot: SnapshotPiece | null;
-  readonly after: BackupPlace;
+  readonly after: BackupPosition;
   /** Index of the last record. */
   readonly last: number;
 }
@@ -95,7 +95,7 @@ export class BackupSource {
     const { identity: log } = outline;
     const { baseIndex } = store;
     if (log === null || committed === 0) return { refused: 'nothing' };
-    const since = asked === 'commit' ? this.placeAt(committed, 0) : asked;
+    const since = asked === 'commit' ? this.positionAt(committed, 0) : asked;
     if (since !== null && since.index > store.durableIndex) return { refused: 'behind' };
     if (since !== null && !outline.has(since)) return { refused: 'parted' };
     if (since !== null && since.index < baseIndex) return { refused: 'trimmed' };
@@ -103,17 +103,17 @@ export class BackupSource {
     const last = Math.max(committed, from);
     if (store.damage.holes.some((hole) => hole.last > from && hole.next <= last))
       throw repairingFault(store.losses.join('; '));
-    const { index, seq, epoch } = this.placeAt(last, 0);
+    const { index, seq, epoch } = this.positionAt(last, 0);
     const first = Math.min(firstVisible, seq + 1);
     const unrecorded = first > outline.firstSeqAt(last) && trimmedRange({ first, lastInput });
     const about = { log, logName, node, madeAt: now.toISOString(), ...unrecorded };
     try {
-      const after = this.placeAt(from, await store.checksumAt(from));
+      const after = this.positionAt(from, await store.checksumAt(from));
       const snapshot = since === null && baseIndex > 0 ? await this.snapshotPiece(baseIndex, 0) : null;
       const snapshotBytes = snapshot?.size ?? 0;
-      const places = { after, ...(snapshot !== null && { snapshotBytes }), last: { index, seq, epoch } };
+      const positions = { after, ...(snapshot !== null && { snapshotBytes }), last: { index, seq, epoch } };
       const bytes = snapshotBytes + Math.round((store.bytes * (last - from)) / Math.max(last - baseIndex, 1));
-      const header = encodeHeader({ ...about, ...places }, outline.formatAt(last));
+      const header = encodeHeader({ ...about, ...positions }, outline.formatAt(last));
       return { chunks: this.chunks({ header, snapshot, after, last }), bytes };
     } catch (error) {
       // The log has another base now.
@@ -155,7 +155,7 @@ export class BackupSource {
     }
     // The records that were read may have been replaced since.
     if (checksum !== (await this.parts.store.checksumAt(last))) throw new Error(`the log changed below record ${last}`);
-    const end = this.placeAt(last, checksum);
+    const end = this.positionAt(last, checksum);
     yield encodeEnd({ records: last - after.index, entries: end.seq - after.seq, end });
   }
 
@@ -175,7 +175,7 @@ export class BackupSource {
     });
   }
 
-  private placeAt(index: number, checksum: number): BackupPlace {
+  private positionAt(index: number, checksum: number): BackupPosition {
     const { outline } = this.parts.view;
     return {
       index,

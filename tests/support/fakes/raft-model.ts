@@ -7,7 +7,7 @@ import type { Control } from '#protocol/record';
 import {
   judge,
   parseResumePoint,
-  type ResumePlace,
+  type ResumePosition,
   type ResumeVerdict,
   tokenAt,
   tokenText,
@@ -35,7 +35,7 @@ export class ModelNode {
     return this.log.filter(({ control }) => control === null);
   }
 
-  get place(): ResumePlace {
+  get position(): ResumePosition {
     const { outline, commit } = this;
     return { log: outline.identity, first: 1, head: outline.lastSeq, commit: outline.seqAt(commit), logHead: null };
   }
@@ -90,7 +90,7 @@ class ModelReader {
     if (node === null || !this.hasResumed(node)) return;
     if (this.owed) this.reset(node, this.next ?? 1);
     this.owed = false;
-    for (let taken = 0; taken < count && (this.next ?? 1) <= node.place.head; taken += 1) {
+    for (let taken = 0; taken < count && (this.next ?? 1) <= node.position.head; taken += 1) {
       const entry = node.entries[(this.next ?? 1) - 1];
       if (entry === undefined) throw new ReaderFault(`${node.name} lacks ${this.next}`);
       if (entry.seq !== this.held.length + 1) throw new ReaderFault(`${entry.seq} came after ${this.held.length}`);
@@ -105,7 +105,7 @@ class ModelReader {
     if (this.next !== null) return true;
     const point = parseResumePoint(this.lastId ?? '');
     if (point?.kind !== 'token') throw new ReaderFault(`${this.lastId} is no token`);
-    const verdict: ResumeVerdict = judge(point.token, node.place, node.outline);
+    const verdict: ResumeVerdict = judge(point.token, node.position, node.outline);
     if (verdict.verdict === 'wait') return false;
     this.next = verdict.from;
     if (verdict.verdict === 'goOn') this.check(node);
@@ -133,7 +133,7 @@ class ModelReader {
 }
 
 function idAt(node: ModelNode, seq: number): string {
-  const token = tokenAt(seq, node.place, node.outline);
+  const token = tokenAt(seq, node.position, node.outline);
   if (token === null) throw new ReaderFault(`${node.name} has no entry ${seq}`);
   return tokenText(token);
 }

@@ -104,13 +104,13 @@ interface UnparsedEntry extends KnownEntry {
   readonly mayBeSame?: boolean;
 }
 
-type Place =
+type IdLocation =
   | { readonly at: 'trimmed'; readonly entry: UnparsedEntry }
   | { readonly at: 'new' | 'reserved' | 'unreadable' }
   | { readonly at: 'pending'; readonly record: LogRecord }
   | { readonly at: 'stored'; readonly index: number };
 
-const NEW: Place = { at: 'new' };
+const NEW: IdLocation = { at: 'new' };
 const decoder = new TextDecoder();
 
 /** Bytes that JSON takes for one UTF-16 unit, at most. */
@@ -130,12 +130,13 @@ export function judge(
   findings: Findings = new Findings(),
 ): Verdict {
   const slice = entries.slice(findings.count, sliceEnd(entries, findings.count));
-  const places = slice.map((entry) => (entry.id === null ? NEW : placeOf(entry.id, entry, ids)));
-  if (places.some(({ at }) => at === 'unreadable')) return { is: 'unreadable' };
+  const locations = slice.map((entry) => (entry.id === null ? NEW : locationOf(entry.id, entry, ids)));
+  if (locations.some(({ at }) => at === 'unreadable')) return { is: 'unreadable' };
   const indexes: number[] = [];
-  for (const place of places) if (place.at === 'stored' && !read.has(place.index)) indexes.push(place.index);
+  for (const location of locations)
+    if (location.at === 'stored' && !read.has(location.index)) indexes.push(location.index);
   if (indexes.length > 0) return { is: 'unread', indexes };
-  for (const [at, asked] of slice.entries()) findings.add(asked, knownAt(places[at] as Place, asked, read));
+  for (const [at, asked] of slice.entries()) findings.add(asked, knownAt(locations[at] as IdLocation, asked, read));
   return findings.count < entries.length ? { is: 'unfinished' } : findings.verdict(ids.firstSeq);
 }
 
@@ -152,10 +153,10 @@ export function mayHaveExpired(entries: readonly NewEntry[], knownLines: readonl
 
 /** Whether the entry has no id, or one that is certainly neither in the log nor reserved. */
 export function isNew(entry: NewEntry, ids: KnownIds): boolean {
-  return entry.id === null || placeOf(entry.id, entry, ids) === NEW;
+  return entry.id === null || locationOf(entry.id, entry, ids) === NEW;
 }
 
-function placeOf(id: string, content: EntryContent, ids: KnownIds): Place {
+function locationOf(id: string, content: EntryContent, ids: KnownIds): IdLocation {
   const record = ids.pendingRecord(id);
   if (record !== null) return { at: 'pending', record };
   const seq = ids.seqOfId(id);
@@ -174,12 +175,12 @@ function placeOf(id: string, content: EntryContent, ids: KnownIds): Place {
 /** A whole `Entry` is the same as the one that was asked for. */
 type Known = Entry | UnparsedEntry | 'new' | 'reserved';
 
-function knownAt(place: Place, asked: NewEntry, read: ReadonlyMap<number, LogRecord>): Known {
-  if (place.at === 'trimmed') return place.entry;
-  if (place.at === 'pending') return comparable(place.record, asked);
-  const record = place.at === 'stored' ? read.get(place.index) : undefined;
+function knownAt(location: IdLocation, asked: NewEntry, read: ReadonlyMap<number, LogRecord>): Known {
+  if (location.at === 'trimmed') return location.entry;
+  if (location.at === 'pending') return comparable(location.record, asked);
+  const record = location.at === 'stored' ? read.get(location.index) : undefined;
   if (record !== undefined) return comparable(record, asked);
-  return place.at === 'new' ? 'new' : 'reserved';
+  return location.at === 'new' ? 'new' : 'reserved';
 }
 
 /** A record that is too long to match is not parsed: a short request can name gigabytes of them. */

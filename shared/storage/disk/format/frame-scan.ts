@@ -14,7 +14,7 @@ import { FRAME_HEADER_BYTES, Frame, readFrameHeader } from './frame';
  * A position of a scan: after the frame of `index`, which ends at byte `offset` of the file.
  * `running` is the CRC-32 up to and including that record.
  */
-export interface ScanPlace {
+export interface ScanPosition {
   readonly offset: number;
   readonly index: number;
   readonly running: number;
@@ -27,7 +27,7 @@ export interface ScanPlace {
 type ScanStop = 'end' | 'short' | 'bad' | 'enough';
 
 /** The end of a scan: position and reason. */
-export interface ScanEnd extends ScanPlace {
+export interface ScanEnd extends ScanPosition {
   readonly stop: ScanStop;
   /** For `bad`: what is wrong, as the end of a sentence that begins with "record 5:". */
   readonly fault: string;
@@ -42,12 +42,12 @@ export interface ScanEnd extends ScanPlace {
 export type FrameVisitor = (frame: Frame) => boolean;
 
 /** Scans the frames in `buffer`, whose first byte lies at `from.offset` of the file. */
-export function scanBuffer(buffer: Buffer, from: ScanPlace, visit: FrameVisitor): ScanEnd {
+export function scanBuffer(buffer: Buffer, from: ScanPosition, visit: FrameVisitor): ScanEnd {
   return scanFrames(buffer, from, visit, true);
 }
 
 /** Like `scanBuffer`, but the records' bytes are not verified: the caller does that. */
-export function scanHeaders(buffer: Buffer, from: ScanPlace, visit: FrameVisitor): ScanEnd {
+export function scanHeaders(buffer: Buffer, from: ScanPosition, visit: FrameVisitor): ScanEnd {
   return scanFrames(buffer, from, visit, false);
 }
 
@@ -63,7 +63,7 @@ export function headerFault(header: Buffer, offset: number): string {
   return isUnreadableHeader(header, offset) ? 'its header gives a read error' : 'its header is damaged';
 }
 
-function scanFrames(buffer: Buffer, from: ScanPlace, visit: FrameVisitor, verifiesBytes: boolean): ScanEnd {
+function scanFrames(buffer: Buffer, from: ScanPosition, visit: FrameVisitor, verifiesBytes: boolean): ScanEnd {
   const frame = new Frame();
   let { index, running } = from;
   let at = 0;
@@ -96,22 +96,22 @@ const CHUNK_BYTES = 4 * 1024 * 1024;
  */
 export async function scanFile(
   file: OpenFile,
-  from: ScanPlace,
+  from: ScanPosition,
   size: number,
   visit: FrameVisitor,
   onChunk: (offset: number) => Promise<void> = async () => undefined,
   chunkBytes = CHUNK_BYTES,
 ): Promise<ScanEnd> {
-  let place: ScanPlace = from;
+  let position: ScanPosition = from;
   let buffer = Buffer.allocUnsafe(Math.min(chunkBytes, size - from.offset));
   for (;;) {
-    const wanted = Math.min(buffer.length, size - place.offset);
-    const count = await file.read(buffer.subarray(0, wanted), place.offset);
-    const end = scanBuffer(buffer.subarray(0, count), place, visit);
+    const wanted = Math.min(buffer.length, size - position.offset);
+    const count = await file.read(buffer.subarray(0, wanted), position.offset);
+    const end = scanBuffer(buffer.subarray(0, count), position, visit);
     await onChunk(end.offset);
-    if (end.stop === 'bad' || end.stop === 'enough' || place.offset + count >= size || count < wanted) return end;
-    if (end.offset === place.offset) buffer = Buffer.allocUnsafe(Math.max(end.frameSize, 2 * buffer.length));
-    place = end;
+    if (end.stop === 'bad' || end.stop === 'enough' || position.offset + count >= size || count < wanted) return end;
+    if (end.offset === position.offset) buffer = Buffer.allocUnsafe(Math.max(end.frameSize, 2 * buffer.length));
+    position = end;
   }
 }
 
@@ -120,7 +120,7 @@ export class DamagedFrame extends StorageError {
   /** @param end of the scan that met it; a place alone means that the cause is not known */
   constructor(
     readonly path: string,
-    { offset, index, stop = 'bad', fault = 'it is corrupt, or gives a read error' }: ScanPlace & Partial<ScanEnd>,
+    { offset, index, stop = 'bad', fault = 'it is corrupt, or gives a read error' }: ScanPosition & Partial<ScanEnd>,
   ) {
     const what = stop === 'bad' ? fault : 'the file ends inside it';
     super(`${path} at byte ${offset}: record ${index + 1}: ${what}`, { code: 'damaged', fatal: true });

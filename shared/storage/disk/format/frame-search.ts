@@ -5,11 +5,11 @@
  */
 import type { OpenFile } from '../io/file-system';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, readFrameHeader } from './frame';
-import type { ScanPlace } from './frame-scan';
+import type { ScanPosition } from './frame-scan';
 import type { Segment, Span } from './segment';
 
 /** An intact header. As a place, it is the one behind its frame. */
-export interface FoundFrame extends ScanPlace, Pick<Frame, 'size' | 'epoch' | 'seq' | 'kind' | 'hasStream'> {}
+export interface FoundFrame extends ScanPosition, Pick<Frame, 'size' | 'epoch' | 'seq' | 'kind' | 'hasStream'> {}
 
 /** Holds the headers of some small records. */
 const WINDOW_BYTES = 2 * 1024;
@@ -50,11 +50,11 @@ function framesIn(buffer: Buffer, start: number, span: Span): FoundFrame[] {
 }
 
 /** Null unless the span can have this frame at the offset `start`. */
-export function foundIn({ place, end, lastIndex }: Span, frame: Frame, start: number): FoundFrame | null {
+export function foundIn({ position, end, lastIndex }: Span, frame: Frame, start: number): FoundFrame | null {
   const { index, running, size, epoch, seq, kind, hasStream } = frame;
   const offset = start + size;
-  const isInSpan = index > place.index && (index === lastIndex ? offset === end : index < lastIndex && offset < end);
-  const fits = isInSpan && (index === place.index + 1) === (start === place.offset);
+  const isInSpan = index > position.index && (index === lastIndex ? offset === end : index < lastIndex && offset < end);
+  const fits = isInSpan && (index === position.index + 1) === (start === position.offset);
   return fits ? { index, running, offset, size, epoch, seq, kind, hasStream } : null;
 }
 
@@ -63,19 +63,22 @@ export function foundIn({ place, end, lastIndex }: Span, frame: Frame, start: nu
  * the next header, which is cheaper among large records: a probe that misses every header is followed by
  * hops of the same cost. Resolves with the place behind which the header is damaged or unreadable, or with null.
  */
-export async function searchPoint(file: OpenFile, segment: Segment, index: number): Promise<ScanPlace | null> {
+export async function searchPoint(file: OpenFile, segment: Segment, index: number): Promise<ScanPosition | null> {
   let [hits, misses, hopBytesLeft] = [0, 0, 0];
   while (segment.isFar(index)) {
     const { truncations } = segment;
     const span = segment.spanOf(index);
-    const { place, end, lastIndex } = span;
-    const [ahead, average] = [index - place.index, Math.ceil((end - place.offset) / (lastIndex - place.index))];
+    const { position, end, lastIndex } = span;
+    const [ahead, average] = [
+      index - position.index,
+      Math.ceil((end - position.offset) / (lastIndex - position.index)),
+    ];
     const isHop = hopBytesLeft > 0 || ahead * FRAME_HEADER_BYTES <= Math.min(average, PROBE_BYTES_MAX);
     const probeBytes = misses > 0 || average > PROBE_BYTES_MAX ? RETRY_BYTES : Math.max(WINDOW_BYTES, 1.5 * average);
     const bytes = Math.ceil(isHop ? FRAME_HEADER_BYTES : probeBytes);
-    const frames = await framesFrom(file, span, isHop ? place.offset : aimAt(span, index, { hits, misses }), bytes);
+    const frames = await framesFrom(file, span, isHop ? position.offset : aimAt(span, index, { hits, misses }), bytes);
     if (segment.truncations !== truncations) continue;
-    if (isHop && frames[0]?.index !== place.index + 1) return place;
+    if (isHop && frames[0]?.index !== position.index + 1) return position;
     if (isHop) hopBytesLeft -= FRAME_HEADER_BYTES;
     else if (frames.length > 0) [hits, misses] = [hits + 1, 0];
     else [misses, hopBytesLeft] = [misses + 1, RETRY_BYTES];
@@ -86,11 +89,12 @@ export async function searchPoint(file: OpenFile, segment: Segment, index: numbe
 }
 
 /** The offset of the next probe. Each miss in a row scatters it further, within the span. */
-function aimAt({ place, end, lastIndex }: Span, index: number, tries: { hits: number; misses: number }): number {
+function aimAt({ position, end, lastIndex }: Span, index: number, tries: { hits: number; misses: number }): number {
   const { hits, misses } = tries;
-  const bytes = end - place.offset;
-  const share = hits >= INTERPOLATIONS && hits % 2 === 1 ? 0.5 : (index - 3 - place.index) / (lastIndex - place.index);
+  const bytes = end - position.offset;
+  const share =
+    hits >= INTERPOLATIONS && hits % 2 === 1 ? 0.5 : (index - 3 - position.index) / (lastIndex - position.index);
   const radius = misses === 0 ? 0 : WINDOW_BYTES * 2 ** misses;
   const [low, high] = [Math.max(0, share * bytes - radius), Math.min(bytes, share * bytes + radius)];
-  return place.offset + Math.floor(low + ((misses * GOLDEN_RATIO) % 1) * (high - low));
+  return position.offset + Math.floor(low + ((misses * GOLDEN_RATIO) % 1) * (high - low));
 }

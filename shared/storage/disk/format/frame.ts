@@ -45,7 +45,7 @@ export class Frame {
   kind = 0;
   /** The record is an entry of a stream. */
   hasStream = false;
-  groupPlace = 0;
+  groupPosition = 0;
   running = 0;
   buffer: Buffer = FRAME_MAGIC;
   /** A view of the whole `buffer`. */
@@ -96,7 +96,7 @@ export function readFrameHeader(buffer: Buffer, at: number, into: Frame): boolea
   into.seq = getUint48(view, at + 20);
   into.kind = view.getUint8(at + 26);
   into.hasStream = view.getUint8(at + 27) === 1;
-  into.groupPlace = view.getUint32(at + 28, true);
+  into.groupPosition = view.getUint32(at + 28, true);
   into.running = view.getUint32(at + 32, true);
   return true;
 }
@@ -154,7 +154,7 @@ export function encodeGroup(appends: readonly KindedRecords[], runningBefore: nu
       running = crcOf(record.bytes, 0, record.bytes.length, running);
       writeFrame({ bytes, view }, at, record, {
         kind: kinds[each] ?? 0,
-        groupPlace: record.index - firstIndex,
+        groupPosition: record.index - firstIndex,
         running,
       });
       at += size;
@@ -181,7 +181,7 @@ function writeFrame(
   { bytes, view }: { readonly bytes: Buffer; readonly view: DataView },
   at: number,
   record: LogRecord,
-  { kind, groupPlace, running }: { kind: number; groupPlace: number; running: number },
+  { kind, groupPosition, running }: { kind: number; groupPosition: number; running: number },
 ): void {
   view.setUint32(at, MAGIC, true);
   view.setUint32(at + 4, record.bytes.length, true);
@@ -190,7 +190,7 @@ function writeFrame(
   setUint48(view, at + 20, record.seq);
   view.setUint8(at + 26, kind);
   view.setUint8(at + 27, record.stream === undefined ? 0 : 1);
-  view.setUint32(at + 28, groupPlace, true);
+  view.setUint32(at + 28, groupPosition, true);
   view.setUint32(at + 32, running, true);
   view.setUint32(at + CHECKED_BYTES, crcOfWords(view, at, CHECKED_WORDS), true);
   bytes.set(record.bytes, at + FRAME_HEADER_BYTES);

@@ -6,7 +6,7 @@
  */
 import { crcOf } from './crc';
 import { FRAME_HEADER_BYTES, type Frame } from './frame';
-import { bytesFault, type FrameVisitor, type ScanEnd, type ScanPlace, scanHeaders } from './frame-scan';
+import { bytesFault, type FrameVisitor, type ScanEnd, type ScanPosition, scanHeaders } from './frame-scan';
 
 /** Consecutive records, one directly after the other. */
 export interface PackedRecords {
@@ -22,7 +22,7 @@ export interface PackedRecords {
  * Packs the frames in `buffer`, whose first byte lies at `from.offset` of the file, until `visit`
  * returns false. What `visit` sees of the records is not verified yet.
  */
-export function packRecords(buffer: Buffer, from: ScanPlace, visit: FrameVisitor): PackedRecords {
+export function packRecords(buffer: Buffer, from: ScanPosition, visit: FrameVisitor): PackedRecords {
   const ends: number[] = [];
   const runnings: number[] = [];
   let end = 0;
@@ -38,7 +38,12 @@ export function packRecords(buffer: Buffer, from: ScanPlace, visit: FrameVisitor
   return { buffer, ends, end: firstDamaged(buffer, from, ends, runnings) };
 }
 
-function firstDamaged(buffer: Buffer, from: ScanPlace, ends: readonly number[], runnings: readonly number[]): ScanEnd {
+function firstDamaged(
+  buffer: Buffer,
+  from: ScanPosition,
+  ends: readonly number[],
+  runnings: readonly number[],
+): ScanEnd {
   let [at, start, { running }] = [0, 0, from];
   for (const end of ends) {
     const found = crcOf(buffer, start, end, running);

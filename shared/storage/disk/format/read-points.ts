@@ -8,7 +8,7 @@
  * start, reads search for the points that they need (frame-search.ts), until the scrub has added all.
  */
 import { POINT_SPACING_BYTES } from './frame';
-import type { ScanPlace } from './frame-scan';
+import type { ScanPosition } from './frame-scan';
 
 export const SPACING_BYTES_MAX = 64 * 1024;
 /** 12 MiB. A log of more than 64 GiB exceeds it, by 0.2 MiB for each GiB. */
@@ -23,19 +23,19 @@ export function spacingFor(logBytes: number): number {
   return Math.min(Math.max(fitting, POINT_SPACING_BYTES), SPACING_BYTES_MAX);
 }
 
-/** Ascending, and never empty. Each is the `ScanPlace` before its frame. */
+/** Ascending, and never empty. Each is the `ScanPosition` before its frame. */
 export class ReadPoints {
   count = 0;
   /** Indexes count from that of the first point, so that they fit into 32 bits. */
   private words = new Uint32Array(16 * WORDS);
   private readonly origin: number;
 
-  constructor(first: ScanPlace) {
+  constructor(first: ScanPosition) {
     this.origin = first.index;
     this.insert(0, first);
   }
 
-  placeAt(at: number): ScanPlace {
+  positionAt(at: number): ScanPosition {
     return { index: this.indexAt(at), offset: this.offsetAt(at), running: this.words[at * WORDS + RUNNING] as number };
   }
 
@@ -61,7 +61,7 @@ export class ReadPoints {
     return low;
   }
 
-  insert(at: number, { index, offset, running }: ScanPlace): void {
+  insert(at: number, { index, offset, running }: ScanPosition): void {
     if (this.count * WORDS === this.words.length) this.resize(Math.ceil(this.count * 1.5));
     const { words } = this;
     if (at < this.count) words.copyWithin((at + 1) * WORDS, at * WORDS, this.count * WORDS);

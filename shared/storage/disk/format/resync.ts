@@ -4,9 +4,9 @@
  */
 import { crcOf } from './crc';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, RUNNING_AT, readFrameHeader } from './frame';
-import type { ScanPlace } from './frame-scan';
+import type { ScanPosition } from './frame-scan';
 
-type Start = Omit<ScanPlace, 'index'>;
+type Start = Omit<ScanPosition, 'index'>;
 
 /**
  * The frames with an intact header, in order, and whether each record matches its checksum. `offset` and

@@ -10,7 +10,7 @@
 import { crc32 } from 'node:zlib';
 import { partitionPoint } from '#protocol/partition-point';
 import { type EncodedGroup, FRAME_HEADER_BYTES, type FramePoint, POINT_SPACING_BYTES } from './frame';
-import type { ScanPlace } from './frame-scan';
+import type { ScanPosition } from './frame-scan';
 import { ReadPoints } from './read-points';
 
 /** Bytes of a segment's header. */
@@ -77,7 +77,7 @@ export function startFault(
 
 /** Consecutive frames of a segment: those behind `place`, up to the record `lastIndex` and the offset `end`. */
 export interface Span {
-  readonly place: ScanPlace;
+  readonly position: ScanPosition;
   readonly end: number;
   readonly lastIndex: number;
 }
@@ -96,7 +96,7 @@ export class Segment {
    * The open has not read the frames up to here, which a checkpoint covers; null when it has, or
    * when they were verified since. Read points may be far apart there.
    */
-  unread: ScanPlace | null = null;
+  unread: ScanPosition | null = null;
   /** Number of truncations and of `forgetPoints`. While it is the same, each frame keeps its place. */
   truncations = 0;
   /** The open has found its header damaged or torn. */
@@ -120,12 +120,12 @@ export class Segment {
     return this.lastIndex < this.firstIndex;
   }
 
-  get endPlace(): ScanPlace {
+  get endPosition(): ScanPosition {
     return { index: this.lastIndex, offset: this.end, running: this.running };
   }
 
   headerFor(storeId: string): Buffer {
-    return encodeSegmentHeader({ storeId, firstIndex: this.firstIndex, running: this.placeBefore(0).running });
+    return encodeSegmentHeader({ storeId, firstIndex: this.firstIndex, running: this.positionBefore(0).running });
   }
 
   /**
@@ -141,28 +141,28 @@ export class Segment {
   /** Whether a read of this record should search for a nearer read point first. */
   isFar(index: number): boolean {
     if (this.unread === null) return false;
-    const { place, end, lastIndex } = this.spanOf(index);
-    return lastIndex - place.index > 1 && end - place.offset > Math.max(NEAR_BYTES, this.spacing);
+    const { position, end, lastIndex } = this.spanOf(index);
+    return lastIndex - position.index > 1 && end - position.offset > Math.max(NEAR_BYTES, this.spacing);
   }
 
   /** The place behind this record, if it is a read point or the end; otherwise null. */
-  knownPlaceBehind(index: number): ScanPlace | null {
-    if (index === this.lastIndex) return this.endPlace;
-    const place = this.placeBefore(index + 1);
-    return place.index === index ? place : null;
+  knownPositionBehind(index: number): ScanPosition | null {
+    if (index === this.lastIndex) return this.endPosition;
+    const position = this.positionBefore(index + 1);
+    return position.index === index ? position : null;
   }
 
   /** Makes a read point of a place before the end, however near the one before is. */
-  addPoint(place: ScanPlace): void {
-    const at = place.offset === this.end ? null : this.slotFor(place.index + 1, place.offset, 1);
-    if (at !== null) this.points.insert(at, place);
+  addPoint(position: ScanPosition): void {
+    const at = position.offset === this.end ? null : this.slotFor(position.index + 1, position.offset, 1);
+    if (at !== null) this.points.insert(at, position);
   }
 
   /** Damage was found, so a search may have taken read points from a misplaced sector. */
   forgetPoints(): void {
     this.truncations += 1;
     this.points.truncateAfter(0);
-    this.unread = this.endPlace;
+    this.unread = this.endPosition;
   }
 
   /** Keeps the read points at least this far apart from now on. */
@@ -180,10 +180,10 @@ export class Segment {
   }
 
   /** Makes the segment end here. */
-  endAt(place: ScanPlace): void {
-    const { index, offset, running } = place;
+  endAt(position: ScanPosition): void {
+    const { index, offset, running } = position;
     this.truncations += 1;
-    if (this.unread !== null && this.unread.offset > offset) this.unread = place;
+    if (this.unread !== null && this.unread.offset > offset) this.unread = position;
     this.lastIndex = index;
     this.end = offset;
     this.running = running;
@@ -194,14 +194,14 @@ export class Segment {
   spanOf(index: number): Span {
     const { points } = this;
     const next = Math.max(points.countUpTo(index), 1);
-    const place = points.placeAt(next - 1);
-    if (next === points.count) return { place, end: this.end, lastIndex: this.lastIndex };
-    return { place, end: points.offsetAt(next), lastIndex: points.indexAt(next) };
+    const position = points.positionAt(next - 1);
+    if (next === points.count) return { position, end: this.end, lastIndex: this.lastIndex };
+    return { position, end: points.offsetAt(next), lastIndex: points.indexAt(next) };
   }
 
   /** The nearest point at or before the frame of `index`. */
-  placeBefore(index: number): ScanPlace {
-    return this.spanOf(index).place;
+  positionBefore(index: number): ScanPosition {
+    return this.spanOf(index).position;
   }
 
   /** An offset, near if possible, that is not before the end of the frame of `index`. */
@@ -210,22 +210,22 @@ export class Segment {
   }
 
   /** The first read point with at most `bytes` behind it, or else the last one. */
-  placeNearEnd(bytes: number): ScanPlace {
+  positionNearEnd(bytes: number): ScanPosition {
     const { points } = this;
-    return points.placeAt(partitionPoint(0, points.count - 1, (at) => this.end - points.offsetAt(at) > bytes));
+    return points.positionAt(partitionPoint(0, points.count - 1, (at) => this.end - points.offsetAt(at) > bytes));
   }
 
   /** The last read point with at least `bytes` behind it, or else the first one. */
-  placeKeeping(bytes: number): ScanPlace {
+  positionKeeping(bytes: number): ScanPosition {
     const { points } = this;
-    return points.placeAt(partitionPoint(1, points.count, (at) => this.end - points.offsetAt(at) >= bytes) - 1);
+    return points.positionAt(partitionPoint(1, points.count, (at) => this.end - points.offsetAt(at) >= bytes) - 1);
   }
 
   /**
    * The last offset at a read point, or at the end, up to which the records behind `place` have at
    * most `maxBytes`.
    */
-  offsetWithin({ offset, index }: ScanPlace, maxBytes: number): number {
+  offsetWithin({ offset, index }: ScanPosition, maxBytes: number): number {
     const { points } = this;
     const offsetAt = (at: number) => (at < points.count ? points.offsetAt(at) : this.end);
     const framesTo = (at: number) => (at < points.count ? points.indexAt(at) : this.lastIndex) - index;

@@ -59,7 +59,7 @@ function hasLaterGroup(bytes: Buffer, badIndex: number): boolean {
   const frame = new Frame();
   for (let at = bytes.indexOf(FRAME_MAGIC, 1); at >= 0; at = bytes.indexOf(FRAME_MAGIC, at + 1)) {
     if (bytes.length - at < FRAME_HEADER_BYTES) return false;
-    if (readFrameHeader(bytes, at, frame) && frame.index - frame.groupPlace > badIndex) return true;
+    if (readFrameHeader(bytes, at, frame) && frame.index - frame.groupPosition > badIndex) return true;
   }
   return false;
 }

@@ -145,9 +145,9 @@ export class Dropping {
   private async movePiece(segment: Segment, index: number, bytesMax: number): Promise<void> {
     const { log, holes } = this.parts;
     await this.checkMovable(segment, index);
-    const near = segment.placeNearEnd(bytesMax);
+    const near = segment.positionNearEnd(bytesMax);
     const point = this.holeAround(segment, near.index)?.before ?? near;
-    const at = point.index > index ? point : await holes.placeBehind(index);
+    const at = point.index > index ? point : await holes.positionBehind(index);
     const moving = holes.behind(segment, at.index);
     await log.split({ segment, at, holes: moving }, () => holes.move(moving, at.offset - SEGMENT_HEADER_BYTES));
   }

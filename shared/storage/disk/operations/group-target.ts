@@ -49,7 +49,7 @@ export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace },
       if (index > log.base.index && index < log.lastIndex)
         await holes
           .verify(log.segmentOf(index), index, async () => true)
-          .catch(() => holes.placeBehind(index))
+          .catch(() => holes.positionBehind(index))
           .catch(() => undefined);
       await checkpoints.dropAbove(index);
       await indexes.saveTruncation();

@@ -15,7 +15,7 @@ import type { Abandonment } from '#storage/log-store';
 import { kindOf } from '#storage/record-kind';
 import { isTransient } from '#storage/storage-fault';
 import { encodeGroup, FRAME_HEADER_BYTES, Frame, type KindedRecords, readFrameHeader } from '../format/frame';
-import { type ScanPlace, scanBuffer } from '../format/frame-scan';
+import { type ScanPosition, scanBuffer } from '../format/frame-scan';
 import type { Segment } from '../format/segment';
 import { hasFiller } from '../io/bad-sectors';
 import { type OpenFile, readRange, withFile } from '../io/file-system';
@@ -199,7 +199,7 @@ export class Filling {
 }
 
 /** Those before the first damage. */
-function recordsIn(bytes: Buffer, start: ScanPlace): LogRecord[] {
+function recordsIn(bytes: Buffer, start: ScanPosition): LogRecord[] {
   const records: LogRecord[] = [];
   scanBuffer(bytes, start, (frame) => records.push(decodeRecord(frame.index, frame.bytes)) > 0);
   return records;
@@ -218,7 +218,7 @@ function ownLast({ after, header }: OpenHole, copy: OpenHole['copy'], old: Buffe
 }
 
 /** An intact header stays, because only it knows the frame's position in its group. */
-function keepHeaders(frames: Buffer, old: Buffer, start: ScanPlace): void {
+function keepHeaders(frames: Buffer, old: Buffer, start: ScanPosition): void {
   const own = new Frame();
   scanBuffer(frames, start, ({ at, index, running, length }) => {
     const isIntact =

@@ -9,7 +9,7 @@ import type { Hole } from '#protocol/log/repair';
 import type { LogRecord } from '#protocol/record';
 import { repairingFault } from '#storage/storage-fault';
 import type { LogPoint } from '../format/base';
-import { DamagedFrame, type ScanPlace, scanBuffer } from '../format/frame-scan';
+import { DamagedFrame, type ScanPosition, scanBuffer } from '../format/frame-scan';
 import type { Segment } from '../format/segment';
 import { errorCode, type OpenFile, readRange } from '../io/file-system';
 import { trimmedIndexOf } from '../segments/controls';
@@ -128,7 +128,7 @@ export class Holes {
 
   /** A split has moved these holes into a new segment, so many bytes nearer to its beginning. */
   move(holes: readonly OpenHole[], bytes: number): void {
-    const moved = (place: ScanPlace): ScanPlace => ({ ...place, offset: place.offset - bytes });
+    const moved = (position: ScanPosition): ScanPosition => ({ ...position, offset: position.offset - bytes });
     for (const hole of holes) {
       delete hole.joined;
       const segment = this.parts.log.segmentOf(hole.after.index);
@@ -138,12 +138,12 @@ export class Holes {
     this.parts.invalidateReads();
   }
 
-  /** As `SegmentedLog.placeBehind`. Rejects with `repairing` inside a hole. */
-  async placeBehind(index: number): Promise<ScanPlace> {
+  /** As `SegmentedLog.positionBehind`. Rejects with `repairing` inside a hole. */
+  async positionBehind(index: number): Promise<ScanPosition> {
     const hole = this.at(index);
     if (hole?.after.index === index) hole.segment.addPoint(hole.after);
     else this.intactAround(index);
-    return this.parts.log.placeBehind(index);
+    return this.parts.log.positionBehind(index);
   }
 
   /** Waits briefly for the repair of the first hole among these records. Resolves with whether it has ended. */
@@ -186,7 +186,7 @@ export class Holes {
   ): Promise<boolean> {
     for (let rereads = 0; ; rereads += 1) {
       try {
-        const start = index < segment.firstIndex ? segment.placeBefore(index) : await this.placeBehind(index);
+        const start = index < segment.firstIndex ? segment.positionBefore(index) : await this.positionBehind(index);
         const { truncations } = segment;
         segment.addPoint(start);
         for (const part of this.intactParts(segment, start))
@@ -270,7 +270,7 @@ export class Holes {
   }
 
   /** The synced frames from `start` on that are in no hole. */
-  private intactParts(segment: Segment, start = segment.placeBefore(0)): Between[] {
-    return intactParts(start, this.behind(segment, start.index), segment.endPlace);
+  private intactParts(segment: Segment, start = segment.positionBefore(0)): Between[] {
+    return intactParts(start, this.behind(segment, start.index), segment.endPosition);
   }
 }

@@ -75,7 +75,7 @@ export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
   outline.truncateAfter(end.index);
   const segments = scan.segments
     .filter(({ firstIndex }) => isWhole || firstIndex <= end.index)
-    .map((segment) => ({ firstIndex: segment.firstIndex, running: segment.placeBefore(0).running }));
+    .map((segment) => ({ firstIndex: segment.firstIndex, running: segment.positionBefore(0).running }));
   const damagedIndex = Math.min(scan.holes.at(-1)?.after.index ?? 0, end.index);
   const hasTail = !isWhole && (sizes.get(segmentName(end.segment)) ?? 0) > end.offset;
   return { outline, segments, end, hasTail, damagedIndex, isWhole, endsAtForeign, storeIds: scan.storeIds };

@@ -6,16 +6,16 @@
 import { join } from 'node:path';
 import type { LogPoint } from '../format/base';
 import type { StoreLocation } from '../format/files';
-import { type ScanPlace, scanFile } from '../format/frame-scan';
+import { type ScanPosition, scanFile } from '../format/frame-scan';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment, startFault } from '../format/segment';
 import { type OpenFile, readRange, withFile } from '../io/file-system';
 
 /** A log up to a durable record, the last one of the last segment. */
 export interface CoveredLog {
   /** Ascending; each with its last record and the offset of its end. */
-  readonly segments: readonly (ScanPlace & { readonly firstIndex: number })[];
+  readonly segments: readonly (ScanPosition & { readonly firstIndex: number })[];
   /** A place in the last segment: the frames from there to its end are read at open. */
-  readonly readFrom: ScanPlace;
+  readonly readFrom: ScanPosition;
 }
 
 /** The log in these segments, of which there is at least one. */
@@ -26,7 +26,7 @@ export function coveredLogOf(segments: readonly Segment[]): CoveredLog {
     segments: segments.map(({ firstIndex, lastIndex: index, end: offset, running }) => {
       return { firstIndex, index, offset, running };
     }),
-    readFrom: last.placeBefore(last.lastIndex),
+    readFrom: last.positionBefore(last.lastIndex),
   };
 }
 
@@ -63,9 +63,9 @@ interface Expected {
   readonly storeId: string;
   readonly lastIndex: number;
   readonly running: number;
-  readonly end: ScanPlace;
+  readonly end: ScanPosition;
   /** Null for a segment that is followed by another one: nothing was ever appended to it again. */
-  readonly readFrom: ScanPlace | null;
+  readonly readFrom: ScanPosition | null;
 }
 
 async function holds(file: OpenFile, segment: Segment, expected: Expected): Promise<boolean> {

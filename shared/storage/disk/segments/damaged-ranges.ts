@@ -5,7 +5,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { FRAME_HEADER_BYTES, FrameKind } from '../format/frame';
-import type { ScanPlace } from '../format/frame-scan';
+import type { ScanPosition } from '../format/frame-scan';
 import { type FoundFrame, foundIn } from '../format/frame-search';
 import { framesIn, runningAcross } from '../format/resync';
 import { type OpenFile, readRange } from '../io/file-system';
@@ -13,19 +13,19 @@ import type { Between } from './verifier';
 
 /** Consecutive frames that cannot be verified, between two known checksums. */
 export interface DamagedRange {
-  readonly before: ScanPlace;
-  readonly after: ScanPlace;
+  readonly before: ScanPosition;
+  readonly after: ScanPosition;
   /** The first intact header: that of its last frame, or of the next one. Null: it reaches the end. */
   readonly header: FoundFrame | null;
 }
 
 /** Where the frames end. Without `running`, index and offset are only upper bounds. */
-export type FramesEnd = Omit<ScanPlace, 'running'> & { readonly running?: number | undefined };
+export type FramesEnd = Omit<ScanPosition, 'running'> & { readonly running?: number | undefined };
 
 interface Chain {
   /** Of its first frame, whose record is not verified. Null: it begins at the start. */
   readonly header: FoundFrame | null;
-  end: ScanPlace;
+  end: ScanPosition;
   readonly previous: Chain | null;
   /** Of this chain and the previous ones. */
   bytes: number;
@@ -39,12 +39,12 @@ const FRAME_BYTES_MIN = FRAME_HEADER_BYTES + 20;
 const TURN_BYTES = 1024 * 1024;
 
 /** Ascending. Damage that no checksum follows is left out. Rejects with the system error. */
-export async function findDamagedRanges(file: OpenFile, start: ScanPlace, end: FramesEnd): Promise<DamagedRange[]> {
+export async function findDamagedRanges(file: OpenFile, start: ScanPosition, end: FramesEnd): Promise<DamagedRange[]> {
   return damagedRangesIn(await readRange(file, start.offset, end.offset - start.offset), start, end);
 }
 
 /** As `findDamagedRanges`, with the bytes from `start` to `end`. */
-export async function damagedRangesIn(bytes: Buffer, start: ScanPlace, end: FramesEnd): Promise<DamagedRange[]> {
+export async function damagedRangesIn(bytes: Buffer, start: ScanPosition, end: FramesEnd): Promise<DamagedRange[]> {
   const chains = await findChains(bytes, start, end);
   const { running } = end;
   const longest = bestBefore(chains, null) as Chain;
@@ -65,7 +65,7 @@ export async function damagedRangesIn(bytes: Buffer, start: ScanPlace, end: Fram
 }
 
 /** What lies before, between and behind the ascending stretches; a part may be empty. */
-export function intactParts(start: ScanPlace, ranges: readonly DamagedRange[], end: ScanPlace): Between[] {
+export function intactParts(start: ScanPosition, ranges: readonly DamagedRange[], end: ScanPosition): Between[] {
   return [start, ...ranges.map(({ after }) => after)].map((from, at) => [from, ranges[at]?.before ?? end]);
 }
 
@@ -74,8 +74,8 @@ export function seqBefore({ seq, kind }: Pick<FoundFrame, 'seq' | 'kind'>): numb
   return seq - Number(kind !== FrameKind.control);
 }
 
-async function findChains(bytes: Buffer, start: ScanPlace, end: FramesEnd): Promise<Chain[]> {
-  const span = { place: start, end: end.offset + Number(!Number.isFinite(end.index)), lastIndex: end.index };
+async function findChains(bytes: Buffer, start: ScanPosition, end: FramesEnd): Promise<Chain[]> {
+  const span = { position: start, end: end.offset + Number(!Number.isFinite(end.index)), lastIndex: end.index };
   const chains: Chain[] = [{ header: null, end: start, previous: null, bytes: 0 }];
   for (const [frame, isIntact] of framesIn(bytes, start)) {
     const { index, offset, size, running, runningBefore } = frame;
@@ -109,7 +109,7 @@ function bestBefore(chains: readonly Chain[], next: FramesEnd | null): Chain | n
 }
 
 /** The stretch takes the frame of `header` too, unless that can be verified. `bytes` begin at `before`. */
-function endOf(bytes: Buffer, before: ScanPlace, header: FoundFrame): ScanPlace {
+function endOf(bytes: Buffer, before: ScanPosition, header: FoundFrame): ScanPosition {
   if (header.index !== before.index + 2) return header;
   const running = runningAcross(bytes.subarray(0, header.offset - before.offset), before.running, header);
   return running === undefined ? header : { index: header.index - 1, offset: header.offset - header.size, running };

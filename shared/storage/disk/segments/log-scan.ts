@@ -10,7 +10,7 @@ import { laterVersionFault, unlessDamaged } from '#storage/storage-fault';
 import type { LogPoint } from '../format/base';
 import type { StoreLocation } from '../format/files';
 import { FRAME_HEADER_BYTES, Frame, FrameKind, readFrameHeader } from '../format/frame';
-import { headerFault, type ScanEnd, type ScanPlace, scanBuffer, scanFile } from '../format/frame-scan';
+import { headerFault, type ScanEnd, type ScanPosition, scanBuffer, scanFile } from '../format/frame-scan';
 import { spacingFor } from '../format/read-points';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, Segment, startFault } from '../format/segment';
 import type { SyncedUpTo } from '../format/sync-marker';
@@ -146,7 +146,7 @@ export class LogScan {
     const { bytesBefore, bytesTotal } = this;
     const visit = (frame: Frame): boolean => this.takeFrame(frame, segment);
     const report = (at: number) => onChunk({ records: outline.lastIndex, bytes: bytesBefore + at, bytesTotal });
-    let end = await scanFile(file, segment.endPlace, size, visit, report);
+    let end = await scanFile(file, segment.endPosition, size, visit, report);
     // `short` too, because the length in a misplaced header may reach past the end of the file.
     while (end.stop === 'bad' || end.stop === 'short') {
       const hole = await this.skipHole(file, end, await this.endOf(segment, size, next));
@@ -183,7 +183,7 @@ export class LogScan {
   }
 
   /** Continues the outline over the damage behind `before`. Null, and no change, unless that is a hole. */
-  private async skipHole(file: OpenFile, before: ScanPlace, end: SegmentEnd): Promise<DamagedRange | null> {
+  private async skipHole(file: OpenFile, before: ScanPosition, end: SegmentEnd): Promise<DamagedRange | null> {
     const { outline, commit, controls } = this.params;
     if (controls === undefined || before.index >= commit) return null;
     const isHere = (each: DamagedRange): boolean => each.before.index === before.index;

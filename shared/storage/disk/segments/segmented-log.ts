@@ -26,7 +26,7 @@ import { type DropPoint, type EntryBytes, type FrameBytes, type ReadLimits, Trim
 import { fatalFault, fullFault, isOutOfResources, storageFault, unlessDamaged } from '#storage/storage-fault';
 import type { LogPoint } from '../format/base';
 import type { EncodedGroup } from '../format/frame';
-import type { ScanPlace } from '../format/frame-scan';
+import type { ScanPosition } from '../format/frame-scan';
 import { spacingFor } from '../format/read-points';
 import { Segment } from '../format/segment';
 import type { SyncMarker } from '../format/sync-marker';
@@ -156,10 +156,11 @@ export class SegmentedLog {
     if (index < this.base.index) throw new TrimmedError(index, this.base.index);
     const what = `the log could not be truncated after record ${index}`;
     const kept = this.segments.filter(({ firstIndex }) => firstIndex <= index + 1).at(-1) as Segment;
-    const place = index < kept.firstIndex ? kept.placeBefore(index) : await this.reader.placeBehind(kept, index);
+    const position =
+      index < kept.firstIndex ? kept.positionBefore(index) : await this.reader.positionBehind(kept, index);
     await withFile(openDirectory(this.options.fileSystem, this.options.directory, what), async (folder) => {
       const file = await this.openOrFault(kept, what);
-      this.truncating = this.fatalIfFails(what, () => this.truncateTo(index, { kept, place, file, folder }));
+      this.truncating = this.fatalIfFails(what, () => this.truncateTo(index, { kept, position, file, folder }));
       await this.truncating;
     });
   }
@@ -168,16 +169,21 @@ export class SegmentedLog {
     index: number,
     to: {
       readonly kept: Segment;
-      readonly place: ScanPlace;
+      readonly position: ScanPosition;
       readonly file: OpenFile;
       readonly folder: OpenDirectory;
     },
   ): Promise<void> {
-    const { kept, place, file, folder } = to;
-    await this.options.marker.lower({ index, segment: kept.firstIndex, offset: place.offset, running: place.running });
+    const { kept, position, file, folder } = to;
+    await this.options.marker.lower({
+      index,
+      segment: kept.firstIndex,
+      offset: position.offset,
+      running: position.running,
+    });
     await this.closeActive();
     await this.removeAfter(kept, folder).finally(() => (this.active = file));
-    await this.truncateSegment(kept, place);
+    await this.truncateSegment(kept, position);
   }
 
   /**
@@ -207,8 +213,8 @@ export class SegmentedLog {
   }
 
   /** The record must be durable. Rejects with a `StorageError` `damaged`, or a `TrimmedError`. */
-  async placeBehind(index: number): Promise<ScanPlace> {
-    return this.reader.placeBehind(this.segmentOf(index), index);
+  async positionBehind(index: number): Promise<ScanPosition> {
+    return this.reader.positionBehind(this.segmentOf(index), index);
   }
 
   /** The log as it is durable now, for a checkpoint; null while it has no record. */
@@ -237,9 +243,9 @@ export class SegmentedLog {
 
   /** Where read points are missing, it looks for one for the next call. */
   private indexKeepingIn(segment: Segment, bytes: number): number {
-    const place = segment.placeKeeping(bytes);
-    if (segment.isFar(place.index + 1)) this.reader.approachOffset(segment, place, bytes).catch(() => undefined);
-    return place.index;
+    const position = segment.positionKeeping(bytes);
+    if (segment.isFar(position.index + 1)) this.reader.approachOffset(segment, position, bytes).catch(() => undefined);
+    return position.index;
   }
 
   /** The last point up to `index` from which the log could begin, which is where a segment does. */
@@ -456,14 +462,14 @@ export class SegmentedLog {
     await this.options.fileSystem.remove(this.files.pathOf(segment));
   }
 
-  private async truncateSegment(kept: Segment, place: ScanPlace): Promise<void> {
+  private async truncateSegment(kept: Segment, position: ScanPosition): Promise<void> {
     try {
-      await this.active?.truncate(place.offset);
+      await this.active?.truncate(position.offset);
       await this.active?.sync();
     } finally {
       // After a failure too, so that the scrub does not take the shorter file for damage.
-      this.activeBytes = place.offset;
-      kept.endAt(place);
+      this.activeBytes = position.offset;
+      kept.endAt(position);
     }
   }
 

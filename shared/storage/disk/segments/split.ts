@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { fatalFault, storageFault, unlessDamaged } from '#storage/storage-fault';
 import type { StoreLocation } from '../format/files';
-import { DamagedFrame, type ScanPlace, scanBuffer } from '../format/frame-scan';
+import { DamagedFrame, type ScanPosition, scanBuffer } from '../format/frame-scan';
 import { SEGMENT_HEADER_BYTES, Segment } from '../format/segment';
 import { onUnreadable } from '../io/bad-sectors';
 import { type OpenFile, withFile } from '../io/file-system';
@@ -37,7 +37,7 @@ export interface Split {
 /** The frames of a segment behind `at`. */
 export interface Piece {
   readonly segment: Segment;
-  readonly at: ScanPlace;
+  readonly at: ScanPosition;
   /** Ascending. Their bytes move as they are. */
   readonly holes: readonly DamagedRange[];
 }
@@ -129,7 +129,7 @@ async function readPiece(
   const frames = content.subarray(SEGMENT_HEADER_BYTES);
   const count = await file.read(frames, at.offset, 'strict');
   const shift = at.offset - SEGMENT_HEADER_BYTES;
-  for (const [from, to] of intactParts(at, holes, segment.endPlace)) {
+  for (const [from, to] of intactParts(at, holes, segment.endPosition)) {
     const end = scanBuffer(
       frames.subarray(from.offset - at.offset, Math.min(count, to.offset - at.offset)),
       from,
@@ -140,7 +140,7 @@ async function readPiece(
     );
     if (end.index !== to.index) throw new DamagedFrame(join(directory, segment.name), end);
   }
-  next.endAt({ ...segment.endPlace, offset: content.length });
+  next.endAt({ ...segment.endPosition, offset: content.length });
   return content;
 }
 

@@ -5,7 +5,7 @@
  * was not truncated meanwhile; bytes that look damaged are judged after the truncation under way.
  */
 
-import { DamagedFrame, type FrameVisitor, type ScanEnd, type ScanPlace, scanFile } from '../format/frame-scan';
+import { DamagedFrame, type FrameVisitor, type ScanEnd, type ScanPosition, scanFile } from '../format/frame-scan';
 import type { Segment } from '../format/segment';
 import type { OpenFile } from '../io/file-system';
 
@@ -15,7 +15,7 @@ const CHUNK_BYTES = 256 * 1024;
 /** Awaited after so many bytes were verified. The work ends when it resolves with false. */
 export type Pace = (bytes: number) => Promise<boolean>;
 
-export type Between = readonly [from: ScanPlace, to: ScanPlace];
+export type Between = readonly [from: ScanPosition, to: ScanPosition];
 
 /** A way to a segment's file. */
 export type SegmentFiles = Pick<VerifiedLog, 'withSegment'>;

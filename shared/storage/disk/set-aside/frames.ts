@@ -10,7 +10,7 @@ import { framesIn } from '../format/resync';
 import { SEGMENT_HEADER_BYTES } from '../format/segment';
 import { loadSegment, segmentsAmong } from './parts';
 
-type FramePlace = Pick<Frame, 'index' | 'epoch' | 'seq'>;
+type FramePosition = Pick<Frame, 'index' | 'epoch' | 'seq'>;
 
 /** The stub for a log whose entries up to `seq` have this running CRC. */
 export function stubOf({ seq, running }: { readonly seq: number; readonly running: number }): Buffer {
@@ -30,9 +30,9 @@ export function framesOf(bytes: Buffer, before = 0): ReturnType<typeof framesIn>
 }
 
 /** The last frame of a folder whose header is intact; null for none. */
-export async function lastFrameIn(folder: StoreLocation): Promise<FramePlace | null> {
+export async function lastFrameIn(folder: StoreLocation): Promise<FramePosition | null> {
   for (const segment of segmentsAmong(await folder.fileSystem.list(folder.directory)).reverse()) {
-    let last: FramePlace | null = null;
+    let last: FramePosition | null = null;
     for (const [{ index, epoch, seq }] of framesOf((await loadSegment(folder, segment)).bytes))
       if (index > 0) last = { index, epoch, seq };
     if (last !== null) return last;

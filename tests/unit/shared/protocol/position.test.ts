@@ -22,6 +22,6 @@ it.each([
     control: { control: 'epoch', reign: 'r', node: 'm', store: 's', formerLogs },
   });
   outline.append({ index: 2, epoch: 4, seq: 1, control: null });
-  const place = { log: outline.identity, first: 1, head: 1, commit: 1, logHead: 2 };
-  expect(presenceOf(position, place, outline, position.seq === 1 ? 'a' : null)).toBe(presence);
+  const here = { log: outline.identity, first: 1, head: 1, commit: 1, logHead: 2 };
+  expect(presenceOf(position, here, outline, position.seq === 1 ? 'a' : null)).toBe(presence);
 });

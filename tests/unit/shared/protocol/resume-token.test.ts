@@ -4,7 +4,7 @@ import {
   judge,
   judgeSeq,
   parseResumePoint,
-  type ResumePlace,
+  type ResumePosition,
   type ResumeToken,
   reignRunAt,
   tokenAt,
@@ -32,14 +32,14 @@ function logOf(text: string): LogOutline {
   return outline;
 }
 
-function placeOf(outline: LogOutline, commit: number, head = outline.lastSeq, first = 1): ResumePlace {
+function positionOf(outline: LogOutline, commit: number, head = outline.lastSeq, first = 1): ResumePosition {
   return { log: outline.identity, first, head, commit, logHead: null };
 }
 
 /** The token of a reader that has all of this log, of which it knows `commit` to be committed. */
 function seen(text: string, commit: number): ResumeToken {
   const outline = logOf(text);
-  const token = tokenAt(outline.lastSeq, placeOf(outline, commit), outline);
+  const token = tokenAt(outline.lastSeq, positionOf(outline, commit), outline);
   if (token === null) throw new Error('no token for a blank log');
   return token;
 }
@@ -78,26 +78,26 @@ describe('how a reader goes on', () => {
     ['two branches of one log', 'a:3 f!:1', 2, 'a:3 g!:1', 2, { verdict: 'reset', reason: 'other-log', from: 1 }],
   ])('%s', (_, had, hadCommitted, has, hasCommitted, verdict) => {
     const outline = logOf(has);
-    expect(judge(seen(had, hadCommitted), placeOf(outline, hasCommitted), outline)).toEqual(verdict);
+    expect(judge(seen(had, hadCommitted), positionOf(outline, hasCommitted), outline)).toEqual(verdict);
   });
 
   test('equal epochs of different reigns are different entries', () => {
     const outline = logOf('a:2 c@2:3');
-    expect(judge(seen('a:2 b@2:3', 2), placeOf(outline, 2), outline)).toEqual(cut(3));
+    expect(judge(seen('a:2 b@2:3', 2), positionOf(outline, 2), outline)).toEqual(cut(3));
   });
 
   test('what is not visible yet is waited for, also when it is what was seen', () => {
     const outline = logOf('a:3 b:2');
-    expect(judge(seen('a:3', 0), placeOf(outline, 0, 2), outline)).toEqual(wait);
-    expect(judge(seen('a:5', 0), placeOf(outline, 0, 2), outline)).toEqual(wait);
-    expect(judge(seen('a:5', 0), placeOf(outline, 0, 3), outline)).toEqual(cut(4));
+    expect(judge(seen('a:3', 0), positionOf(outline, 0, 2), outline)).toEqual(wait);
+    expect(judge(seen('a:5', 0), positionOf(outline, 0, 2), outline)).toEqual(wait);
+    expect(judge(seen('a:5', 0), positionOf(outline, 0, 3), outline)).toEqual(cut(4));
   });
 
   test('a reader that has nothing of the log begins it, and is told of another one', () => {
     const token = { seq: 0, epoch: 0, reign: '', commit: 2, log: 'a' };
-    expect(judge(token, placeOf(logOf('a:3'), 0), logOf('a:3'))).toEqual(goOn(1));
-    expect(judge(token, placeOf(logOf('b:3'), 0), logOf('b:3'))).toMatchObject({ reason: 'other-log' });
-    expect(judge(token, placeOf(logOf(''), 0), logOf(''))).toEqual(wait);
+    expect(judge(token, positionOf(logOf('a:3'), 0), logOf('a:3'))).toEqual(goOn(1));
+    expect(judge(token, positionOf(logOf('b:3'), 0), logOf('b:3'))).toMatchObject({ reason: 'other-log' });
+    expect(judge(token, positionOf(logOf(''), 0), logOf(''))).toEqual(wait);
   });
 
   test.each([

@@ -30,9 +30,9 @@ async function jsonIn(fileSystem: CrashingFileSystem, name: string): Promise<unk
 
 /** Takes out of the small files what release 0.1.0 did not write. */
 async function makeOld(fileSystem: CrashingFileSystem, storeId: string): Promise<void> {
-  const place = (name: string) => ({ directory: DIRECTORY, name });
-  await replaceSmallFile(fileSystem, place('store.json'), { format: 1, storeId });
-  await replaceSmallFile(fileSystem, place('promise.json'), { epoch: 3, reign: 'r', votedFor: 'b/s' });
+  const position = (name: string) => ({ directory: DIRECTORY, name });
+  await replaceSmallFile(fileSystem, position('store.json'), { format: 1, storeId });
+  await replaceSmallFile(fileSystem, position('promise.json'), { epoch: 3, reign: 'r', votedFor: 'b/s' });
 }
 
 async function contentsOf(fileSystem: CrashingFileSystem): Promise<unknown[]> {

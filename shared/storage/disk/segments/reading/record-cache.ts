@@ -37,9 +37,9 @@ export class RecordCache {
     const { slots } = this;
     if (slots === null) return false;
     const slot = slotOf(slots, index);
-    const place = slots[slot + 1] as number;
-    if (slots[slot] !== index || place < this.start) return false;
-    const [slab, start] = [this.slabAt(place), (place % this.slabBytes) + PREFIX_BYTES];
+    const position = slots[slot + 1] as number;
+    if (slots[slot] !== index || position < this.start) return false;
+    const [slab, start] = [this.slabAt(position), (position % this.slabBytes) + PREFIX_BYTES];
     sink.addStored(index, slab, start, start + slab.readUInt16LE(start - PREFIX_BYTES));
     return true;
   }
@@ -50,16 +50,16 @@ export class RecordCache {
     const size = PREFIX_BYTES + end - start;
     if (size > Math.min(RECORD_BYTES_MAX, slabBytes)) return;
     const left = slabBytes - (this.end % slabBytes);
-    const place = size > left ? this.end + left : this.end;
-    const offset = place % slabBytes;
-    this.start = place - offset - (SLABS - 1) * slabBytes;
-    this.end = place + size;
-    const slab = this.slabAt(place);
+    const position = size > left ? this.end + left : this.end;
+    const offset = position % slabBytes;
+    this.start = position - offset - (SLABS - 1) * slabBytes;
+    this.end = position + size;
+    const slab = this.slabAt(position);
     buffer.copy(slab, slab.writeUInt16LE(end - start, offset), start, end);
     this.slots ??= new Float64Array(SET_LENGTH << SET_BITS);
     const slot = slotOf(this.slots, index);
     this.slots[slot] = index;
-    this.slots[slot + 1] = place;
+    this.slots[slot + 1] = position;
   }
 
   /** Also releases the slabs, which may hold purged records. */
@@ -70,8 +70,8 @@ export class RecordCache {
     this.start = 0;
   }
 
-  private slabAt(place: number): Buffer {
-    const at = Math.floor(place / this.slabBytes) % SLABS;
+  private slabAt(position: number): Buffer {
+    const at = Math.floor(position / this.slabBytes) % SLABS;
     this.slabs[at] ??= Buffer.allocUnsafeSlow(this.slabBytes);
     return this.slabs[at];
   }

@@ -4,7 +4,7 @@
  */
 
 import { FRAME_HEADER_BYTES, Frame, readFrameHeader } from '#storage/disk/format/frame';
-import { DamagedFrame, type ScanPlace, scanBuffer } from '#storage/disk/format/frame-scan';
+import { DamagedFrame, type ScanPosition, scanBuffer } from '#storage/disk/format/frame-scan';
 import type { Segment } from '#storage/disk/format/segment';
 import type { OpenFile } from '#storage/disk/io/file-system';
 import type { FileRange, Gatherer } from '#storage/disk/io/gathering/gatherer';
@@ -33,7 +33,7 @@ interface Piece extends FileRange {
   readonly start: number;
   count: number;
   file: OpenFile;
-  place: ScanPlace;
+  scanPosition: ScanPosition;
   position: number;
   length: number;
 }
@@ -98,20 +98,22 @@ export class ScatteredReader {
       if (piece !== undefined && (index < first || index > last)) return;
       const segment = segmentOf(index);
       if (piece !== undefined && segment.isFar(index)) return;
-      const { place, end, lastIndex } = segment.spanOf(index);
-      const length = end - place.offset;
+      const { position: scanPosition, end, lastIndex } = segment.spanOf(index);
+      const length = end - scanPosition.offset;
       const touches =
-        piece?.lease.segment === segment && place.offset <= piece.position + piece.length && end >= piece.position;
-      bytes += touches && place.offset >= piece.position && end <= piece.position + piece.length ? 0 : length;
+        piece?.lease.segment === segment &&
+        scanPosition.offset <= piece.position + piece.length &&
+        end >= piece.position;
+      bytes += touches && scanPosition.offset >= piece.position && end <= piece.position + piece.length ? 0 : length;
       if (piece !== undefined && bytes > READ_BYTES_MAX) return;
       // An estimate: the span does not say how large each of its records is.
-      recordBytes += length / (lastIndex - place.index);
-      if (touches) extend(piece, place, end);
+      recordBytes += length / (lastIndex - scanPosition.index);
+      if (touches) extend(piece, scanPosition, end);
       else {
         const lease = piece === undefined ? files.lease(segment) : files.leaseKept(segment);
         if (lease === null) return;
         const file = lease.file as OpenFile;
-        pieces.push({ lease, start: at, count: 1, file, place, position: place.offset, length });
+        pieces.push({ lease, start: at, count: 1, file, scanPosition, position: scanPosition.offset, length });
       }
     }
   }
@@ -119,14 +121,14 @@ export class ScatteredReader {
   /** Verifies the piece's records, and notes in `bounds` where each begins and ends, in the order of the file. */
   private locate(piece: Piece, indexes: readonly number[], buffer: Buffer, start: number, end: number): void {
     const { frame, bounds } = this;
-    let { index, running } = piece.place;
+    let { index, running } = piece.scanPosition;
     for (let at = start, found = 0; found < piece.count; at += frame.size) {
       index += 1;
       const isWanted = index === indexes[positionOf(piece, indexes, found)];
       const isWhole = at + FRAME_HEADER_BYTES <= end && readFrameHeader(buffer, at, frame) && at + frame.size <= end;
       frame.runningBefore = running;
       if (!isWhole || frame.index !== index || (isWanted && !frame.isIntact)) {
-        const scanned = scanBuffer(buffer.subarray(start, end), piece.place, () => true);
+        const scanned = scanBuffer(buffer.subarray(start, end), piece.scanPosition, () => true);
         throw new DamagedFrame(this.parts.files.pathOf(piece.lease.segment), scanned);
       }
       running = frame.running;
@@ -156,10 +158,10 @@ function positionOf({ start, count }: Piece, indexes: readonly number[], nth: nu
   return start + (isDescending ? count - 1 - nth : nth);
 }
 
-function extend(piece: Piece, place: ScanPlace, end: number): void {
+function extend(piece: Piece, scanPosition: ScanPosition, end: number): void {
   const last = Math.max(end, piece.position + piece.length);
-  if (place.offset < piece.position) piece.place = place;
-  piece.position = piece.place.offset;
+  if (scanPosition.offset < piece.position) piece.scanPosition = scanPosition;
+  piece.position = piece.scanPosition.offset;
   piece.length = last - piece.position;
   piece.count += 1;
 }

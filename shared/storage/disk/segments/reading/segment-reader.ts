@@ -6,7 +6,7 @@
  */
 import { decodeRecord, type LogRecord } from '#protocol/record';
 import { type Frame, FrameKind } from '#storage/disk/format/frame';
-import { DamagedFrame, type ScanEnd, type ScanPlace, scanBuffer } from '#storage/disk/format/frame-scan';
+import { DamagedFrame, type ScanEnd, type ScanPosition, scanBuffer } from '#storage/disk/format/frame-scan';
 import { framesFrom, searchPoint } from '#storage/disk/format/frame-search';
 import { type PackedRecords, packRecords, separated } from '#storage/disk/format/packed-records';
 import type { Segment } from '#storage/disk/format/segment';
@@ -39,10 +39,10 @@ export class SegmentReader {
   }
 
   /** Adds a read point behind `place` with a little more than `bytes` behind it. */
-  async approachOffset(segment: Segment, place: ScanPlace, bytes: number): Promise<void> {
+  async approachOffset(segment: Segment, position: ScanPosition, bytes: number): Promise<void> {
     const { truncations } = segment;
-    const span = segment.spanOf(place.index + 1);
-    const offset = Math.max(place.offset, segment.end - bytes - AHEAD_BYTES);
+    const span = segment.spanOf(position.index + 1);
+    const offset = Math.max(position.offset, segment.end - bytes - AHEAD_BYTES);
     const [first] = await this.files.withSegment(segment, (file) => framesFrom(file, span, offset, span.end));
     if (first !== undefined && segment.truncations === truncations) segment.addPoint(first);
   }
@@ -73,9 +73,9 @@ export class SegmentReader {
   /** Like `read`, but the frames as they are in the file. */
   async copyFrames(segment: Segment, range: ReadRange): Promise<FrameBytes> {
     const { from, last, maxBytes } = range;
-    const { place, buffer } = await this.readFrames(segment, range);
-    let [start, bytes, { running: runningBefore }] = [0, 0, place];
-    const end = scanBuffer(buffer, place, (frame) => {
+    const { position, buffer } = await this.readFrames(segment, range);
+    let [start, bytes, { running: runningBefore }] = [0, 0, position];
+    const end = scanBuffer(buffer, position, (frame) => {
       if (frame.index < from) return true;
       if (frame.index === from) [start, runningBefore] = [frame.at, frame.runningBefore];
       bytes += frame.length;
@@ -83,16 +83,16 @@ export class SegmentReader {
     });
     this.check(segment, end, from);
     const { index: lastIndex, running, offset } = end;
-    return { bytes: buffer.subarray(start, offset - place.offset), lastIndex, runningBefore, running };
+    return { bytes: buffer.subarray(start, offset - position.offset), lastIndex, runningBefore, running };
   }
 
   /** The place behind the record `index`, which must be in the segment. */
-  async placeBehind(segment: Segment, index: number): Promise<ScanPlace> {
-    const known = segment.knownPlaceBehind(index);
+  async positionBehind(segment: Segment, index: number): Promise<ScanPosition> {
+    const known = segment.knownPositionBehind(index);
     if (known !== null) return known;
     const range = { from: index, last: index, maxBytes: 0 };
-    const { place, buffer } = await this.readFrames(segment, range);
-    const end = scanBuffer(buffer, place, (frame) => frame.index < index);
+    const { position, buffer } = await this.readFrames(segment, range);
+    const end = scanBuffer(buffer, position, (frame) => frame.index < index);
     this.check(segment, end, index);
     return { offset: end.offset, index, running: end.running };
   }
@@ -100,9 +100,9 @@ export class SegmentReader {
   /** Packs the records from a point at or before `from`; `visit` sees the frames of the range. */
   private async pack(segment: Segment, range: ReadRange, visit: (frame: Frame) => void): Promise<PackedRecords> {
     const { from, last, maxBytes } = range;
-    const { place, buffer } = await this.readFrames(segment, range);
+    const { position, buffer } = await this.readFrames(segment, range);
     let bytes = 0;
-    const packed = packRecords(buffer, place, (frame) => {
+    const packed = packRecords(buffer, position, (frame) => {
       if (frame.index < from) return true;
       visit(frame);
       bytes += frame.length;
@@ -124,17 +124,17 @@ export class SegmentReader {
   private async readFrames(
     segment: Segment,
     { from, last, maxBytes, allocate = Buffer.allocUnsafeSlow }: ReadRange,
-  ): Promise<{ readonly place: ScanPlace; readonly buffer: Buffer }> {
+  ): Promise<{ readonly position: ScanPosition; readonly buffer: Buffer }> {
     if (segment.isFar(from)) await this.approach(segment, from);
     if (last - from < SHORT_RECORDS && segment.isFar(last)) await this.approach(segment, last);
-    const place = segment.placeBefore(from);
-    const wanted = segment.offsetBehind(last) - place.offset;
-    const needed = segment.offsetBehind(from) - place.offset;
+    const position = segment.positionBefore(from);
+    const wanted = segment.offsetBehind(last) - position.offset;
+    const needed = segment.offsetBehind(from) - position.offset;
     const chunk = Math.min(READ_CHUNK_BYTES, maxBytes);
     // Without read points ahead, the read ends inside a frame, and the next one searches for it.
-    const enough = segment.unread === null ? segment.offsetWithin(place, chunk) - place.offset : chunk;
+    const enough = segment.unread === null ? segment.offsetWithin(position, chunk) - position.offset : chunk;
     const buffer = allocate(Math.max(needed, Math.min(wanted, enough)));
-    const count = await this.files.withSegment(segment, (file) => file.read(buffer, place.offset));
-    return { place, buffer: buffer.subarray(0, count) };
+    const count = await this.files.withSegment(segment, (file) => file.read(buffer, position.offset));
+    return { position, buffer: buffer.subarray(0, count) };
   }
 }

@@ -16,17 +16,17 @@ async function readerOf(records: readonly LogRecord[]) {
   await store.append(records);
   for (const record of records) store.opened.append(record);
   const head = records.at(-1)?.seq ?? 0;
-  const place = { first: 1, head, commit: head };
+  const here = { first: 1, head, commit: head };
   const look = () => {
-    const { first, head, commit } = place;
+    const { first, head, commit } = here;
     return { first, head, commit: Math.min(commit, head), epoch: 1, log: store.opened.identity, logHead: head };
   };
   const reader = new StoreReader(store, store.opened, look);
   const show = (seq: number): void => {
-    place.head = seq;
+    here.head = seq;
     reader.moved();
   };
-  return { reader, show, place, store, look };
+  return { reader, show, here, store, look };
 }
 
 /** Entries 1…6 with control records before, between and behind them. */
@@ -57,12 +57,12 @@ test.each([
 });
 
 test('what is stored and not yet visible is not read, nor found by its id', async () => {
-  const { reader, place } = await readerOf(mixedLog());
-  place.head = 4;
+  const { reader, here } = await readerOf(mixedLog());
+  here.head = 4;
   expect(seqsOf(await reader.read({ from: 3, to: 6, ...ALL }))).toEqual([3, 4]);
   expect(await reader.read({ from: 5, to: 6, ...ALL })).toEqual([]);
   expect(await reader.findId('named')).toBeNull();
-  place.head = 6;
+  here.head = 6;
   expect(await reader.findId('named')).toBe(6);
 });
 
@@ -86,8 +86,8 @@ test('what is visible is not waited for', async () => {
 });
 
 test('each waits for its own seq', async () => {
-  const { reader, show, place } = await readerOf(mixedLog());
-  place.head = 0;
+  const { reader, show, here } = await readerOf(mixedLog());
+  here.head = 0;
   const seen: number[] = [];
   const waits = [5, 2, 3].map((seq) => reader.whenVisible(seq, FOREVER).then(() => seen.push(seq)));
   const settled = async (): Promise<number[]> => {
@@ -106,8 +106,8 @@ test('each waits for its own seq', async () => {
 });
 
 test('who waits for the commit is not woken by the head', async () => {
-  const { reader, show, place } = await readerOf(mixedLog());
-  place.commit = 1;
+  const { reader, show, here } = await readerOf(mixedLog());
+  here.commit = 1;
   let isOver = false;
   const waiting = reader.whenVisible(4, { ...FOREVER, committed: true }).then(() => {
     isOver = true;
@@ -115,14 +115,14 @@ test('who waits for the commit is not woken by the head', async () => {
   show(6);
   await new Promise(setImmediate);
   expect(isOver).toBe(false);
-  place.commit = 4;
+  here.commit = 4;
   show(6);
   await waiting;
 });
 
 test('a wait ends at its timeout, and at the latest when the reader goes', async () => {
-  const { reader, place } = await readerOf(mixedLog());
-  place.head = 0;
+  const { reader, here } = await readerOf(mixedLog());
+  here.head = 0;
   await expect(reader.whenVisible(1, { ...FOREVER, timeoutMs: 5 })).resolves.toBe(false);
   const client = new AbortController();
   const waiting = reader.whenVisible(1, { timeoutMs: null, signal: client.signal });

@@ -83,8 +83,8 @@ function expectAnswers(outline: LogOutline, log: readonly Shape[]): void {
       log.find(({ seq, control }) => control === null && seq === index)?.index ?? null,
     );
   }
-  const place = log.findLast(({ control }) => control?.control === 'members');
-  expect(outline.newestConfiguration()).toEqual({ index: place?.index ?? 0, members: place?.control ?? null });
+  const position = log.findLast(({ control }) => control?.control === 'members');
+  expect(outline.newestConfiguration()).toEqual({ index: position?.index ?? 0, members: position?.control ?? null });
   const lists = log.flatMap(({ epoch, control }) => (control?.control === 'members' ? [{ epoch, ...control }] : []));
   expect(outline.forcedEpoch).toBe(lists.findLast(({ forced }) => forced === true)?.epoch ?? null);
   expect([...outline.everVoters]).toEqual(lists.flatMap(({ voters }) => voters.map(({ node }) => node)));

@@ -130,7 +130,7 @@ test('a batch with any one byte changed is refused or is a batch that follows it
       const decoded = outcome('entries', changed);
       if (decoded === 'refused' || decoded.type !== 'entries') continue;
       expect(decoded.records.map(({ index }) => index)).toEqual(
-        decoded.records.map((_, place) => decoded.prevIndex + place + 1),
+        decoded.records.map((_, position) => decoded.prevIndex + position + 1),
       );
     }
   }

@@ -253,9 +253,9 @@ test('any messages are read back, and any missing or repeated range of bytes is 
 });
 
 test('a header or trailer with a valid checksum and invalid content is a BackupError', async () => {
-  const place = { index: 0, seq: 0, epoch: 0, reign: '', checksum: 0 };
-  const header = { format: 'rlog-backup', version: 2, after: place, last: place };
-  const end = { records: 0, entries: 0, end: place };
+  const position = { index: 0, seq: 0, epoch: 0, reign: '', checksum: 0 };
+  const header = { format: 'rlog-backup', version: 2, after: position, last: position };
+  const end = { records: 0, entries: 0, end: position };
   const read = (first: unknown, last: unknown) => recordsIn(Buffer.from(`${checkedLine(first)}\n${checkedLine(last)}`));
   expect(await read(header, end)).toEqual([]);
   await expect(read({ ...header, snapshotBytes: 2 ** 50 }, end)).rejects.toThrow('shorter than its header says');

@@ -90,8 +90,8 @@ describe.each([false, true])('a restore with sameLog %s', (sameLog) => {
     const { store } = await openLogStore({ kind: 'disk', dataDir: directory, logName: 'rlog', logId: null });
     try {
       const { lastIndex, lastSeq: last } = store.opened;
-      const places = ['a', 'b'].flatMap((stream) => store.streamAt(stream, lastIndex) ?? []);
-      const heads = places.map(({ version, index }) => `${version} at ${store.opened.seqAt(index)}`);
+      const positions = ['a', 'b'].flatMap((stream) => store.streamAt(stream, lastIndex) ?? []);
+      const heads = positions.map(({ version, index }) => `${version} at ${store.opened.seqAt(index)}`);
       return { format, last, omitted, position: store.positionAt('consumer', lastIndex), heads };
     } finally {
       await store.close();

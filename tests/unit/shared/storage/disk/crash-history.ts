@@ -195,15 +195,15 @@ export class CrashHistory {
       identity,
       commit,
     };
-    const place = this.hardStates.push(hardState);
+    const position = this.hardStates.push(hardState);
     await store.savePromise(hardState);
-    this.hardStatesResolved = Math.max(this.hardStatesResolved, place);
+    this.hardStatesResolved = Math.max(this.hardStatesResolved, position);
   }
 
   private async follow(operation: LogOperation, done: Promise<void>): Promise<void> {
-    const place = this.operations.push(operation);
+    const position = this.operations.push(operation);
     await done;
-    this.resolved = Math.max(this.resolved, place);
+    this.resolved = Math.max(this.resolved, position);
   }
 }
 

@@ -151,13 +151,17 @@ test('an open that fails at its read of the last record keeps no descriptor', as
 test('a long log has its read points further apart', () => {
   expect([0, 2 ** 31, 2 ** 31 + 1, 2 ** 34, 2 ** 50].map(spacingFor)).toEqual([2_048, 2_048, 4_096, 16_384, 65_536]);
   const segment = new Segment({ firstIndex: 2 ** 40, running: 0 });
-  const placeAt = (at: number) => ({ index: 2 ** 40 + at - 1, offset: 40 + 512 * at, running: at });
+  const positionAt = (at: number) => ({ index: 2 ** 40 + at - 1, offset: 40 + 512 * at, running: at });
   for (let at = 0; at < 100; at += 1)
     segment.noteFrame({ index: 2 ** 40 + at, offset: 40 + 512 * at, runningBefore: at, size: 512 });
-  segment.endAt(placeAt(100));
-  expect(segment.placeBefore(2 ** 40 + 47)).toEqual(placeAt(44));
+  segment.endAt(positionAt(100));
+  expect(segment.positionBefore(2 ** 40 + 47)).toEqual(positionAt(44));
   segment.space(16_384);
-  expect(segment.spanOf(2 ** 40 + 47)).toEqual({ place: placeAt(32), end: 40 + 512 * 64, lastIndex: 2 ** 40 + 63 });
+  expect(segment.spanOf(2 ** 40 + 47)).toEqual({
+    position: positionAt(32),
+    end: 40 + 512 * 64,
+    lastIndex: 2 ** 40 + 63,
+  });
 });
 
 describe('lookups of streams', () => {

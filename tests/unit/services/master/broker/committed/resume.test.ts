@@ -18,10 +18,10 @@ function tokenOf(reader: FakeLogReader, seq: number): ResumeToken {
   return token;
 }
 
-const next = (found: readonly ResumeToken[], { outline, ...reader }: FakeLogReader, place = reader) =>
+const next = (found: readonly ResumeToken[], { outline, ...reader }: FakeLogReader, here = reader) =>
   nextSeq(
     found,
-    { first: 1, log: outline.identity, head: place.head, commit: place.commit, logHead: place.head },
+    { first: 1, log: outline.identity, head: here.head, commit: here.commit, logHead: here.head },
     outline,
   );
 

@@ -45,8 +45,15 @@ test('frames of a group are found one after the other, with everything that was 
   const { records, group } = groupOf(5);
   const seen: unknown[] = [];
   const end = scanBuffer(group.bytes, { offset: 100, index: 0, running: 0 }, (frame) => {
-    const { index, epoch, seq, kind, groupPlace } = frame;
-    seen.push({ index, epoch, seq, isControl: kind === FrameKind.control, groupPlace, text: frame.bytes.toString() });
+    const { index, epoch, seq, kind, groupPosition } = frame;
+    seen.push({
+      index,
+      epoch,
+      seq,
+      isControl: kind === FrameKind.control,
+      groupPosition,
+      text: frame.bytes.toString(),
+    });
     return true;
   });
   expect(seen).toEqual(
@@ -56,7 +63,7 @@ test('frames of a group are found one after the other, with everything that was 
         epoch,
         seq,
         isControl: control !== null,
-        groupPlace: index - 1,
+        groupPosition: index - 1,
         text: Buffer.from(bytes).toString(),
       };
     }),

@@ -1,9 +1,9 @@
 import { encodeGroup, FrameKind } from '#storage/disk/format/frame';
-import { type ScanEnd, type ScanPlace, scanBuffer } from '#storage/disk/format/frame-scan';
+import { type ScanEnd, type ScanPosition, scanBuffer } from '#storage/disk/format/frame-scan';
 import { packRecords, separated } from '#storage/disk/format/packed-records';
 import { RecordSource } from '#tests/contract/log-records';
 
-const START: ScanPlace = { offset: 40, index: 0, running: 0 };
+const START: ScanPosition = { offset: 40, index: 0, running: 0 };
 const LINE_FEED = 0x0a;
 
 /** An epoch, two entries, a list of members, and an entry without text. */

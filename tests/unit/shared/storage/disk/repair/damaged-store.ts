@@ -54,8 +54,8 @@ export async function written({
   records.push(controlRecord(source.membersRecord([]), configuration), source.formatRecord());
   await store.append([...records]);
   for (let seq = 1; seq <= ENTRIES; seq += 1) {
-    const place = seq <= 5 ? { stream: 'old', version: seq } : { stream: 'busy', version: seq - 5 };
-    const entry = source.entry({ id: `id-${seq}`, message: textOf(seq) + 'x'.repeat(padding), ...place });
+    const position = seq <= 5 ? { stream: 'old', version: seq } : { stream: 'busy', version: seq - 5 };
+    const entry = source.entry({ id: `id-${seq}`, message: textOf(seq) + 'x'.repeat(padding), ...position });
     records.push(entry);
     await store.append([entry]);
   }

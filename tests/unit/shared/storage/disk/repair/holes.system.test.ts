@@ -377,8 +377,8 @@ test.each([19, 20])('a hole beside the damaged header of entry %i indexes each r
   await store.verify(TURN);
   expect(store.damage.holes).toMatchObject([{ next: CONTROLS + 20, last: CONTROLS + 20, isIndexed: false }]);
   await patchAll(store, records);
-  const places = store.streamPostings('busy', { from: 1, to: END, limit: 99, order: 'asc' });
-  expect(places.map(({ version }) => version)).toEqual(Array.from({ length: 35 }, (_, at) => at + 1));
+  const positions = store.streamPostings('busy', { from: 1, to: END, limit: 99, order: 'asc' });
+  expect(positions.map(({ version }) => version)).toEqual(Array.from({ length: 35 }, (_, at) => at + 1));
   expect([store.seqOfId('id-20'), store.seqOfId('new')]).toEqual([20, null]);
 });
 

@@ -14,7 +14,12 @@ function verified(truncationEnds: (segment: Segment) => void): Promise<boolean> 
     withSegment: (_, read) => read(CUT_FILE),
     truncationEnds: async () => truncationEnds(segment),
   };
-  return verifyFrames(log, segment, [segment.placeBefore(1), { index: 3, offset: 500, running: 9 }], async () => true);
+  return verifyFrames(
+    log,
+    segment,
+    [segment.positionBefore(1), { index: 3, offset: 500, running: 9 }],
+    async () => true,
+  );
 }
 
 test('a file that a truncation under way has cut already is judged after the truncation', async () => {
