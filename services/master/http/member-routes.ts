@@ -10,7 +10,7 @@ import type { Context } from 'koa';
 import { z } from 'zod';
 import type { BodyBounds } from '#http/body/raw';
 import { createSmallBodyReader } from '#http/body/small-json';
-import type { Places } from '#http/places';
+import type { ConcurrencyLimit } from '#http/concurrency-limit';
 import { invalidRequest, PROBLEM_KINDS, type Problem, type ProblemKind, sendProblem } from '#http/problem';
 import { parseBody, requestFaults } from '#http/request-faults';
 import { NAME_PATTERN } from '#protocol/topology';
@@ -37,7 +37,7 @@ interface MemberRoutesOptions {
   readonly master: MasterPort;
   readonly logName: string;
   /** For those who wait until a change is committed. */
-  readonly waits: Places;
+  readonly waits: ConcurrencyLimit;
   /** Of the bodies, which are small in any case. */
   readonly bounds: BodyBounds;
 }

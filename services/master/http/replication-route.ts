@@ -5,7 +5,7 @@
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
-import type { Places } from '#http/places';
+import type { ConcurrencyLimit } from '#http/concurrency-limit';
 import { invalidRequest, sendProblem } from '#http/problem';
 import { parseQuery, readsQuery } from '#http/query';
 import { noSuchEntry, permitSeq, seqParameter, setPosition } from '#http/reading/routes';
@@ -22,7 +22,7 @@ interface ReplicationOptions {
   readonly master: MasterPort;
   readonly defaultWriteConcern: WriteConcern;
   /** For those who wait. */
-  readonly waits: Places;
+  readonly waits: ConcurrencyLimit;
   /** Longest wait. */
   readonly waitMsMax: number;
 }

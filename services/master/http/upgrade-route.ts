@@ -3,7 +3,7 @@ import type Router from '@koa/router';
 import { z } from 'zod';
 import type { BodyBounds } from '#http/body/raw';
 import { createSmallBodyReader } from '#http/body/small-json';
-import type { Places } from '#http/places';
+import type { ConcurrencyLimit } from '#http/concurrency-limit';
 import { invalidRequest, PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { parseBody, requestFaults } from '#http/request-faults';
 import { refusedProblem } from '../appends/answer';
@@ -20,7 +20,11 @@ export const UPGRADE = z.strictObject(
 /** Adds the route to `router`. */
 export function addUpgradeRoute(
   router: Router,
-  { master, waits, bounds }: { readonly master: MasterPort; readonly waits: Places; readonly bounds: BodyBounds },
+  {
+    master,
+    waits,
+    bounds,
+  }: { readonly master: MasterPort; readonly waits: ConcurrencyLimit; readonly bounds: BodyBounds },
 ): void {
   const readBody = createSmallBodyReader(bounds);
   router.post('/log/upgrade', async (ctx) => {

@@ -10,8 +10,8 @@ import { Readable } from 'node:stream';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { z } from 'zod';
+import { ConcurrencyLimit } from '#http/concurrency-limit';
 import { onClose } from '#http/on-close';
-import { Places } from '#http/places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError } from '#http/problem';
 import { once, parseQuery, readsQuery } from '#http/query';
 import type { Read, Reads } from '#http/reading/limits/reads';
@@ -62,14 +62,14 @@ interface BackupParts {
 
 /** Adds the route. */
 export function addBackupRoute(router: Router, parts: BackupParts): void {
-  const places = new Places(BACKUPS_MAX, 'backups are being sent');
+  const concurrency = new ConcurrencyLimit(BACKUPS_MAX, 'backups are being sent');
   router.get(
     '/backup',
-    readsQuery((ctx) => sendBackup(ctx, parts, places)),
+    readsQuery((ctx) => sendBackup(ctx, parts, concurrency)),
   );
 }
 
-async function sendBackup(ctx: Context, parts: BackupParts, places: Places): Promise<void> {
+async function sendBackup(ctx: Context, parts: BackupParts, concurrency: ConcurrencyLimit): Promise<void> {
   const { backups, reader, differs, stopping } = parts;
   const query = parseQuery(BACKUP_QUERY, ctx.query);
   if ('faults' in query) throw new ProblemError(invalidRequest(query.faults));
@@ -79,8 +79,8 @@ async function sendBackup(ctx: Context, parts: BackupParts, places: Places): Pro
   checkLog(log, reader);
   if (differs?.() === true) throw notNow('the log of this node differs from that of its master: ask another node');
   checkRunning(stopping);
-  places.take();
-  onClose(ctx.res, () => places.give());
+  concurrency.take();
+  onClose(ctx.res, () => concurrency.give());
   const read = parts.reads.open(ctx.res);
   const backup = await read.step(
     () => backups.begin(since, new Date()),

@@ -5,7 +5,7 @@
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
-import type { Places } from '#http/places';
+import type { ConcurrencyLimit } from '#http/concurrency-limit';
 import { PROBLEM_KINDS, type Problem, ProblemError } from '#http/problem';
 import { readsQuery } from '#http/query';
 import { seqParameter, streamParameter } from '#http/reading/routes';
@@ -15,7 +15,7 @@ import type { NodeReport, StateEvent } from '#node/state/report';
 import { NAME_PATTERN } from '#protocol/topology';
 import { type AskNode, jsonOf, Unanswered, urlAt } from './ask-node';
 import type { NodeDirectory } from './directory';
-import { passOn, relay, sendUnanswered, takePlace } from './relay';
+import { passOn, relay, sendUnanswered, takeSlot } from './relay';
 
 /** What may be asked of another node. */
 export const FORWARDED = {
@@ -43,7 +43,7 @@ export interface ForwardParts {
   /** The state of this node, now. */
   readonly report: () => NodeReport;
   /** For those who wait for another node's answer. */
-  readonly places: Places;
+  readonly concurrency: ConcurrencyLimit;
   /** Aborts when this node stops, or changes its role: nobody is waited for any more. */
   readonly stopping: AbortSignal;
 }
@@ -63,7 +63,7 @@ async function forward(ctx: Context, template: string, parts: ForwardParts): Pro
   const node: string = ctx.params.node;
   const path = `${pathOf(ctx, template)}${ctx.search}`;
   if (node === directory.self) return redirectHere(ctx, path);
-  const refusal = takePlace(ctx, parts.places);
+  const refusal = takeSlot(ctx, parts.concurrency);
   if (refusal !== null) return sendRefusal(ctx, refusal);
   const signal = waitSignal(ctx.res, stopping);
   const url = await find(node, ctx, parts, signal);

@@ -8,16 +8,16 @@
 import type { Context } from 'koa';
 import type { Forward, HttpAdapterSettings } from '#http/app';
 import { basePathIn, withoutBasePath } from '#http/base-path';
+import { ConcurrencyLimit } from '#http/concurrency-limit';
 import { isOutOfReach } from '#http/not-master';
 import { onClose } from '#http/on-close';
-import { Places } from '#http/places';
 import { isAppend, PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { MAYBE_STORED_BEFORE, sendRefusal } from '#http/refusal';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { type AskNode, askNodesWith, Unanswered, urlAt } from './ask-node';
 import { masterRouteOf } from './master-only';
 import { type Loss, MasterWatch } from './master-watch';
-import { FORWARDED_HEADER, passOn, type Relayed, relay, sendUnanswered, takePlace } from './relay';
+import { FORWARDED_HEADER, passOn, type Relayed, relay, sendUnanswered, takeSlot } from './relay';
 
 /** A master, as it announces itself. */
 export interface Leader {
@@ -58,7 +58,7 @@ export function forwardToMaster(parts: ForwarderParts): Forward | undefined {
 
 class MasterForwarder {
   private readonly ask: AskNode;
-  private readonly places: Places;
+  private readonly concurrency: ConcurrencyLimit;
   private readonly peerUrls: ReadonlyMap<string, string>;
   /** The latest master. An earlier one lives on in the requests that wait for it. */
   private target: Target | null = null;
@@ -66,7 +66,7 @@ class MasterForwarder {
   constructor(private readonly parts: ForwarderParts) {
     const { certificate = null, limits = CLIENT_LIMITS } = parts.http;
     this.ask = askNodesWith(certificate, { reusesConnections: true });
-    this.places = new Places(limits.readersMax, 'forwarded requests are in flight');
+    this.concurrency = new ConcurrencyLimit(limits.readersMax, 'forwarded requests are in flight');
     this.peerUrls = new Map(Object.entries(parts.peerUrls ?? {}));
   }
 
@@ -79,7 +79,7 @@ class MasterForwarder {
   }
 
   private async forward(ctx: Context, target: Target): Promise<void> {
-    const refusal = this.parts.stopping.aborted ? STOPPING : takePlace(ctx, this.places);
+    const refusal = this.parts.stopping.aborted ? STOPPING : takeSlot(ctx, this.concurrency);
     if (refusal !== null) return sendRefusal(ctx, refusal);
     const signal = signalOf(ctx, target.watch);
     // A URL takes a backslash for a slash, and `..` behind it would lead to another path.

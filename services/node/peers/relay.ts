@@ -7,8 +7,8 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
 import { hasBody } from '#http/body/rest';
+import type { ConcurrencyLimit } from '#http/concurrency-limit';
 import { onClose } from '#http/on-close';
-import type { Places } from '#http/places';
 import { isAppend, type Problem, ProblemError, sendProblem } from '#http/problem';
 import { sendRefusal } from '#http/refusal';
 import { answerText } from '#http/text-answer';
@@ -42,14 +42,14 @@ interface Target {
 }
 
 /** Takes a place until the client has its whole answer, or has left. Returns the refusal if there is none. */
-export function takePlace({ res }: Context, places: Places): Problem | null {
+export function takeSlot({ res }: Context, concurrency: ConcurrencyLimit): Problem | null {
   try {
-    places.take();
+    concurrency.take();
   } catch (error) {
     if (error instanceof ProblemError) return error.problem;
     throw error;
   }
-  onClose(res, () => places.give());
+  onClose(res, () => concurrency.give());
   return null;
 }
 

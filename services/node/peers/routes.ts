@@ -4,7 +4,7 @@
  */
 import type Router from '@koa/router';
 import type { HttpAdapterSettings } from '#http/app';
-import { Places } from '#http/places';
+import { ConcurrencyLimit } from '#http/concurrency-limit';
 import type { NodeReport } from '#node/state/report';
 import { addStateRoute } from '#node/state/route';
 import { CLIENT_LIMITS } from '#process/node-settings';
@@ -35,8 +35,8 @@ export function addConsoleRoutes(router: Router, parts: ConsoleParts): void {
   const launcher = typeof controlUrl === 'string' ? new Launcher(controlUrl) : null;
   const { stalledMs, readersMax } = { ...CLIENT_LIMITS, ...http.limits };
   const ask = askNodesWith(http.certificate ?? null);
-  const places = new Places(readersMax, 'requests to other nodes are in flight');
+  const concurrency = new ConcurrencyLimit(readersMax, 'requests to other nodes are in flight');
   addStateRoute(router, { directory, report, launcher, ask, stalledMs, stopping });
-  addForwardRoutes(router, { directory, report, ask, places, stopping });
+  addForwardRoutes(router, { directory, report, ask, concurrency, stopping });
   addLauncherRoutes(router, { launcher, self, stalledMs });
 }

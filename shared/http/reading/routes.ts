@@ -12,8 +12,8 @@ import { CLIENT_LIMITS, type ClientLimits } from '#process/node-settings';
 import { logIdOf } from '#protocol/identity';
 import { parseResumePoint, type ResumePoint, tokenAt, tokenText } from '#protocol/resume-token';
 import { reportStalledReader, setCommonHeaders } from '../app';
+import { type ConcurrencyLimit, waitingLimit } from '../concurrency-limit';
 import { isRestricted, permitEntry, permitRead } from '../grants/permit';
-import { type Places, waitingPlaces } from '../places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '../problem';
 import { parseQuery, queryIn, readsQuery } from '../query';
 import { JSON_CONTENT_TYPE } from '../text-answer';
@@ -51,7 +51,7 @@ interface ReadingOptions extends Partial<ClientLimits>, Pick<ListParts, 'isActiv
   /** Aborts when the server stops: waiting clients get a problem. */
   readonly stopping: AbortSignal;
   /** For those who wait until a seq is visible. Left out: places of their own. */
-  readonly waits?: Places;
+  readonly waits?: ConcurrencyLimit;
   /** Left out: this node serves no linearizable reads. */
   readonly linearize?: Linearize;
   /** Sent as `Rlog-Role` with finite reads. */
@@ -72,7 +72,7 @@ interface Reading extends ClientLimits {
   readonly tails: EntryTails;
   readonly reads: Reads;
   readonly slices: Slices;
-  readonly waits: Places;
+  readonly waits: ConcurrencyLimit;
 }
 
 const FORMATS: readonly EntryFormat[] = [JSON_ARRAY, JSON_LINES];
@@ -83,7 +83,7 @@ const MEDIA_TYPES = CONTENT_TYPES.map((type) => type.replace(/;.*/, ''));
 /** Adds the routes. Returns the limits of the tails, which backups share. */
 export function addReadingRoutes(router: Router, options: ReadingOptions): Reads {
   const limits = { ...CLIENT_LIMITS, ...options };
-  const { waits = waitingPlaces(limits.readersMax), linearize = notHere } = options;
+  const { waits = waitingLimit(limits.readersMax), linearize = notHere } = options;
   const slices = new Slices(options.reader);
   const { finite, following } = createReads(limits, options.reader);
   const tails = new EntryTails({ ...limits, slices, reads: following });

@@ -13,8 +13,8 @@ import type { ServerResponse } from 'node:http';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { entryWithoutHeadersOf } from '#protocol/record';
 import { judge, judgeSeq, type ResumePoint, type ResumeVerdict } from '#protocol/resume-token';
+import { overloaded } from '../concurrency-limit';
 import { onClose } from '../on-close';
-import { overloaded } from '../places';
 import { PROBLEM_KINDS, type Problem } from '../problem';
 import {
   COMMENT,

@@ -7,8 +7,8 @@
  */
 import type { ServerResponse } from 'node:http';
 import type { Context } from 'koa';
+import { ConcurrencyLimit, overloaded } from '#http/concurrency-limit';
 import { onClose } from '#http/on-close';
-import { overloaded, Places } from '#http/places';
 import { PROBLEM_KINDS, ProblemError } from '#http/problem';
 import { CHUNK_BYTES, SMALL_CHUNK_BYTES } from './chunks';
 import { Charge, HeldBytes } from './held-bytes';
@@ -42,7 +42,7 @@ export function createReads(limits: ReadLimits, disk: Disk): { readonly finite: 
 /** The reads of one kind. */
 export class Reads {
   readonly held: HeldBytes;
-  readonly places: Places;
+  readonly concurrency: ConcurrencyLimit;
 
   constructor(
     readonly limits: ReadLimits,
@@ -51,7 +51,7 @@ export class Reads {
     private readonly arrivals: { count: number },
   ) {
     this.held = new HeldBytes(limits.readBytesMax);
-    this.places = new Places(limits.readersMax, 'reads are being sent');
+    this.concurrency = new ConcurrencyLimit(limits.readersMax, 'reads are being sent');
   }
 
   open(response: ServerResponse): Read {
@@ -87,7 +87,7 @@ export class Read {
     onClose(response, () => {
       this.cancel?.();
       this.release();
-      reads.places.give(this.places);
+      reads.concurrency.give(this.places);
     });
   }
 
@@ -108,12 +108,12 @@ export class Read {
    * @param count of the reads that share the response
    */
   admit(count = 1): void {
-    const { held, places, limits } = this.reads;
+    const { held, concurrency, limits } = this.reads;
     this.checkWanted();
     if (this.places > 0) return;
     if (held.bytes >= limits.readBytesMax)
       throw new ProblemError(overloaded(`${held.bytes} bytes wait for slow readers`));
-    places.take(count);
+    concurrency.take(count);
     this.places = count;
   }
 

@@ -2,7 +2,7 @@
 import { PROBLEM_KINDS, type Problem, ProblemError } from './problem';
 
 /** A limited number of places, each for one request. */
-export class Places {
+export class ConcurrencyLimit {
   private taken = 0;
 
   /** @param what the requests are, in the plural, for the refusal */
@@ -34,8 +34,8 @@ export class Places {
 }
 
 /** The places for those who wait, of the whole node: for a seq, for replication, for the members. */
-export function waitingPlaces(max: number): Places {
-  return new Places(max, 'requests wait here');
+export function waitingLimit(max: number): ConcurrencyLimit {
+  return new ConcurrencyLimit(max, 'requests wait here');
 }
 
 /** A limit of this node is reached; `detail` says which. */
