@@ -4,7 +4,7 @@ import { Repair, type RepairEffect, type RepairFacts } from '#protocol/log/repai
 import type { LogRecord } from '#protocol/record';
 import { replace } from '#simulator/planting';
 import { StoreIndexes } from '#storage/disk/indexes/indexes';
-import { Run } from '#storage/disk/indexes/runs/run';
+import { SortedRun } from '#storage/disk/indexes/runs/sorted-run';
 import { Filling } from '#storage/disk/repair/filling';
 import { Holes } from '#storage/disk/repair/holes';
 import { Safeguards } from '#storage/disk/repair/safeguards';
@@ -100,7 +100,8 @@ export const PLANTED: readonly (readonly [bug: string, finding: RegExp, plant: (
   [
     'the scrub rewrites an index file from itself, unchecked',
     /overlooked: /,
-    () => around(Run.prototype, 'verify', async (run, verify, file, pace) => file === run.file || verify(file, pace)),
+    () =>
+      around(SortedRun.prototype, 'verify', async (run, verify, file, pace) => file === run.file || verify(file, pace)),
   ],
   [
     'the spare of base.json is never used',

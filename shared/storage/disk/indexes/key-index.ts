@@ -1,7 +1,7 @@
 /**
  * Maps keys (ids or stream names) to their entries, without keeping every key in memory: a small
  * log-structured merge tree (LSM tree). The newest places are in memory (recent-postings.ts); at 16,384
- * they become a sorted run on disk (runs/run.ts), and 8 runs of one level are merged into one of the next.
+ * they become a sorted run on disk (runs/sorted-run.ts), and 8 runs of one level are merged into one of the next.
  * Memory holds the filters and fences of the runs: 1.3 to 2 bytes a place, up to some 130 MB.
  *
  * The log is the authority while it has the entry: at open a run that is damaged or of another store
@@ -32,9 +32,9 @@ import type { BlockCache, RunBlock } from './runs/block-cache';
 import { applyMarks, markDamaged, readMarks } from './runs/damage-marks';
 import { hashKey, type KeyHash } from './runs/hash';
 import { type Found, POSTING_BYTES, type Postings, sorted } from './runs/postings';
-import { type Run, runName, SALT_LENGTH } from './runs/run';
 import { mergedPostings, piecesOf, type RunPlan, writeRun } from './runs/run-writer';
 import { MERGE_RUNS, openRuns, RUN_IDS } from './runs/runs';
+import { runName, SALT_LENGTH, type SortedRun } from './runs/sorted-run';
 
 export interface KeyIndexOptions {
   readonly fileSystem: FileSystem;
@@ -100,7 +100,7 @@ export class KeyIndex {
   private constructor(
     private readonly options: KeyIndexOptions,
     /** Ascending, without a gap. */
-    private readonly runs: Run[],
+    private readonly runs: SortedRun[],
   ) {
     this.runIds = options.runIds ?? RUN_IDS;
     this.flushAt = this.runIds;
@@ -138,7 +138,7 @@ export class KeyIndex {
   }
 
   /** The lossy runs whose keys still matter. */
-  get lossyRuns(): readonly Run[] {
+  get lossyRuns(): readonly SortedRun[] {
     return this.runs.filter((run) => run.isLossy && this.matters(run));
   }
 
@@ -218,7 +218,7 @@ export class KeyIndex {
     const { runs } = this;
     let found = this.recent.find(hash, upTo);
     for (let at = runs.length - 1; found === null && at >= 0; at -= 1) {
-      const run = runs[at] as Run;
+      const run = runs[at] as SortedRun;
       if (this.matters(run)) found = run.find(hash, upTo);
     }
     return found;
@@ -320,7 +320,7 @@ export class KeyIndex {
   }
 
   /** Hands over the runs whose keys matter. None is closed or removed until `read` has settled. */
-  withRuns<T>(read: (runs: readonly Run[]) => Promise<T>): Promise<T> {
+  withRuns<T>(read: (runs: readonly SortedRun[]) => Promise<T>): Promise<T> {
     const reading = read(this.runs.filter((run) => this.matters(run)));
     const forget = (): void => void this.readings.delete(settled);
     const settled: Promise<void> = reading.then(forget, forget);
@@ -329,7 +329,7 @@ export class KeyIndex {
   }
 
   /** Runs `work` while no run is renamed or merged, unless this one is gone. */
-  whileUnchanged(run: Run, work: () => Promise<void>): Promise<void> {
+  whileUnchanged(run: SortedRun, work: () => Promise<void>): Promise<void> {
     return this.enqueue(async () => (this.runs.includes(run) && !this.isClosing ? work() : undefined));
   }
 
@@ -346,7 +346,7 @@ export class KeyIndex {
     await Promise.all(this.runs.map((run) => run.close()));
   }
 
-  private matters({ isLossy, visibleTo }: Run): boolean {
+  private matters({ isLossy, visibleTo }: SortedRun): boolean {
     return !isLossy || visibleTo > this.forgottenTo;
   }
 
@@ -382,7 +382,7 @@ export class KeyIndex {
   /** Merges every `MERGE_RUNS` adjacent runs of one level, for the levels below `levelEnd`. */
   private async mergeAll(stableIndex: () => number, levelEnd = Number.POSITIVE_INFINITY): Promise<void> {
     const { runs } = this;
-    const beginsMerge = ({ trailer: { level } }: Run, at: number) => {
+    const beginsMerge = ({ trailer: { level } }: SortedRun, at: number) => {
       const inputs = runs.slice(at, at + MERGE_RUNS).filter((run) => run.trailer.level === level && !run.isLossy);
       const bytes = inputs.reduce((sum, { trailerOffset }) => sum + trailerOffset, 0);
       return level < levelEnd && inputs.length === MERGE_RUNS && this.mayMerge(level, bytes);
@@ -400,8 +400,8 @@ export class KeyIndex {
     return this.options.space?.spares(bytes) !== false && !(this.isClosing && level >= LONG_LEVEL);
   }
 
-  private async merge(inputs: readonly Run[], stableIndex: () => number): Promise<void> {
-    const [first, last] = [inputs[0] as Run, inputs.at(-1) as Run];
+  private async merge(inputs: readonly SortedRun[], stableIndex: () => number): Promise<void> {
+    const [first, last] = [inputs[0] as SortedRun, inputs.at(-1) as SortedRun];
     const { level, salt } = first.trailer;
     const idsMax = inputs.reduce((sum, { trailer }) => sum + trailer.count, 0);
     const plan = { from: first.from, to: last.savedTo, level: level + 1, salt, idsMax };
@@ -426,7 +426,7 @@ export class KeyIndex {
   }
 
   /** The runs, which are the first ones, become one without ids: no gap may precede the next run. */
-  private async replaceByEmpty(old: readonly Run[]): Promise<void> {
+  private async replaceByEmpty(old: readonly SortedRun[]): Promise<void> {
     const [first, last] = [old[0], old.at(-1)];
     if (first === undefined || last === undefined) return;
     const { level, salt } = last.trailer;
@@ -438,18 +438,18 @@ export class KeyIndex {
     for (const each of old) await this.discard(each);
   }
 
-  private async write(plan: Omit<RunPlan, 'storeId'>, postings: Postings): Promise<Run> {
+  private async write(plan: Omit<RunPlan, 'storeId'>, postings: Postings): Promise<SortedRun> {
     const { fileSystem, directory, storeId } = this.options;
     return this.adopt(await writeRun(fileSystem, directory, { ...plan, storeId }, postings));
   }
 
-  private adopt(run: Run): Run {
+  private adopt(run: SortedRun): SortedRun {
     run.beforeRead = (at) => this.options.blocks?.interruptFor({ run, at }, () => this.blocksBeside(run));
     return run;
   }
 
   /** The blocks in the other runs that have the key of the lookup under way. */
-  private blocksBeside(own: Run): RunBlock[] {
+  private blocksBeside(own: SortedRun): RunBlock[] {
     const blocks: RunBlock[] = [];
     for (const run of this.runs) {
       const at = run === own || this.last === null ? null : run.blockOf(this.last.hash);
@@ -483,7 +483,7 @@ export class KeyIndex {
     }
   }
 
-  private async discard(run: Run): Promise<void> {
+  private async discard(run: SortedRun): Promise<void> {
     await Promise.all(this.readings);
     await this.options.blocks?.settled();
     await run.close();

@@ -13,8 +13,8 @@ import { nullIfMissing } from '#process/system-error';
 import type { LogBase } from '../format/base';
 import { IDS, isUpgraded, STREAMS, type StoreLocation } from '../format/files';
 import { markDamaged } from '../indexes/runs/damage-marks';
-import { encodeTrailer, type RecordRange, Run, rangeOf, runName, SALT_LENGTH } from '../indexes/runs/run';
 import { TEMPORARY_RUN } from '../indexes/runs/run-writer';
+import { encodeTrailer, type RecordRange, rangeOf, runName, SALT_LENGTH, SortedRun } from '../indexes/runs/sorted-run';
 import { locationOf } from '../set-aside/folder';
 import { type RunOwner, repairRun, writePlaceholder } from './repair-run';
 
@@ -89,7 +89,7 @@ async function runFrom(
     from,
     neededTo,
   }: { readonly ranges: readonly RecordRange[]; readonly from: number; readonly neededTo: number },
-): Promise<Run | null> {
+): Promise<SortedRun | null> {
   const { fileSystem, directory } = folder;
   for (const range of ranges.filter((each) => each.from === from)) {
     const path = join(directory, runName(range));
@@ -110,7 +110,7 @@ async function runFrom(
   return placeholder;
 }
 
-async function openRun({ fileSystem, directory }: StoreLocation, range: RecordRange): Promise<Run | null> {
+async function openRun({ fileSystem, directory }: StoreLocation, range: RecordRange): Promise<SortedRun | null> {
   const name = runName(range);
-  return Run.open(await fileSystem.open(join(directory, name), 'read'), name, null);
+  return SortedRun.open(await fileSystem.open(join(directory, name), 'read'), name, null);
 }

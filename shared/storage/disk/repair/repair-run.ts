@@ -4,6 +4,7 @@ import { crc32 } from 'node:zlib';
 import type { StoreLocation } from '../format/files';
 import { BloomFilter, filterBytesFor } from '../indexes/runs/filter';
 import { highAt, indexAt, lowAt, POSTING_BYTES } from '../indexes/runs/postings';
+import { levelOf } from '../indexes/runs/runs';
 import {
   BLOCK_BYTES,
   decodeTrailer,
@@ -14,8 +15,7 @@ import {
   type RecordRange,
   runName,
   TRAILER_BYTES,
-} from '../indexes/runs/run';
-import { levelOf } from '../indexes/runs/runs';
+} from '../indexes/runs/sorted-run';
 import { type OpenFile, readRange, withFile, writeFileAs } from '../io/file-system';
 
 export interface RunOwner {

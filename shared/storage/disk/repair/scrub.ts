@@ -11,7 +11,7 @@ import { damagedFault, isDamage, storageFault, unlessDamaged } from '#storage/st
 import { baseAt, isBaseIntact, keepSpare, writeBase } from '../format/base';
 import { BASE, CHECKPOINT, IDS, MANIFEST, STREAMS, type StoreLocation } from '../format/files';
 import { SEGMENT_HEADER_BYTES, type Segment } from '../format/segment';
-import type { Run } from '../indexes/runs/run';
+import type { SortedRun } from '../indexes/runs/sorted-run';
 import {
   type FileSystem,
   isSameFile,
@@ -150,7 +150,7 @@ export class Scrub {
   }
 
   /** A run that is merged meanwhile is verified by the merge. */
-  private async indexRun(name: typeof IDS | typeof STREAMS, run: Run): Promise<boolean> {
+  private async indexRun(name: typeof IDS | typeof STREAMS, run: SortedRun): Promise<boolean> {
     const index = this.parts.indexes[name];
     await index.withRuns(async (runs) => (runs.includes(run) ? run.loadFilter() : undefined));
     if (run.isLossy) return true;

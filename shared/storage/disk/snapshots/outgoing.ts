@@ -12,8 +12,8 @@ import { encodeBase, type LogBase } from '../format/base';
 import { isUpgraded } from '../format/files';
 import type { StoreIndexes } from '../indexes/indexes';
 import type { KeyIndex } from '../indexes/key-index';
-import { ALL_HASHES, type HashRange } from '../indexes/runs/run';
 import { mergedPostings } from '../indexes/runs/run-writer';
+import { ALL_HASHES, type HashRange } from '../indexes/runs/sorted-run';
 import { encodeHead, encodeTail } from './snapshot';
 
 /** Places in a range of hashes: a little less than a piece. */

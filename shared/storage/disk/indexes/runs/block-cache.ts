@@ -8,7 +8,7 @@
  */
 import type { FileRange, Gatherer } from '#storage/disk/io/gathering/gatherer';
 import { BATCH_BYTES } from '#storage/disk/io/gathering/reading-thread';
-import { BLOCK_BYTES, type Run } from './run';
+import { BLOCK_BYTES, type SortedRun } from './sorted-run';
 
 /** 16 MiB, for 700,000 places. The oldest block is replaced first. */
 const BLOCKS_MAX = 4_096;
@@ -20,7 +20,7 @@ const BATCH_BLOCKS = BATCH_BYTES / BLOCK_BYTES;
 
 /** A block of a run, by its number. */
 export interface RunBlock {
-  readonly run: Run;
+  readonly run: SortedRun;
   readonly at: number;
 }
 
@@ -29,7 +29,7 @@ const INTERRUPTION = new Error('a block of the index is not in memory');
 
 export class BlockCache {
   /** They do not refer to their runs, whose filters are garbage after a merge. */
-  private readonly slots: { readonly of: Run['cached']; readonly at: number; readonly bytes: Buffer }[] = [];
+  private readonly slots: { readonly of: SortedRun['cached']; readonly at: number; readonly bytes: Buffer }[] = [];
   private next = 0;
   /** The blocks that the running `lookUp` lacks; null outside it. */
   private missing: RunBlock[] | null = null;

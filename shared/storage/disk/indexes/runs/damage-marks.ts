@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import type { StoreLocation } from '#storage/disk/format/files';
-import type { Run } from './run';
+import type { SortedRun } from './sorted-run';
 
 const MARK = /^([0-9]+)\.([0-9]+)\.damaged$/;
 
@@ -35,7 +35,7 @@ export async function readMarks({ fileSystem, directory }: StoreLocation): Promi
 }
 
 /** Sets `isLossy` of the runs whose marked block is still damaged, and removes the other marks. */
-export async function applyMarks(location: StoreLocation, runs: readonly Run[]): Promise<void> {
+export async function applyMarks(location: StoreLocation, runs: readonly SortedRun[]): Promise<void> {
   for (const { name, from, block } of await readMarks(location)) {
     const run = runs.find((each) => each.from === from);
     if (run !== undefined && (await run.isBlockDamaged(block))) run.isLossy = true;

@@ -15,7 +15,7 @@ const PROBES = 7;
 /** Read before any is tested: the branch is then predictable, and the memory misses of all runs overlap. */
 const FIRST_PROBES = 3;
 
-/** Bit positions fit 31 bits. A run with a filter this large never consults it (run.ts). */
+/** Bit positions fit 31 bits. A run with a filter this large never consults it (sorted-run.ts). */
 const BYTES_MAX = 2 ** 27;
 
 /** Size in bytes of a filter for this many ids. */

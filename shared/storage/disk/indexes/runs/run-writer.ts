@@ -18,9 +18,9 @@ import {
   encodeTrailer,
   type HashRange,
   type RecordRange,
-  Run,
   runName,
-} from './run';
+  SortedRun,
+} from './sorted-run';
 
 /** What a run is to be. */
 export interface RunPlan extends RecordRange {
@@ -45,11 +45,11 @@ export async function writeRun(
   directory: string,
   plan: RunPlan,
   postings: Postings,
-): Promise<Run> {
+): Promise<SortedRun> {
   const temporary = plan.level === 0 ? 'new.run' : `new-${plan.level}.run`;
   const name = runName(plan);
   await writeFileAs(fileSystem, { directory, temporary, name }, (file) => writeContent(file, plan, postings));
-  const run = await Run.open(await fileSystem.open(join(directory, name), 'read'), name, plan.storeId);
+  const run = await SortedRun.open(await fileSystem.open(join(directory, name), 'read'), name, plan.storeId);
   if (run === null) throw new Error(`${name} failed verification after writing`);
   return run;
 }
@@ -153,7 +153,7 @@ export async function* piecesOf(postings: Buffer): AsyncGenerator<Buffer> {
  * is kept.
  */
 export async function* mergedPostings(
-  runs: readonly Run[],
+  runs: readonly SortedRun[],
   index = Number.POSITIVE_INFINITY,
   compactTo = 0,
   hashes = ALL_HASHES,
@@ -208,7 +208,7 @@ class RunCursor {
   private readonly lastIndex: number;
 
   constructor(
-    private readonly run: Run,
+    private readonly run: SortedRun,
     index: number,
     private readonly hashes: HashRange,
   ) {

@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import type { StoreLocation } from '#storage/disk/format/files';
-import { Run, rangeOf } from './run';
 import { TEMPORARY_RUN } from './run-writer';
+import { rangeOf, SortedRun } from './sorted-run';
 
 /** Places in memory that become a run: 400 kB, and as many entries to parse at open. */
 export const RUN_IDS = 16_384;
@@ -17,7 +17,7 @@ export const MERGE_RUNS = 8;
 /** The runs of a folder. Those that are opened have to be closed. */
 interface FoundRuns {
   /** Ascending, from record 1 on without a gap. */
-  readonly runs: Run[];
+  readonly runs: SortedRun[];
   /** Files that are damaged, of another store or left over. */
   readonly unusable: readonly string[];
 }
@@ -34,13 +34,13 @@ export async function openRuns(
 ): Promise<FoundRuns> {
   const all = (await fileSystem.list(directory).catch(nullIfMissing)) ?? [];
   const names = all.filter((name) => rangeOf(name) !== null || TEMPORARY_RUN.test(name));
-  const runs: Run[] = [];
+  const runs: SortedRun[] = [];
   const unusable: string[] = [];
   // Of several runs with the same start, the longest is the merged one.
   for (const name of names.sort((a, b) => fromOf(a) - fromOf(b) || (a < b ? 1 : -1))) {
     const isNext = fromOf(name) === (runs.at(-1)?.visibleTo ?? 0) + 1;
     const run = isNext
-      ? await Run.open(await fileSystem.open(join(directory, name), 'read'), name, storeId, lazyFrom)
+      ? await SortedRun.open(await fileSystem.open(join(directory, name), 'read'), name, storeId, lazyFrom)
       : null;
     if (run === null) unusable.push(name);
     else runs.push(run);

@@ -134,7 +134,7 @@ export function isBlockIntact(block: Buffer): boolean {
 }
 
 /** An open run. `close` must be called once. */
-export class Run {
+export class SortedRun {
   /**
    * Last index that the run answers for; below `from` when it answers for none. It is below
    * `savedTo` until a truncation is saved.
@@ -197,8 +197,8 @@ export class Run {
     name: string,
     storeId: string | null,
     lazyFrom = Number.POSITIVE_INFINITY,
-  ): Promise<Run | null> {
-    const run = await Run.check(file, name, storeId);
+  ): Promise<SortedRun | null> {
+    const run = await SortedRun.check(file, name, storeId);
     if (run !== null && (run.trailer.count >= lazyFrom || (await run.readFilter()))) return run;
     await file.close();
     return null;
@@ -268,7 +268,7 @@ export class Run {
 
   /** Reads all of a file that should be this run. Resolves with false when `pace` has ended it. Rejects with `damaged`. */
   async verify(file: OpenFile, pace: (bytes: number) => Promise<boolean>): Promise<boolean> {
-    const found = await Run.check(file, this.name, this.trailer.storeId);
+    const found = await SortedRun.check(file, this.name, this.trailer.storeId);
     if (found === null || !(await found.readFilter(false))) throw this.damagedFences();
     const buffer = Buffer.allocUnsafe(Math.min(VERIFIED_BLOCKS, this.blockCount) * BLOCK_BYTES);
     for (let at = 0; at < this.blockCount; at += VERIFIED_BLOCKS) {
@@ -336,7 +336,7 @@ export class Run {
     throw (this.isLossy ? lostFault : damagedFault)(`${this.name}: block ${at} of the index is damaged`);
   }
 
-  private static async check(file: OpenFile, name: string, storeId: string | null): Promise<Run | null> {
+  private static async check(file: OpenFile, name: string, storeId: string | null): Promise<SortedRun | null> {
     const size = await file.size();
     const bytes = Buffer.alloc(TRAILER_BYTES);
     await file.read(bytes, Math.max(size - TRAILER_BYTES, 0));
@@ -349,7 +349,7 @@ export class Run {
     if (size !== blocks * BLOCK_BYTES + memoryBytes + TRAILER_BYTES) return null;
     const memory = await readRange(file, blocks * BLOCK_BYTES, blocks * FENCE_BYTES);
     const fences = Float64Array.from({ length: blocks }, (_, at) => memory.readUIntBE(at * FENCE_BYTES, FENCE_BYTES));
-    return new Run(file, trailer, fences, name);
+    return new SortedRun(file, trailer, fences, name);
   }
 
   /** How many places sort at or before this hash and index. A long stream spans blocks, which are bisected. */
