@@ -7,7 +7,7 @@ import type { LogReader } from '#http/reading/log-reader';
 import type { WaitingClient } from '#http/wait-signal';
 import type { MasterReport } from '#node/state/report';
 import type { BackupSource } from '#storage/backup/source';
-import type { ConcernRequest, Outcome, Run, UnitListener } from './core/append';
+import type { ConcernRequest, Outcome, UnitListener, UnitRun } from './core/append';
 import type { ForcePlan } from './core/election/force';
 import type { MemberChange, ReadIndex, Transfer, Trim, TrimWay, Upgrade } from './core/events';
 import type { Exposure } from './core/members/exposure';
@@ -33,9 +33,9 @@ export interface MasterPort {
    * Appends the units of one request, in order and each on its own. Never throws. If the client
    * disconnects, the waits end and the entries stay; the listener then gets some outcome, which is not sent.
    */
-  append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void;
+  append(runs: readonly UnitRun[], client: WaitingClient, listener: UnitListener): void;
   /** As `append`, for a caller that runs it within a task of its own, which has parsed the request. */
-  submission(runs: readonly Run[], client: WaitingClient, listener: UnitListener): Task;
+  submission(runs: readonly UnitRun[], client: WaitingClient, listener: UnitListener): Task;
   readonly scheduler: Scheduler;
   /** Whether large requests are in progress, which can pause the process. */
   setBusy(isBusy: boolean): void;

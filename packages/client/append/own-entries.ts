@@ -23,7 +23,7 @@ interface OwnEntry extends Position {
 type Placement = Partial<Pick<Receipt, 'seq' | 'epoch' | 'repeated'> & Pick<BulkReceipt, 'first' | 'last'>>;
 
 /** The entries of one append. */
-interface Run {
+interface EntryRun {
   readonly first: number;
   readonly ids: readonly string[];
   readonly epoch: number | undefined;
@@ -35,7 +35,7 @@ class Generation {
   /** Number of entries. */
   size = 0;
   /** Ascending. */
-  readonly runs: Run[] = [];
+  readonly runs: EntryRun[] = [];
   /** Those that were asked for, or did not ascend. They take precedence. */
   readonly entries = new Map<number, OwnEntry>();
 
@@ -45,7 +45,7 @@ class Generation {
     let [low, high] = [0, runs.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((runs[middle] as Run).first <= seq) low = middle + 1;
+      if ((runs[middle] as EntryRun).first <= seq) low = middle + 1;
       else high = middle;
     }
     const run = runs[low - 1];
@@ -54,7 +54,7 @@ class Generation {
   }
 }
 
-function entryOf({ first, ids, epoch, repeated }: Run, at: number, isAmbiguous: boolean): OwnEntry {
+function entryOf({ first, ids, epoch, repeated }: EntryRun, at: number, isAmbiguous: boolean): OwnEntry {
   // The lines of a repeated bulk append may be from several epochs.
   const known = repeated === true && at < ids.length - 1 ? undefined : epoch;
   return { seq: first + at, epoch: known, id: ids[at], isReported: false, isAmbiguous };
@@ -111,7 +111,7 @@ export class OwnEntries {
     this.highestSeq = Math.max(this.highestSeq, last);
   }
 
-  private recordEach(run: Run): void {
+  private recordEach(run: EntryRun): void {
     run.ids.forEach((id, at) => {
       const earlier = this.find(run.first + at);
       const isAmbiguous = earlier !== undefined && (earlier.isAmbiguous || (earlier.id !== id && !earlier.isReported));

@@ -1,8 +1,8 @@
 /** Calls a consumer's handler until it succeeds, as often as `retry` allows. */
 import { pause } from '../transport/retries';
+import type { Batch, Signals } from './consumer-run';
 import type { FailureWarnings } from './failure-warnings';
 import { watched } from './handler-watch';
-import type { Batch, Signals } from './run';
 import type { RunOptions } from './run-options';
 
 export interface Attempting extends RunOptions {

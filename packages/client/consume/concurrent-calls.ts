@@ -9,7 +9,7 @@
 import type { BulkLine } from '../append/check-lines';
 import { TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
-import type { Batch, Handled } from './run';
+import type { Batch, Handled } from './consumer-run';
 import type { Step } from './steps';
 import { inStreamOrder, streamsOf } from './stream-order';
 

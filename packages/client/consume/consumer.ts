@@ -12,12 +12,12 @@ import type { StreamLog } from '../streams/stream-log';
 import type { CallOptions } from '../transport/call';
 import { pause } from '../transport/retries';
 import { Checkpoint } from './checkpoint';
+import { ConsumerRun, type Signals, type Sink } from './consumer-run';
 import { FailureWarnings } from './failure-warnings';
 import { checkRetry, type Handler, Handling, type RetryOptions } from './handling';
 import { type Input, inputIn } from './input';
 import { Job } from './job';
 import { CLAIM_MS, type Lease } from './lease';
-import { Run, type Signals, type Sink } from './run';
 import { checkRunOptions, RUN, warn } from './run-options';
 import { observe, standBy } from './standby';
 import type { StartOptions } from './start';
@@ -171,7 +171,9 @@ export class Consumer {
     const ended = new AbortController();
     const released = this.lease.keep(ended.signal);
     try {
-      await new Run(this.log, this.job, { ...this.options, name: this.name }).perform((signals) => this.start(signals));
+      await new ConsumerRun(this.log, this.job, { ...this.options, name: this.name }).perform((signals) =>
+        this.start(signals),
+      );
     } finally {
       ended.abort();
       await released;

@@ -16,9 +16,9 @@ import { withWriter } from '../writer-header';
 import { attempted, IS_ENDING } from './attempts';
 import type { Checkpoint } from './checkpoint';
 import { ConcurrentCalls, type Produced } from './concurrent-calls';
+import { type Batch, type Handled, type Signals, STOP_TIMEOUT_MS } from './consumer-run';
 import type { FailureWarnings } from './failure-warnings';
 import { digestOf, isWholeLog } from './input';
-import { type Batch, type Handled, type Signals, STOP_TIMEOUT_MS } from './run';
 import { type RunOptions, warn } from './run-options';
 import type { Step } from './steps';
 

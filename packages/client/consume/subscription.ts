@@ -11,10 +11,10 @@ import { checked, checkFunctions, type Names } from '../options';
 import { isToken, withoutInput } from '../read/tail';
 import type { StreamLog } from '../streams/stream-log';
 import type { CallOptions } from '../transport/call';
+import { ConsumerRun, type Signals, type Sink } from './consumer-run';
 import { watched } from './handler-watch';
 import { digestOf, type Input, inputIn, inputJson, isWholeLog } from './input';
 import { Job } from './job';
-import { Run, type Signals, type Sink } from './run';
 import { checkRunOptions, RUN, type RunOptions, warn } from './run-options';
 import type { ConsumerStatus } from './status';
 import { extentOf, type Step } from './steps';
@@ -69,7 +69,7 @@ export class Subscription {
     const input = inputIn(options);
     this.input = input;
     const work = (job: Job): Promise<void> =>
-      new Run(log, job, { ...options, name: '' }).perform((signals) => this.start(log, point, signals));
+      new ConsumerRun(log, job, { ...options, name: '' }).perform((signals) => this.start(log, point, signals));
     this.job = new Job({ log, name: '', input, signal, work });
     this.job.token = isToken(point) ? point : undefined;
     if (after !== null || (startAt ?? 'oldest') === 'oldest') this.job.reach(Number.parseInt(point, 10));

@@ -5,7 +5,7 @@ import { invalidRequest, type Problem } from '#http/problem';
 import type { LogReader } from '#http/reading/log-reader';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import { SLICE_ENTRIES_MAX } from '#master/core/admission/slices';
-import type { Run } from '#master/core/append';
+import type { UnitRun } from '#master/core/append';
 import type { Sliced } from '#master/requests/scheduler';
 import { covers, type Grant } from '#process/grants/grant';
 import { isPlainContent, type NewEntry, newEntryOf } from '#protocol/entry';
@@ -13,7 +13,7 @@ import { headersFault } from '#protocol/stream';
 import { WRITER_HEADER, withoutWriter } from '#protocol/writer';
 
 type Headers = NewEntry['headers'];
-type Unit = Pick<Run, 'entries' | 'checks'>;
+type Unit = Pick<UnitRun, 'entries' | 'checks'>;
 
 export class Writer {
   /** Shared by all entries without other headers. */

@@ -220,7 +220,7 @@ export interface Encoded {
  * Consecutive units of a request, with equal terms. A unit is appended whole or not at all, and has one
  * outcome. Units of one entry share a run so that they cost no object and no event each.
  */
-export interface Run extends AppendParams {
+export interface UnitRun extends AppendParams {
   /** Number of its first unit in the request, from 0. */
   readonly at: number;
   /** At least one. */

@@ -1,5 +1,5 @@
 /** Forms the core's `append` events, and the `flush` that ends their group. */
-import type { RequestOrder, Run } from '../core/append';
+import type { RequestOrder, UnitRun } from '../core/append';
 import type { Append, MasterEvent } from '../core/events';
 
 export interface AppendEventsOptions {
@@ -17,7 +17,7 @@ export class AppendEvents {
 
   constructor(private readonly options: AppendEventsOptions) {}
 
-  appendOf(run: Run, order: RequestOrder | undefined): Append {
+  appendOf(run: UnitRun, order: RequestOrder | undefined): Append {
     const { entries, isBulk, writeConcern, expectedSeq = null, requestId, holds, checks } = run;
     return {
       type: 'append',

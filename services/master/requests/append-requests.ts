@@ -2,7 +2,7 @@
 import type { WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
-import type { ConcernRequest, Outcome, Run, UnitListener } from '../core/append';
+import type { ConcernRequest, Outcome, UnitListener, UnitRun } from '../core/append';
 import type { Answer, MasterEffect } from '../core/events';
 import type { Situation } from '../core/refusals';
 import { entryMessageBytes } from '../core/size-limit';
@@ -36,7 +36,7 @@ export class AppendRequests {
     this.parts = { ...options, waiting: this.waiting, events: new AppendEvents(options), scheduler: this.scheduler };
   }
 
-  append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void {
+  append(runs: readonly UnitRun[], client: WaitingClient, listener: UnitListener): void {
     const task = this.submission(runs, client, listener);
     // Only the append queue takes turns: it submits a delivery once the previous one has passed.
     if (client.turn === undefined) this.scheduler.run(task, runs[0]?.order?.producer);
@@ -44,7 +44,7 @@ export class AppendRequests {
   }
 
   /** As `MasterPort.submission`. */
-  *submission(runs: readonly Run[], client: WaitingClient, listener: UnitListener): Task {
+  *submission(runs: readonly UnitRun[], client: WaitingClient, listener: UnitListener): Task {
     if (runs.length === 0) return;
     try {
       const submission = new Submission(this.parts, runs, client, listener);

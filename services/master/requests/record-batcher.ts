@@ -11,14 +11,14 @@ const READ_BYTES_MAX = 2 ** 20;
 /** Of a read besides its records, each of which costs 1. */
 const READ_COST = 16;
 
-interface Run {
+interface BatchedRead {
   readonly range: { readonly from: number; to: number };
   readonly records: Promise<readonly LogRecord[]>;
 }
 
 export class RecordBatcher {
   /** The run that has not been started, and can still grow. */
-  private open: Run | null = null;
+  private open: BatchedRead | null = null;
   /** Not that of the appends, where a retry's reads would wait behind later requests and behind its own rest. */
   private readonly scheduler = new Scheduler();
 
@@ -35,7 +35,7 @@ export class RecordBatcher {
     return (await records).slice(index - range.from, index - range.from + 1);
   }
 
-  private readInTurn(range: Run['range']): Promise<readonly LogRecord[]> {
+  private readInTurn(range: BatchedRead['range']): Promise<readonly LogRecord[]> {
     return new Promise((resolve) => {
       const start = (): void => {
         resolve(this.readRun(range));
@@ -45,7 +45,7 @@ export class RecordBatcher {
     });
   }
 
-  private async readRun(range: Run['range']): Promise<readonly LogRecord[]> {
+  private async readRun(range: BatchedRead['range']): Promise<readonly LogRecord[]> {
     if (this.open?.range === range) this.open = null;
     const { from, to } = range;
     let records: readonly LogRecord[] = [];

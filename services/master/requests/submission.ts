@@ -5,7 +5,7 @@
  */
 import type { WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
-import type { Outcome, Refused, RequestOrder, Run, UnitListener } from '../core/append';
+import type { Outcome, Refused, RequestOrder, UnitListener, UnitRun } from '../core/append';
 import type { Answer } from '../core/events';
 import type { MasterTracing } from '../tracing';
 import type { AppendEvents, AppendEventsOptions } from './append-events';
@@ -31,7 +31,7 @@ export class Submission {
   /** Of all runs. */
   readonly cost: number;
   /** The runs that the core has not been given. The next one is last. */
-  private readonly left: Run[];
+  private readonly left: UnitRun[];
   /** The numbers of its events so far. */
   private readonly requests: number[] = [];
   /** The request has `Rlog-Order`: no other append comes between its units. */
@@ -46,11 +46,11 @@ export class Submission {
   /** @param runs at least one */
   constructor(
     private readonly parts: SubmissionParts,
-    runs: readonly Run[],
+    runs: readonly UnitRun[],
     private readonly client: WaitingClient,
     private readonly listener: UnitListener,
   ) {
-    const first = runs[0] as Run;
+    const first = runs[0] as UnitRun;
     this.left = runs.toReversed();
     this.cost = runs.reduce((sum, { entries }) => sum + costOf(entries), 0);
     this.isOrdered = first.order !== undefined;
@@ -72,10 +72,10 @@ export class Submission {
   /** Fetches the index blocks that the next turn needs. */
   private prefetch(): Promise<void> | null {
     const { left, parts } = this;
-    const next = left.at(-1) as Run;
+    const next = left.at(-1) as UnitRun;
     if (left.length === 1) return parts.lookups.prefetch(next.entries, next.checks);
     let [start, cost] = [left.length, 0];
-    while (start > 0 && cost < TURN_COST_MAX) cost += costOf((left[--start] as Run).entries);
+    while (start > 0 && cost < TURN_COST_MAX) cost += costOf((left[--start] as UnitRun).entries);
     const runs = left.slice(start).reverse();
     const checks = runs.flatMap((run) => run.checks ?? []);
     return parts.lookups.prefetch(([] as NewEntry[]).concat(...runs.map(({ entries }) => entries)), checks);
@@ -86,7 +86,7 @@ export class Submission {
     const { left, order, client } = this;
     const { events, scheduler } = this.parts;
     let spent = 0;
-    while (left.length > 0 && (order === null || spent < TURN_COST_MAX)) spent += this.submit(left.pop() as Run);
+    while (left.length > 0 && (order === null || spent < TURN_COST_MAX)) spent += this.submit(left.pop() as UnitRun);
     scheduler.spend(spent);
     events.flushSoon();
     client.onLeave(() => this.leave());
@@ -94,7 +94,7 @@ export class Submission {
   }
 
   /** Returns the cost of the units that the core took. */
-  private submit(run: Run): number {
+  private submit(run: UnitRun): number {
     const { client } = this;
     const { events, waiting, tracing, dispatch, isConfirming } = this.parts;
     const { at, entries } = run;
@@ -115,7 +115,7 @@ export class Submission {
   }
 
   /** A method of its own, so that the closure cannot reach the entries. */
-  private wait(request: number, { at, writeConcern, timeoutMs }: Run, count: number): Pick<Wait, 'count'> {
+  private wait(request: number, { at, writeConcern, timeoutMs }: UnitRun, count: number): Pick<Wait, 'count'> {
     const params = { writeConcern, timeoutMs, count };
     return this.parts.waiting.add(request, params, (answer, taken) => this.tell(at, taken, answer));
   }
@@ -138,7 +138,7 @@ export class Submission {
   }
 }
 
-function unitsIn({ isBulk, entries }: Run): number {
+function unitsIn({ isBulk, entries }: UnitRun): number {
   return isBulk ? 1 : entries.length;
 }
 

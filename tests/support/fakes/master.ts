@@ -1,7 +1,7 @@
 /** A master that answers appends as a test says. */
 
 import type { WaitingClient } from '#http/wait-signal';
-import type { AppendRequest, ConcernRequest, Outcome, Run, UnitListener } from '#master/core/append';
+import type { AppendRequest, ConcernRequest, Outcome, UnitListener, UnitRun } from '#master/core/append';
 import { type ForcePlan, ifApproved } from '#master/core/election/force';
 import type { MemberChange, ReadIndex, Trim, TrimWay, Upgrade } from '#master/core/events';
 import type { Exposure } from '#master/core/members/exposure';
@@ -62,7 +62,7 @@ export class FakeMaster implements MasterPort {
     return this.onTransfer(to);
   }
 
-  async appendAll({ entries }: Run): Promise<Outcome> {
+  async appendAll({ entries }: UnitRun): Promise<Outcome> {
     const first = this.reader.head + 1;
     const last = this.reader.head + entries.length;
     for (const [at, { id }] of entries.entries()) this.reader.ids.set(first + at, id ?? `id-${first + at}`);
@@ -75,7 +75,7 @@ export class FakeMaster implements MasterPort {
   readonly scheduler = new Scheduler();
   submission: MasterPort['submission'] = (...request) => oneSlice(() => this.append(...request));
 
-  append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void {
+  append(runs: readonly UnitRun[], client: WaitingClient, listener: UnitListener): void {
     const tell = (at: number, ending: Promise<Outcome>) =>
       void ending.then(
         (outcome) => listener.onOutcome(at, 1, outcome),

@@ -55,7 +55,7 @@ interface CommittedStreamOptions {
 }
 
 /** One run belongs to a session and to the epoch of a reign. */
-interface Run {
+interface PublishRun {
   readonly session: AmqpSession;
   readonly publisher: QueuePublisher;
   readonly epoch: number;
@@ -130,7 +130,7 @@ export class CommittedStream implements SessionWork {
   }
 
   /** Publishes from this seq on, with room for the appends beside it. */
-  private async publishOn(first: number, run: Run): Promise<void> {
+  private async publishOn(first: number, run: PublishRun): Promise<void> {
     const { reader } = this.options;
     const pace = new CatchUpPace();
     for (let next = first; this.isCurrent(run); ) {
@@ -147,13 +147,13 @@ export class CommittedStream implements SessionWork {
     }
   }
 
-  private isCurrent({ session, publisher, epoch }: Run): boolean {
+  private isCurrent({ session, publisher, epoch }: PublishRun): boolean {
     const isSameLeadership = this.isLeader && this.options.reader.position().epoch === epoch;
     return isSameLeadership && publisher.isOpen && this.isUp(session);
   }
 
   /** Resolves with the next seq to publish, once the stream's end is known. */
-  private async findNext(run: Run): Promise<number> {
+  private async findNext(run: PublishRun): Promise<number> {
     const { reader, fail } = this.options;
     const { signal } = run.session;
     const end = await StreamEnd.open(run.session, this.queue, fail);
@@ -174,7 +174,7 @@ export class CommittedStream implements SessionWork {
   }
 
   /** Publishes the first entry as soon as it is committed. @returns false when the run is over */
-  private async publishFirst(run: Run): Promise<boolean> {
+  private async publishFirst(run: PublishRun): Promise<boolean> {
     const { reader } = this.options;
     while (this.isCurrent(run)) if ((await this.publishFrom(reader.position().first, run, 1)) > 0) return true;
     return false;
@@ -184,7 +184,7 @@ export class CommittedStream implements SessionWork {
    * Publishes the committed entries from this seq on, a chunk at most.
    * @returns their number; 0 when there is none within `LOOK_MS`
    */
-  private async publishFrom(from: number, run: Run, countMax = CHUNK_ENTRIES): Promise<number> {
+  private async publishFrom(from: number, run: PublishRun, countMax = CHUNK_ENTRIES): Promise<number> {
     const { reader } = this.options;
     const { signal } = run.session;
     if (!(await reader.whenVisible(from, { committed: true, timeoutMs: LOOK_MS, signal }))) return 0;
@@ -197,7 +197,7 @@ export class CommittedStream implements SessionWork {
   }
 
   /** Resolves when all of them are in the stream, in order. */
-  private async publishAll(messages: readonly StreamMessage[], { publisher, session }: Run): Promise<void> {
+  private async publishAll(messages: readonly StreamMessage[], { publisher, session }: PublishRun): Promise<void> {
     for (let attempt = 1; ; attempt += 1) {
       const all = await Promise.allSettled(
         messages.map(({ body, options }) => publisher.publish(this.queue, body, options)),

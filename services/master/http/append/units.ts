@@ -7,7 +7,7 @@ import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import { messageTooLarge } from '#master/appends/answer';
 import type { Single, UnitParams } from '#master/appends/request';
-import type { Run } from '#master/core/append';
+import type { UnitRun } from '#master/core/append';
 import type { Sliced } from '#master/requests/scheduler';
 import { contentLength, messageBytesMaxOf, type NewEntry } from '#protocol/entry';
 import { type BulkLines, isLarger } from './bulk-request';
@@ -30,7 +30,7 @@ export class Units {
   readonly ids: string[] = [];
   /** Of each bulk append: the line of each entry, from 1. */
   readonly lines = new Map<number, readonly number[]>();
-  private readonly runs: Run[] = [];
+  private readonly runs: UnitRun[] = [];
   /** The last run, while it takes further entries. `length` is in UTF-16 units. */
   private open: { readonly params: UnitParams; readonly entries: NewEntry[]; length: number } | null = null;
 
@@ -80,7 +80,7 @@ export class Units {
   }
 
   /** Hands the runs over. Afterwards no message is kept here. */
-  takeRuns(): readonly Run[] {
+  takeRuns(): readonly UnitRun[] {
     const runs = this.runs.splice(0);
     this.open = null;
     if (this.head.order === undefined || this.problems.size === 0) return runs;
@@ -92,7 +92,7 @@ export class Units {
     return this.head.order?.isFailStop === true && this.problems.size > 0;
   }
 
-  private addRun({ entries, checks }: Pick<Run, 'entries' | 'checks'>, params: UnitParams, isBulk: boolean): void {
+  private addRun({ entries, checks }: Pick<UnitRun, 'entries' | 'checks'>, params: UnitParams, isBulk: boolean): void {
     const { writeConcern, timeoutMs, expectedSeq } = params;
     const { requestId, order, holds } = this.head;
     const at = this.count;

@@ -1,5 +1,5 @@
 /** `rlog import` of appends that were accepted at the size limits, against the real HTTP edge of a master. */
-import type { Outcome, Run } from '#master/core/append';
+import type { Outcome, UnitRun } from '#master/core/append';
 import { generatedId } from '#protocol/entry';
 import { FakeMaster } from '#tests/support/fakes/master';
 import type { HttpService } from '#tests/support/http/http-service';
@@ -9,14 +9,14 @@ import { runRlog } from '#tests/support/run-rlog';
 const BYTES_MAX = 8_192;
 
 class UpgradedMaster extends FakeMaster {
-  readonly bulks: Run[] = [];
+  readonly bulks: UnitRun[] = [];
   outcome: Outcome | null = null;
 
   override health(): ReturnType<FakeMaster['health']> {
     return { ...super.health(), format: 3 };
   }
 
-  override async appendAll(request: Run): Promise<Outcome> {
+  override async appendAll(request: UnitRun): Promise<Outcome> {
     this.bulks.push(request);
     return this.outcome ?? super.appendAll(request);
   }

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import type { Outcome, Run } from '#master/core/append';
+import type { Outcome, UnitRun } from '#master/core/append';
 import { BULK_LINES_MAX } from '#master/http/append/bulk-request';
 import { FakeMaster } from '#tests/support/fakes/master';
 import type { Answer, HttpService } from '#tests/support/http/http-service';
@@ -10,10 +10,10 @@ const BODY_BYTES_MAX = 2 ** 20;
 const NDJSON = 'application/x-ndjson';
 
 class BulkMaster extends FakeMaster {
-  readonly bulks: Run[] = [];
-  onBulk: ((request: Run) => Outcome) | null = null;
+  readonly bulks: UnitRun[] = [];
+  onBulk: ((request: UnitRun) => Outcome) | null = null;
 
-  override async appendAll(request: Run): Promise<Outcome> {
+  override async appendAll(request: UnitRun): Promise<Outcome> {
     this.bulks.push(request);
     return this.onBulk?.(request) ?? super.appendAll(request);
   }

@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import type { WaitingClient } from '#http/wait-signal';
-import type { Run, UnitListener } from '#master/core/append';
+import type { UnitListener, UnitRun } from '#master/core/append';
 import { createMasterApp } from '#master/http/app';
 import { BULK_LINES_MAX } from '#master/http/append/bulk-request';
 import { CLIENT_LIMITS } from '#process/node-settings';
@@ -16,20 +16,20 @@ const NDJSON = { 'Content-Type': 'application/x-ndjson' };
 
 /** A master whose lines end when the test says so. */
 class LineMaster extends FakeMaster {
-  runs: readonly Run[] = [];
+  runs: readonly UnitRun[] = [];
   lines: UnitListener | null = null;
   client: WaitingClient | null = null;
   /** Acknowledge every line at once. */
   isReady = true;
 
-  override append(runs: readonly Run[], client: WaitingClient, lines: UnitListener): void {
+  override append(runs: readonly UnitRun[], client: WaitingClient, lines: UnitListener): void {
     this.runs = runs;
     this.lines = lines;
     this.client = client;
     if (this.isReady) for (const run of runs) this.acknowledgeAll(run);
   }
 
-  acknowledgeAll({ at, entries }: Pick<Run, 'at' | 'entries'>): void {
+  acknowledgeAll({ at, entries }: Pick<UnitRun, 'at' | 'entries'>): void {
     const seq = this.reader.head + entries.length;
     this.reader.moveHead(seq);
     this.lines?.onOutcome(at, entries.length, {
@@ -191,7 +191,7 @@ describe('a request with atomic=false', () => {
         [3, 1],
       ]),
     );
-    const [a, b, c, d] = master.runs as [Run, Run, Run, Run];
+    const [a, b, c, d] = master.runs as [UnitRun, UnitRun, UnitRun, UnitRun];
     master.acknowledgeAll(a);
     await eventually('the first is there', () => expect(texts.join('')).toContain('"seq":1'));
     texts.splice(0);
@@ -239,7 +239,7 @@ describe('a request with atomic=false', () => {
       });
     });
     await eventually('it was given', () => expect(master.runs).toHaveLength(2));
-    const [a, b] = master.runs as [Run, Run];
+    const [a, b] = master.runs as [UnitRun, UnitRun];
     master.acknowledgeAll(a);
     await eventually('the first is there', () => expect(text).toContain('"seq":1'));
     // The line has ended, and its receipt is read only afterwards.
@@ -256,7 +256,7 @@ describe('a request with atomic=false', () => {
     const texts: string[] = [];
     socket.on('data', (data: Buffer) => texts.push(data.toString()));
     await eventually('it was given', () => expect(master.runs).toHaveLength(2));
-    const [a, b] = master.runs as [Run, Run];
+    const [a, b] = master.runs as [UnitRun, UnitRun];
     master.acknowledgeAll(a);
     await eventually('the first is there', () => expect(texts.join('')).toContain('"seq":1'));
     master.reader.lostFrom = 2;

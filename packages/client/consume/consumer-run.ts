@@ -63,7 +63,7 @@ const SAVE_MS = 1_000;
 /** What Docker allows between SIGTERM and SIGKILL. */
 export const STOP_TIMEOUT_MS = 10_000;
 
-export class Run {
+export class ConsumerRun {
   private readonly closer = new AbortController();
   private readonly failer = new AbortController();
   private readonly buffer: BatchBuffer;
