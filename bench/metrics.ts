@@ -28,13 +28,13 @@ function costOf(call: () => void): number {
 
 /** As the app leaves it when `POST /messages` was acknowledged. */
 function answeredContext(): Context {
-  const answer = { status: 201, headers: [], text: '' };
+  const response = { status: 201, headers: [], text: '' };
   return {
     method: 'POST',
     _matchedRoute: '/messages',
     headerSent: false,
     res: { closed: false },
-    state: { answer },
+    state: { response },
   } as unknown as Context;
 }
 
@@ -43,10 +43,10 @@ void runProgram(PROGRAM, () => {
   const requests = new RequestCounts();
   const batches = new Distribution(DURATIONS_S);
   const ctx = answeredContext();
-  const answer = { outcome: 'acknowledged', repeated: false, first: 1, seq: 1, w: 3, acks: ['a', 'b', 'c'] } as const;
+  const response = { outcome: 'acknowledged', repeated: false, first: 1, seq: 1, w: 3, acks: ['a', 'b', 'c'] } as const;
   const costs = {
     'append, counted and timed': costOf(() =>
-      meter.ended({ writeConcern: 'all', count: 1, startedAt: performance.now() }, answer),
+      meter.ended({ writeConcern: 'all', count: 1, startedAt: performance.now() }, response),
     ),
     'HTTP request, counted': costOf(() => requests.count(ctx)),
     'group or batch, observed': costOf(() => batches.observe(0.002)),

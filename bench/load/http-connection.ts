@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net';
 
 const HEAD_END = '\r\n\r\n';
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   /** Of the body. */
   readonly text: string;
@@ -25,8 +25,10 @@ export function targetOf(url: string): Target {
 
 export class HttpConnection {
   private received = '';
-  private waiting: { readonly resolve: (answer: Answer) => void; readonly reject: (error: Error) => void } | null =
-    null;
+  private waiting: {
+    readonly resolve: (answer: HttpResponse) => void;
+    readonly reject: (error: Error) => void;
+  } | null = null;
 
   private constructor(private readonly socket: Socket) {
     socket.setNoDelay(true);
@@ -43,7 +45,7 @@ export class HttpConnection {
   }
 
   /** One at a time. */
-  ask(request: Buffer): Promise<Answer> {
+  ask(request: Buffer): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
       this.waiting = { resolve, reject };
       this.socket.write(request);

@@ -8,7 +8,7 @@
 import { hash } from 'node:crypto';
 import type { NextRequest } from './events';
 import { Histogram, type Percentiles } from './histogram';
-import { type Answer, HttpConnection, type Target } from './http-connection';
+import { HttpConnection, type HttpResponse, type Target } from './http-connection';
 
 interface Load {
   readonly target: Target;
@@ -146,6 +146,6 @@ export function openAll(target: Target, clients: number): Promise<HttpConnection
   return Promise.all(Array.from({ length: clients }, () => HttpConnection.open(target)));
 }
 
-function check({ status, text }: Answer, expected: readonly number[]): void {
+function check({ status, text }: HttpResponse, expected: readonly number[]): void {
   if (!expected.includes(status)) throw new Error(`an answer was ${status}: ${text.slice(0, 500)}`);
 }

@@ -13,7 +13,7 @@ export interface Request {
 }
 
 /** A receipt, a problem, or the faults of a node. */
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   readonly elapsedMs: number;
   readonly body: {
@@ -69,7 +69,7 @@ export class Screen {
   }
 
   /** Rejects when the signal aborts. */
-  async send({ node, method, path, body, isBackground }: Request, signal: AbortSignal): Promise<Answer> {
+  async send({ node, method, path, body, isBackground }: Request, signal: AbortSignal): Promise<HttpResponse> {
     const json = JSON.stringify(body);
     this.request(node.name, `${method} ${path} ${json}${isBackground ? ' (in the background)' : ''}`);
     const sentAt = performance.now();
@@ -81,7 +81,7 @@ export class Screen {
     });
     const answer = {
       status: response.status,
-      body: (await response.json()) as Answer['body'],
+      body: (await response.json()) as HttpResponse['body'],
       elapsedMs: performance.now() - sentAt,
     };
     const { seq, message, acks, title, detail } = answer.body;

@@ -7,7 +7,7 @@ import { retry } from '#launcher/broker/retry';
 import { fieldsOf, type LogLine } from '#launcher/log-line';
 import type { LaunchedLog } from '#testing/launch-log';
 import type { Faults } from '#testing/start-log';
-import type { Action, Answer, Health, Lists, Request, Screen } from './screen';
+import type { Action, Health, HttpResponse, Lists, Request, Screen } from './screen';
 
 export const NODES = ['master', 'secondary-1', 'secondary-2'] as const;
 type Name = (typeof NODES)[number];
@@ -51,12 +51,12 @@ export class Stage {
   post(
     body: { readonly message: string; readonly w?: number; readonly id?: string },
     isBackground = false,
-  ): Promise<Answer> {
+  ): Promise<HttpResponse> {
     return this.send('master', { method: 'POST', path: '/messages', body, isBackground });
   }
 
   /** Expects an answer that names these nodes, and not sooner than after `delayMs`. */
-  async expectAcks(sent: Promise<Answer>, acks: readonly Name[], delayMs = 0): Promise<void> {
+  async expectAcks(sent: Promise<HttpResponse>, acks: readonly Name[], delayMs = 0): Promise<void> {
     const { status, body, elapsedMs } = await sent;
     check(status === 201, `the append was answered with ${status}, not 201`);
     const isNamed = acks.every((name) => body.acks?.includes(name));
@@ -102,7 +102,7 @@ export class Stage {
     this.screen.logs(await this.awaitLogs(...expected));
   }
 
-  private send(name: Name, request: Omit<Request, 'node'>): Promise<Answer> {
+  private send(name: Name, request: Omit<Request, 'node'>): Promise<HttpResponse> {
     const node = this.log.launcher.node(name);
     return this.screen.send({ node, ...request }, this.bounded()).catch((cause: unknown) => {
       throw new Error(`${name} did not answer ${request.method} ${request.path}: ${messageOf(cause)}`, { cause });

@@ -13,7 +13,7 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { JSON_CONTENT_TYPE } from '#http/text-answer';
+import { JSON_CONTENT_TYPE } from '#http/text-response';
 import { nodeLabel } from '#protocol/node-label';
 import { freePorts } from './broker/ports';
 import { removeControlFile, writeControlFile } from './control-file';

@@ -19,7 +19,6 @@ import type { GrantsFile } from '#process/grants/file';
 import { logEvent } from '#process/logger';
 import { CLIENT_LIMITS, type ClientLimits } from '#process/node-settings';
 import { systemErrorCode } from '#process/system-error';
-import { AnswerHeaders } from './answer-headers';
 import { basePathIn, enterBasePath, prefixLinkHeaders } from './base-path';
 import { tokenGuard } from './bearer-token';
 import { restOfBody } from './body/rest';
@@ -31,7 +30,8 @@ import { onClose } from './on-close';
 import { PROBLEM_EVENT, PROBLEM_KINDS, type Problem, problemOf, sendProblem } from './problem';
 import { isQueryReader, refuseQueries } from './query';
 import { sendRefusal } from './refusal';
-import { textAnswerOf, writeText } from './text-answer';
+import { ResponseHeaders } from './response-headers';
+import { textResponseOf, writeText } from './text-response';
 
 /** The settings of a node that its HTTP edge needs. Without `host` any `Host` is served. */
 export interface HttpAdapterSettings extends Partial<Address> {
@@ -64,7 +64,7 @@ interface HttpAppOptions {
   /** Left out: no request is forwarded. */
   readonly forward?: Forward | undefined;
   /** Called for each request when its answer is decided, and before it is written. */
-  readonly onAnswer?: (ctx: Context) => void;
+  readonly onResponse?: (ctx: Context) => void;
 }
 
 /**
@@ -87,7 +87,7 @@ export function createHttpApp(options: HttpAppOptions): Koa {
   const refusals = http?.grants && new RefusalLog(logger, GrantGuard.of(http.grants));
   if (refusals) app.on(PROBLEM_EVENT, (ctx: Context, problem: Problem) => refusals.record(ctx, problem));
   const { stalledMs } = http?.limits ?? CLIENT_LIMITS;
-  const headers = new AnswerHeaders(http?.corsOrigins ?? []);
+  const headers = new ResponseHeaders(http?.corsOrigins ?? []);
   const basePath = basePathIn(http?.publicUrl ?? null);
   const adapter: HttpAdapter = {
     ...options,
@@ -105,7 +105,7 @@ export function createHttpApp(options: HttpAppOptions): Koa {
 
 /** What an app knows when it answers a request. */
 interface HttpAdapter extends HttpAppOptions {
-  readonly headers: AnswerHeaders;
+  readonly headers: ResponseHeaders;
   readonly basePath: string;
   readonly guard: Guard;
   /** The handlers of `/messages`, by method. */
@@ -158,11 +158,11 @@ async function answer(adapter: HttpAdapter, ctx: Context, next: Next): Promise<v
   if (logger.isLevelEnabled('debug')) logWhenDone(logger, ctx);
   try {
     await handle(adapter, ctx, next);
-    if (textAnswerOf(ctx) === undefined && ctx.body === undefined && ctx.status === 404) answerUnrouted(adapter, ctx);
+    if (textResponseOf(ctx) === undefined && ctx.body === undefined && ctx.status === 404) answerUnrouted(adapter, ctx);
   } catch (error) {
     answerError(logger, ctx, error);
   }
-  adapter.onAnswer?.(ctx);
+  adapter.onResponse?.(ctx);
   const rest = restOfBody(ctx.req);
   if (rest !== null) await rest;
   send(adapter, ctx);
@@ -193,7 +193,7 @@ function send({ stopping, stalledMs, basePath }: HttpAdapter, ctx: Context): voi
   if (ctx.headerSent) return;
   if (basePath !== '') prefixLinkHeaders(ctx, basePath);
   if (stopping.aborted) ctx.set('Connection', 'close');
-  const text = textAnswerOf(ctx);
+  const text = textResponseOf(ctx);
   if (text === undefined) setCommonHeaders(ctx);
   else writeText(ctx, text, requestIdOf(ctx), ctx.state.common as readonly string[]);
   if (text === undefined || ctx.res.writableLength > 0) cutOffStalled(ctx, stalledMs);

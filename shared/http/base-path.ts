@@ -7,7 +7,7 @@
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
-import { answerText, textAnswerOf } from './text-answer';
+import { respondWithText, textResponseOf } from './text-response';
 
 /** The path of a node's URL without a trailing slash; '' at the root. */
 export function basePathIn(url: string | null): string {
@@ -39,8 +39,10 @@ export function prefixLinkHeaders(ctx: Context, basePath: string): void {
     const value = ctx.res.getHeader(name);
     if (typeof value === 'string') ctx.set(name, prefixed(value));
   }
-  const answer = textAnswerOf(ctx);
-  if (answer === undefined) return;
-  const headers = answer.headers.map((value, at, all) => (names.includes(all[at - 1] ?? '') ? prefixed(value) : value));
-  answerText(ctx, { ...answer, headers });
+  const response = textResponseOf(ctx);
+  if (response === undefined) return;
+  const headers = response.headers.map((value, at, all) =>
+    names.includes(all[at - 1] ?? '') ? prefixed(value) : value,
+  );
+  respondWithText(ctx, { ...response, headers });
 }

@@ -6,7 +6,7 @@ import type { Context } from 'koa';
 import { StorageError } from '#storage/log-store';
 import { isRepairing } from '#storage/storage-fault';
 import { PROBLEM_KINDS, type ProblemKind } from './problem-kinds';
-import { answerText } from './text-answer';
+import { respondWithText } from './text-response';
 
 export { PROBLEM_KINDS, type ProblemKind };
 
@@ -44,7 +44,7 @@ export function problemBody({ kind, detail, members }: Problem): string {
 /** Answers the request with this problem. */
 export function sendProblem(ctx: Context, problem: Problem): void {
   const headers = [...Object.entries(problem.headers ?? {}).flat(), 'Content-Type', PROBLEM_MEDIA_TYPE];
-  answerText(ctx, { status: problem.kind.status, headers, text: problemBody(problem) });
+  respondWithText(ctx, { status: problem.kind.status, headers, text: problemBody(problem) });
   reportProblem(ctx, problem);
 }
 

@@ -127,7 +127,7 @@ export class HttpServer {
     this.server.on('drop', () => this.becomeFull());
     const connected = certificate === null ? 'connection' : 'secureConnection';
     this.server.on(connected, (socket: Socket) => this.watchConnection(socket));
-    this.server.on('request', (_, response) => this.watchAnswer(response));
+    this.server.on('request', (_, response) => this.watchResponse(response));
     this.server.on('clientError', (error, socket) => this.refuseGarbage(error, socket));
   }
 
@@ -191,7 +191,7 @@ export class HttpServer {
     logEvent(this.logger, 'warn', 'http.connections-refused', facts);
   }
 
-  private watchAnswer(response: ServerResponse): void {
+  private watchResponse(response: ServerResponse): void {
     const { socket } = response.req;
     this.pending.set(socket, (this.pending.get(socket) ?? 0) + 1);
     const { 'rlog-call': call, 'rlog-roll-call': asked } = response.req.headers;
@@ -222,7 +222,7 @@ export class HttpServer {
       socket.destroy();
       return;
     }
-    socket.end(rawAnswer(garbageProblem(error.code)));
+    socket.end(rawResponse(garbageProblem(error.code)));
   }
 }
 
@@ -236,7 +236,7 @@ function garbageProblem(code: string | undefined): Problem {
   return { kind: PROBLEM_KINDS.invalidRequest, detail: 'not an HTTP request', members: { errors: [] } };
 }
 
-function rawAnswer(problem: Problem): string {
+function rawResponse(problem: Problem): string {
   const body = problemBody(problem);
   return [
     `HTTP/1.1 ${problem.kind.status} ${problem.kind.title}`,

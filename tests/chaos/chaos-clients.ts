@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { majority, requiredAcks, type WriteConcern } from '#protocol/write-concern';
 import type { History, Operation } from '#simulator/checks/history';
 import type { SeededRandom } from '#simulator/seeded-random';
-import type { Answer } from '../support/http/ask';
+import type { HttpResponse } from '../support/http/ask';
 import { type ChaosCluster, NotRunning } from './chaos-cluster';
 
 type Outcome = 'ok' | 'refused' | 'unknown';
@@ -115,7 +115,7 @@ export class ChaosClients {
     return judged.outcome;
   }
 
-  private take(operation: Operation, answer: Answer): Pick<Attempted, 'outcome' | 'what' | 'isSafe'> {
+  private take(operation: Operation, answer: HttpResponse): Pick<Attempted, 'outcome' | 'what' | 'isSafe'> {
     const told = answer.json();
     if (answer.status === 201 || answer.status === 200) {
       const seq = Number(told.seq);

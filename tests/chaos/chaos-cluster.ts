@@ -9,7 +9,7 @@ import type { OwnBroker } from '#launcher/broker/own-broker';
 import type { LogEvent } from '#protocol/log-events';
 import { type QueueType, topologyOf } from '#protocol/topology';
 import { SeededRandom } from '#simulator/seeded-random';
-import { type Answer, type Asked, ask } from '../support/http/ask';
+import { type Asked, ask, type HttpResponse } from '../support/http/ask';
 import { pacedBy } from '../support/real/disk-pace';
 import { RealProcess } from '../support/real/process';
 import { TcpProxy } from '../support/real/tcp-proxy';
@@ -137,7 +137,7 @@ export class ChaosCluster {
     return this.processOf(node) === null ? null : this.slot(node).url;
   }
 
-  async ask(node: string, asked: Asked): Promise<Answer> {
+  async ask(node: string, asked: Asked): Promise<HttpResponse> {
     const url = this.urlOf(node);
     if (url === null) throw new NotRunning(node);
     return ask(url, asked);

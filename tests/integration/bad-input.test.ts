@@ -6,7 +6,7 @@
  * each bad request must be answered at once. After each one an append must get the very next seq,
  * and at the end the log must hold those appends and nothing else.
  */
-import type { Answer, Asked } from '../support/http/ask';
+import type { Asked, HttpResponse } from '../support/http/ask';
 import { onShared, RealCluster, type RealNode } from '../support/real/cluster';
 
 const AT_ONCE_MS = 10_000;
@@ -146,13 +146,16 @@ const rows: readonly BadAppend[] = [
   },
 ];
 
-function send({ body, raw, headers = { 'Content-Type': 'application/json' } }: BadAppend): Promise<Answer> {
+function send({ body, raw, headers = { 'Content-Type': 'application/json' } }: BadAppend): Promise<HttpResponse> {
   const bytes = raw ?? (body === undefined ? undefined : JSON.stringify(body));
   const content = bytes === undefined ? {} : { body: bytes };
   return master.ask({ method: 'POST', path: '/messages', headers, ...content, withinMs: AT_ONCE_MS });
 }
 
-function expectProblem(answer: Answer, { status, type }: { status: number; type: string }): Record<string, unknown> {
+function expectProblem(
+  answer: HttpResponse,
+  { status, type }: { status: number; type: string },
+): Record<string, unknown> {
   expect(answer.headers['content-type']).toBe('application/problem+json');
   expect(answer.headers['x-request-id']).toBeDefined();
   const problem = answer.json();

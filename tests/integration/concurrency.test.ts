@@ -5,7 +5,7 @@
 
 import { PrefixWatch } from '../support/checks/prefix-watch';
 import { eventually } from '../support/eventually';
-import type { Answer } from '../support/http/ask';
+import type { HttpResponse } from '../support/http/ask';
 import { onCluster, type RealNode } from '../support/real/cluster';
 
 const UP_ONLY = ['secondary-1'];
@@ -129,7 +129,7 @@ function bySeq([a]: unknown[], [b]: unknown[]): number {
   return Number(a) - Number(b);
 }
 
-function expectHeld(answer: Answer, w: number): void {
+function expectHeld(answer: HttpResponse, w: number): void {
   expect(answer.status).toBe(201);
   const { acks, w: resolved } = answer.json();
   expect(resolved).toBe(w);

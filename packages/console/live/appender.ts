@@ -7,7 +7,7 @@
 import { pause } from '#client/transport/retries';
 import { type AppendOutcome, type AppendRequest, type Receipt, Refusal } from '../model/source';
 import { versionConflict } from '../model/version-conflict';
-import { type Answer, detailOf, type NodeRequests, type Problem } from './node-requests';
+import { detailOf, type HttpResponse, type NodeRequests, type Problem } from './node-requests';
 
 /** Appends of this tab that may keep a connection. */
 const HELD_MAX = 2;
@@ -56,10 +56,10 @@ export class Appender {
 
   /** The entry is in the log. Asks until its write concern is met, or the time is over. */
   private async waitFor(
-    answer: Answer,
+    answer: HttpResponse,
     { w, timeoutMs }: AppendRequest,
     { elapsedMs, signal, taken }: Waiting & { readonly elapsedMs: () => number },
-  ): Promise<Answer> {
+  ): Promise<HttpResponse> {
     const { seq } = answer.body as Receipt;
     const concern = w === null ? '' : `w=${w}&`;
     let last = answer;
@@ -88,7 +88,7 @@ function bodyOf(request: AppendRequest, timeoutMs: number | null): unknown {
   };
 }
 
-function outcomeOf(request: AppendRequest, answer: Answer, elapsedMs: number): AppendOutcome {
+function outcomeOf(request: AppendRequest, answer: HttpResponse, elapsedMs: number): AppendOutcome {
   if (answer.isOk) {
     const { seq, version, w, acks } = answer.body as Receipt & { readonly version?: number };
     return { status: 'acknowledged', seq, version, w, acks, elapsedMs };

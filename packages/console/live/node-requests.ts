@@ -18,7 +18,7 @@ export interface Ask {
 }
 
 /** An answer that was read to its end. */
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   readonly isOk: boolean;
   /** Null: it was empty, or a refusal that is no JSON. */
@@ -35,7 +35,7 @@ export interface Problem {
 }
 
 /** In place of a redirect, of which a browser shows nothing. */
-const ELSEWHERE: Answer = {
+const ELSEWHERE: HttpResponse = {
   status: 307,
   isOk: false,
   body: { detail: 'The master is changing. Try again in a moment.', stored: false } satisfies Problem,
@@ -53,7 +53,7 @@ export class NodeRequests {
    * Rejects with a `Refusal` of the kind `token` when the node asks for one, of the kind `unreachable`
    * without an answer; with an `AbortError` when the signal aborts.
    */
-  async ask(ask: Ask): Promise<Answer> {
+  async ask(ask: Ask): Promise<HttpResponse> {
     const response = await this.send(ask, 'application/json');
     // A node that ends in mid-answer has not answered.
     return answerOf(response, await response.text().catch(unanswered(ask.signal)));
@@ -102,7 +102,7 @@ function unanswered(signal: AbortSignal | undefined): (error: unknown) => never 
 }
 
 /** Throws a `Refusal` if the token was refused, or the response is not a node's. */
-export function answerOf(response: Response, text: string): Answer {
+export function answerOf(response: Response, text: string): HttpResponse {
   // To another node, which the page may not call: this one names a master that the page does not reach.
   if (response.type === 'opaqueredirect') return ELSEWHERE;
   const answer = { status: response.status, isOk: response.ok, body: parsed(text) };
@@ -122,6 +122,6 @@ function parsed(text: string): unknown {
 }
 
 /** What a problem says, for people. */
-export function detailOf({ status, body }: Answer): string {
+export function detailOf({ status, body }: HttpResponse): string {
   return (body as Problem | null)?.detail ?? `The node answered ${status}.`;
 }

@@ -6,8 +6,8 @@
 
 import { CHUNK_BYTES } from '#http/reading/limits/chunks';
 import type { LogReader } from '#http/reading/log-reader';
-import type { TextAnswer } from '#http/text-answer';
-import { JSON_CONTENT_TYPE } from '#http/text-answer';
+import type { TextResponse } from '#http/text-response';
+import { JSON_CONTENT_TYPE } from '#http/text-response';
 import type { Outcome, OutcomeOf } from '#master/core/append';
 import { entryOf } from '#protocol/record';
 import { reignRunAt, tokenAt, tokenText } from '#protocol/resume-token';
@@ -32,7 +32,7 @@ export function isSuccess(outcome: Outcome): outcome is Success {
 }
 
 /** Rejects only if the receipt is an entry, and that cannot be read. */
-export async function receiptOf(outcome: Success, form: ReceiptForm, reader: LogReader): Promise<TextAnswer<Buffer>> {
+export async function receiptOf(outcome: Success, form: ReceiptForm, reader: LogReader): Promise<TextResponse<Buffer>> {
   const { first, seq } = outcome;
   const { count, isLine = false } = form;
   const status = outcome.outcome === 'trimmed' || outcome.repeated ? 200 : 201;

@@ -103,7 +103,7 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
     ctx.body = exposure === null ? master.health() : { ...master.health(), exposure };
   });
   const forward = forwardToMaster({ ...settings, leader: () => master.leadingElsewhere(), stopping });
-  return createHttpApp({ logger, router, stopping, http, forward, onAnswer: (ctx) => metrics?.requests.count(ctx) });
+  return createHttpApp({ logger, router, stopping, http, forward, onResponse: (ctx) => metrics?.requests.count(ctx) });
 }
 
 function operationsOf(logName: string): Operations {

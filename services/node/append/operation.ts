@@ -1,6 +1,6 @@
 /** Describes `POST /messages` for both roles: a client that follows redirects can append at any node. */
 import { z } from 'zod';
-import { answersJson, type Operation } from '#http/openapi/operation';
+import { jsonResponse, type Operation } from '#http/openapi/operation';
 import { ACKS, ENTRY, WHOLE } from '#http/openapi/schemas';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
 import { APPEND_BODY, APPEND_QUERY, CHECK_LINE, UNIT_LINE } from './request-schemas';
@@ -103,9 +103,9 @@ export const APPEND_OPERATION = {
     'application/json': APPEND_BODY,
     'application/x-ndjson': z.union([APPEND_BODY, z.string(), UNIT_LINE, CHECK_LINE]),
   },
-  answers: {
+  responses: {
     201: {
-      ...answersJson('`w` nodes hold it.', receipt(z.union([RECEIPT, BULK_RECEIPT]))),
+      ...jsonResponse('`w` nodes hold it.', receipt(z.union([RECEIPT, BULK_RECEIPT]))),
       headers: {
         Location: 'The path of the entry.',
         'Rlog-Position': 'Of a bulk append: its last entry, for `holds`.',

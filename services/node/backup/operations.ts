@@ -12,7 +12,7 @@ export const BACKUP_OPERATIONS: Operations = {
     description:
       'Every committed record, with checksums, for `rlog restore`. An interrupted response lacks its trailer; a concurrent trim is reported in the trailer. `rlog verify FILE` detects both. Requires read access.',
     query: BACKUP_QUERY,
-    answers: {
+    responses: {
       200: {
         description: 'The backup.',
         content: { [BACKUP_MEDIA_TYPE]: z.string().meta({ format: 'binary' }) },

@@ -4,7 +4,7 @@
  */
 import type { Layer } from '@koa/router';
 import type { Context } from 'koa';
-import { textAnswerOf } from '#http/text-answer';
+import { textResponseOf } from '#http/text-response';
 import type { Series } from './catalogue';
 
 /** The route of a request that has none: no such path, or refused before it was routed. */
@@ -52,5 +52,5 @@ function routeOf(ctx: Context): string {
 
 function statusOf(ctx: Context): number {
   if (!ctx.headerSent && ctx.res.closed) return CLIENT_LEFT;
-  return textAnswerOf(ctx)?.status ?? ctx.status;
+  return textResponseOf(ctx)?.status ?? ctx.status;
 }

@@ -94,17 +94,17 @@ function upload(body: Readable, outgoing: ClientRequest): void {
   if (body.readableLength === 0) outgoing.write(Buffer.alloc(0));
   body.pipe(outgoing);
   const discardRest = (): void => void body.unpipe(outgoing).resume();
-  outgoing.once('close', discardRest).once('response', (answer) => {
+  outgoing.once('close', discardRest).once('response', (response) => {
     if (outgoing.writableEnded) return;
     discardRest();
-    answer.once('close', () => outgoing.destroy());
+    response.once('close', () => outgoing.destroy());
   });
 }
 
 /** Reads an answer to its end, as JSON. Rejects when it is cut short, or is none. */
-export async function jsonOf(answer: IncomingMessage): Promise<unknown> {
+export async function jsonOf(response: IncomingMessage): Promise<unknown> {
   let text = '';
-  for await (const chunk of answer.setEncoding('utf8')) text += chunk;
+  for await (const chunk of response.setEncoding('utf8')) text += chunk;
   return JSON.parse(text);
 }
 

@@ -119,9 +119,9 @@ async function reportOf(
   { ask, signal }: { readonly ask: AskNode; readonly signal: AbortSignal },
 ): Promise<NodeReport | null> {
   const headers = { accept: 'application/json', ...(authorization !== undefined && { authorization }) };
-  const answer = await ask(urlAt(httpUrl, '/state'), { headers, signal });
-  const state = (await jsonOf(answer)) as StateEvent;
-  return answer.statusCode === 200 ? ((state.nodes[node] ?? null) as NodeReport | null) : null;
+  const response = await ask(urlAt(httpUrl, '/state'), { headers, signal });
+  const state = (await jsonOf(response)) as StateEvent;
+  return response.statusCode === 200 ? ((state.nodes[node] ?? null) as NodeReport | null) : null;
 }
 
 /** Where the client finds, through this node, what the other one points to; null: nowhere. */

@@ -57,7 +57,7 @@ export class Launcher {
   /** By node:http, since those who watch ask every second: `fetch` costs several times as much. */
   private async ask(path: string, method: string): Promise<{ readonly status: number; readonly body: unknown }> {
     const signal = AbortSignal.timeout(ANSWER_MS_MAX);
-    const answer = await askByHttp(`${this.origin}${path}`, { method, headers: this.headers, signal });
-    return { status: answer.statusCode ?? 0, body: await jsonOf(answer) };
+    const response = await askByHttp(`${this.origin}${path}`, { method, headers: this.headers, signal });
+    return { status: response.statusCode ?? 0, body: await jsonOf(response) };
   }
 }

@@ -86,7 +86,7 @@ class MasterForwarder {
     const url = urlAt(target.url, ctx.path.replaceAll('\\', '%5C') + ctx.search);
     const relayed = await relay(ctx, { ask: this.ask, url, signal });
     if (relayed instanceof Unanswered) return sendUnanswered(ctx, relayed, this.problemOf(target, relayed, signal));
-    if (relayed.answer.statusCode === 307) return sendProblem(ctx, notLeading(ctx, target, relayed));
+    if (relayed.response.statusCode === 307) return sendProblem(ctx, notLeading(ctx, target, relayed));
     ctx.set('Rlog-Master', target.httpUrl);
     passOn(ctx, relayed, (link) => withoutBasePath(link, basePathIn(target.httpUrl)));
   }
@@ -133,8 +133,8 @@ function signalOf({ res }: Context, watch: MasterWatch): AbortSignal {
 }
 
 /** Replaces a redirect, which the client may be unable to follow. The node that sent it has done nothing. */
-function notLeading(ctx: Context, { node, url }: Target, { answer, bytes }: Relayed): Problem {
-  answer.resume();
+function notLeading(ctx: Context, { node, url }: Target, { response, bytes }: Relayed): Problem {
+  response.resume();
   const detail = `the node at ${url} is not the master: retry; if that is a load balancer, give the address of ${node} in PEER_URLS`;
   // Only that node has seen whether the body has an id.
   const mayBeRetry = isAppend(ctx) && bytes?.includes('"stored":false') !== true;

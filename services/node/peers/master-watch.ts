@@ -73,8 +73,8 @@ export class MasterWatch {
     const { ask, url, status } = this.master;
     const signal = AbortSignal.timeout(SILENT_MS_MAX);
     try {
-      const answer = await ask(urlAt(url, '/livez'), { signal });
-      if (answer.resume().statusCode === 200) this.silentMs = 0;
+      const response = await ask(urlAt(url, '/livez'), { signal });
+      if (response.resume().statusCode === 200) this.silentMs = 0;
     } catch (error) {
       // A master at its limit of connections closes new ones, and still serves the others.
       const isDropped = error instanceof Unanswered && error.isDropped;

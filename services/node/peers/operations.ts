@@ -1,6 +1,6 @@
 /** Describes the routes by which a page reaches the other nodes, for `GET /openapi.json`. */
 import { z } from 'zod';
-import { answersJson, type Operation, type Operations } from '#http/openapi/operation';
+import { jsonResponse, type Operation, type Operations } from '#http/openapi/operation';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
 import { STREAM_PATH } from '#http/reading/query';
 import { BACKUP_MEDIA_TYPE } from '#storage/backup/format';
@@ -28,7 +28,7 @@ function forwarded(method: string, path: string): Operation {
     path: parametersOf(path),
     ...(path === '/members/what-if' && { query: LOSE }),
     ...((method === 'post' || method === 'put') && { body: { 'application/json': z.looseObject({}) } }),
-    answers: {
+    responses: {
       200: { description: 'The answer of that node.', ...ANY },
       201: { description: 'The answer of that node.', ...ANY },
       ...(path === '/backup' && { 200: { description: 'The backup.', content: { [BACKUP_MEDIA_TYPE]: z.string() } } }),
@@ -47,7 +47,7 @@ function turned(verb: string): Operation {
     description: 'Where a launcher runs the nodes (CONTROL_URL), as `npm start` does. The body is `{}`.',
     path: NODE,
     body: { 'application/json': z.strictObject({}) },
-    answers: { 200: answersJson('It is done.', LAUNCHED) },
+    responses: { 200: jsonResponse('It is done.', LAUNCHED) },
     problems: [
       PROBLEM_KINDS.notFound,
       PROBLEM_KINDS.requestTimeout,

@@ -11,7 +11,7 @@ import type { ConcurrencyLimit } from '#http/concurrency-limit';
 import { onClose } from '#http/on-close';
 import { isAppend, type Problem, ProblemError, sendProblem } from '#http/problem';
 import { sendRefusal } from '#http/refusal';
-import { answerText } from '#http/text-answer';
+import { respondWithText } from '#http/text-response';
 import { type AskNode, Unanswered } from './ask-node';
 
 /** Marks a request that a node has passed on. */
@@ -21,7 +21,7 @@ export const FORWARDED_HEADER = 'rlog-forwarded';
 const REQUEST_HEADERS =
   /^(?:accept|authorization|content-type|content-encoding|idempotency-key|if-none-match|last-event-id|traceparent|tracestate|baggage|rlog-.*)$/;
 /** What the client is told of the answer; other headers, such as those of CORS, are this node's own. */
-const ANSWER_HEADERS =
+const RESPONSE_HEADERS =
   /^(?:content-type|cache-control|etag|retry-after|vary|allow|accept|accept-encoding|www-authenticate|x-accel-buffering|rlog-.*)$/;
 
 /** An answer up to this length is read whole, so that its loss is reported and not a cut connection. */
@@ -29,7 +29,7 @@ const WHOLE_BYTES_MAX = 64 * 1024;
 
 /** The answer of the other node. */
 export interface Relayed {
-  readonly answer: IncomingMessage;
+  readonly response: IncomingMessage;
   /** Its body; null: that is still to be read, or there is none. */
   readonly bytes: Buffer | null;
 }
@@ -59,14 +59,16 @@ export async function relay(ctx: Context, { ask, url, signal }: Target): Promise
   const body = method !== 'GET' && method !== 'HEAD' && hasBody(req) ? req : undefined;
   const headers = { ...headersOf(ctx), ...(body && framingOf(body)) };
   try {
-    const answer = await ask(url, { method, headers, body, signal });
+    const response = await ask(url, { method, headers, body, signal });
     // An aborted request discards what is buffered of its answer, which could then end as if it were whole.
-    signal.addEventListener('abort', () => answer.destroy(Object.assign(new Error('aborted'), { code: 'ECONNRESET' })));
-    const isEmpty = method === 'HEAD' || answer.statusCode === 204 || answer.statusCode === 304;
-    const isShort = Number(answer.headers['content-length']) <= WHOLE_BYTES_MAX;
+    signal.addEventListener('abort', () =>
+      response.destroy(Object.assign(new Error('aborted'), { code: 'ECONNRESET' })),
+    );
+    const isEmpty = method === 'HEAD' || response.statusCode === 204 || response.statusCode === 304;
+    const isShort = Number(response.headers['content-length']) <= WHOLE_BYTES_MAX;
     // Only an answer that was read to its end leaves its connection for the next request.
-    const bytes = isEmpty || isShort ? await bytesOf(answer) : null;
-    return { answer, bytes: isEmpty ? null : bytes };
+    const bytes = isEmpty || isShort ? await bytesOf(response) : null;
+    return { response, bytes: isEmpty ? null : bytes };
   } catch (error) {
     if (error instanceof Unanswered) return error;
     throw error;
@@ -84,12 +86,12 @@ function framingOf({ headers }: IncomingMessage): OutgoingHttpHeaders {
   return length === undefined ? { 'transfer-encoding': 'chunked' } : { 'content-length': length };
 }
 
-function bytesOf(answer: IncomingMessage): Promise<Buffer> {
+function bytesOf(response: IncomingMessage): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
-    answer.on('data', (chunk: Buffer) => chunks.push(chunk));
-    answer.once('end', () => resolve(Buffer.concat(chunks)));
-    answer.once('error', (error) => reject(new Unanswered(error, true)));
+    response.on('data', (chunk: Buffer) => chunks.push(chunk));
+    response.once('end', () => resolve(Buffer.concat(chunks)));
+    response.once('error', (error) => reject(new Unanswered(error, true)));
   });
 }
 
@@ -98,20 +100,20 @@ function bytesOf(answer: IncomingMessage): Promise<Buffer> {
  * complete.
  * @param placeOf where the client finds what a link of the other node points to; null: nowhere
  */
-export function passOn(ctx: Context, { answer, bytes }: Relayed, placeOf: (link: string) => string | null): void {
-  const { statusCode: status = 502 } = answer;
-  const { location, link, 'content-length': length } = answer.headers;
-  const headers = Object.entries(answer.headers).flatMap(([name, value]) =>
-    ANSWER_HEADERS.test(name) ? [[name, String(value)] as const] : [],
+export function passOn(ctx: Context, { response, bytes }: Relayed, placeOf: (link: string) => string | null): void {
+  const { statusCode: status = 502 } = response;
+  const { location, link, 'content-length': length } = response.headers;
+  const headers = Object.entries(response.headers).flatMap(([name, value]) =>
+    RESPONSE_HEADERS.test(name) ? [[name, String(value)] as const] : [],
   );
   const place = location === undefined ? null : placeOf(location);
   if (place !== null) headers.push(['Location', place]);
   if (typeof link === 'string') headers.push(['Link', link.replace(/(?<=^<)\/[^>]*/, (path) => placeOf(path) ?? path)]);
   // The rest of a stalled body would be taken for a request.
   if (status === 408) headers.push(['Connection', 'close']);
-  if (bytes !== null) return answerText(ctx, { status, headers: headers.flat(), text: bytes });
+  if (bytes !== null) return respondWithText(ctx, { status, headers: headers.flat(), text: bytes });
   ctx.status = status;
-  ctx.body = answer;
+  ctx.body = response;
   ctx.remove('Content-Type');
   ctx.set(Object.fromEntries(headers));
   if (length !== undefined) ctx.set('Content-Length', length);

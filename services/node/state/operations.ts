@@ -1,6 +1,6 @@
 /** Describes `GET /state` for `GET /openapi.json`. */
 import { z } from 'zod';
-import { answersJson, type Operations } from '#http/openapi/operation';
+import { jsonResponse, type Operations } from '#http/openapi/operation';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
 import { STATE } from './report';
 import { STATE_QUERY } from './route';
@@ -11,9 +11,9 @@ export const STATE_OPERATIONS: Operations = {
     description:
       'The first event has the whole state, and each later one what has changed since, ten times a second at most. In an event a node that cannot be read is null, and a report with `role` replaces what was known of its node. `launched` are the nodes that the launcher can stop and start.',
     query: STATE_QUERY,
-    answers: {
+    responses: {
       200: {
-        ...answersJson('This node.', STATE),
+        ...jsonResponse('This node.', STATE),
         content: { 'application/json': STATE, 'text/event-stream': z.string() },
       },
     },

@@ -58,7 +58,7 @@ export function createSecondaryApp({ secondary, logger, stopping, metrics, setti
   if (faultInjection) addFaultRoutes(router, secondary, { bytesMax: http.bodyBytesMax, stalledMs });
   addMasterRoutes(router, secondary);
   const forward = forwardToMaster({ ...settings, leader: () => secondary.leader(), stopping });
-  return createHttpApp({ logger, router, stopping, http, forward, onAnswer: (ctx) => metrics?.requests.count(ctx) });
+  return createHttpApp({ logger, router, stopping, http, forward, onResponse: (ctx) => metrics?.requests.count(ctx) });
 }
 
 function operationsOfSecondary(): Operations {

@@ -36,7 +36,7 @@ export const REDIRECTED_OPERATIONS: Operations = Object.fromEntries(
         ...(name === undefined ? {} : { path: z.object({ [name]: PLACES[name] }) }),
         ...(method === 'delete' && name === 'name' && { query: HOLDER }),
         ...((method === 'post' || method === 'put') && { body: { 'application/json': z.looseObject({}) } }),
-        answers: {},
+        responses: {},
         problems: [PROBLEM_KINDS.notMaster, PROBLEM_KINDS.noMaster],
       };
       return [`${method.toUpperCase()} ${path}`, operation];

@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { COMMON_OPERATIONS } from '#http/openapi/common-operations';
-import { answersJson, type Operations } from '#http/openapi/operation';
+import { jsonResponse, type Operations } from '#http/openapi/operation';
 import { WHOLE } from '#http/openapi/schemas';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
 import { READING_OPERATIONS } from '#http/reading/operations';
@@ -43,17 +43,17 @@ export const SECONDARY_OPERATIONS: Operations = {
   },
   'GET /health': {
     summary: 'The state of this node',
-    answers: { 200: answersJson('Returned in every state.', SECONDARY_HEALTH) },
+    responses: { 200: jsonResponse('Returned in every state.', SECONDARY_HEALTH) },
   },
   'GET /faults': {
     summary: 'The injected faults',
-    answers: { 200: answersJson('All settings.', FAULTS) },
+    responses: { 200: jsonResponse('All settings.', FAULTS) },
   },
   'PUT /faults': {
     summary: 'Inject faults',
     description: 'Updates only the fields in the body.',
     body: { 'application/json': faultChangeSchema },
-    answers: { 200: answersJson('All settings.', FAULTS) },
+    responses: { 200: jsonResponse('All settings.', FAULTS) },
     problems: [PROBLEM_KINDS.tooLarge, PROBLEM_KINDS.unsupportedMediaType, PROBLEM_KINDS.requestTimeout],
   },
 };

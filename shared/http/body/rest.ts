@@ -13,7 +13,7 @@ const REST_MS = 2_000;
  * Resolves when it has arrived, or after `withinMs`; null when the answer need not wait.
  */
 export function restOfBody(request: IncomingMessage, withinMs = REST_MS): Promise<void> | null {
-  if (request.complete || request.destroyed || !hasBody(request) || !closesAfterAnswer(request)) return null;
+  if (request.complete || request.destroyed || !hasBody(request) || !closesAfterResponse(request)) return null;
   return new Promise((resolve) => {
     const done = () => {
       clearTimeout(timer);
@@ -30,7 +30,7 @@ export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0';
 }
 
-function closesAfterAnswer({ headers, httpVersion }: IncomingMessage): boolean {
+function closesAfterResponse({ headers, httpVersion }: IncomingMessage): boolean {
   const connection = headers.connection?.toLowerCase() ?? '';
   return httpVersion === '1.0' ? !connection.includes('keep-alive') : connection.includes('close');
 }

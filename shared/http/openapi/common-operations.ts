@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { READINESS_QUERY } from '../probe-routes';
 import { PROBLEM_KINDS } from '../problem-kinds';
-import { answersJson, type Operations } from './operation';
+import { jsonResponse, type Operations } from './operation';
 
 const PAGE = z.string();
 
@@ -27,7 +27,7 @@ export const COMMON_OPERATIONS: Operations = {
   'GET /': {
     summary: 'The endpoints of this node',
     description: 'Browsers get the console. The page needs no token, but its data does.',
-    answers: {
+    responses: {
       200: { description: 'Links.', content: { 'application/json': INDEX, 'text/html': PAGE } },
       304: { description: 'Not modified.' },
     },
@@ -35,7 +35,7 @@ export const COMMON_OPERATIONS: Operations = {
   'GET /assets/:name': {
     summary: 'A static file of the console or of this page',
     path: z.strictObject({ name: z.string().describe('The name of the file.') }),
-    answers: {
+    responses: {
       200: {
         description: 'The file.',
         content: { 'text/javascript': PAGE, 'text/css': PAGE, 'image/svg+xml': PAGE, 'text/html': PAGE },
@@ -46,7 +46,7 @@ export const COMMON_OPERATIONS: Operations = {
   },
   'GET /problems': {
     summary: 'All problems',
-    answers: {
+    responses: {
       200: {
         description: 'The explanations.',
         content: { 'application/json': z.array(EXPLANATION), 'text/html': PAGE },
@@ -57,18 +57,18 @@ export const COMMON_OPERATIONS: Operations = {
     summary: 'What a problem means',
     description: 'This is the `type` of a problem.',
     path: z.strictObject({ name: z.string().describe('The name of the problem.') }),
-    answers: {
+    responses: {
       200: { description: 'The explanation.', content: { 'application/json': EXPLANATION, 'text/html': PAGE } },
     },
     problems: [PROBLEM_KINDS.notFound],
   },
   'GET /openapi.json': {
     summary: 'This document',
-    answers: { 200: answersJson('An OpenAPI 3.1 document.', z.looseObject({ openapi: z.string() })) },
+    responses: { 200: jsonResponse('An OpenAPI 3.1 document.', z.looseObject({ openapi: z.string() })) },
   },
   'GET /docs': {
     summary: 'This document in Swagger UI',
-    answers: {
+    responses: {
       200: {
         description: 'A page that loads nothing from other hosts, and needs no token.',
         content: { 'text/html': PAGE },
@@ -77,13 +77,13 @@ export const COMMON_OPERATIONS: Operations = {
   },
   'GET /metrics': {
     summary: 'Metrics for Prometheus',
-    answers: { 200: { description: "Prometheus' text format, 0.0.4.", content: { 'text/plain': PAGE } } },
+    responses: { 200: { description: "Prometheus' text format, 0.0.4.", content: { 'text/plain': PAGE } } },
   },
   'GET /livez': {
     summary: 'Liveness probe',
-    answers: {
+    responses: {
       200: {
-        ...answersJson('The process is alive.', z.strictObject({ status: z.literal('ok') })),
+        ...jsonResponse('The process is alive.', z.strictObject({ status: z.literal('ok') })),
         headers: { 'Rlog-Epoch': 'As on reads.', 'Rlog-Stale': 'As on reads.', 'Rlog-Role': 'master or secondary.' },
       },
     },
@@ -93,7 +93,7 @@ export const COMMON_OPERATIONS: Operations = {
     query: READINESS_QUERY,
     description:
       'A master accepts appends; a secondary has caught up. Once all nodes are ready, all are voters of a committed configuration.',
-    answers: { 200: answersJson('The node is ready.', z.strictObject({ status: z.literal('ready') })) },
+    responses: { 200: jsonResponse('The node is ready.', z.strictObject({ status: z.literal('ready') })) },
     problems: [PROBLEM_KINDS.notReady],
   },
 };

@@ -8,7 +8,7 @@ import { PROBE_PATHS } from '../probe-routes';
 import { PROBLEM_MEDIA_TYPE } from '../problem';
 import { PROBLEM_KINDS, type ProblemRow } from '../problem-kinds';
 import { SECTIONS } from './examples';
-import type { Contents, DescribedAnswer, Operation, Operations } from './operation';
+import type { Contents, DescribedResponse, Operation, Operations } from './operation';
 import { problemSchemaId, problemSchemas } from './problem-schemas';
 import { widen } from './widen';
 import { withExample } from './with-examples';
@@ -85,7 +85,7 @@ function jsonOf(schema: z.ZodType, io: 'input' | 'output', schemas: Record<strin
 }
 
 function operationOf(route: string, operation: Operation, schemas: Record<string, Json>): Json {
-  const { summary, description, path, query, headers = {}, body, answers, problems = [] } = operation;
+  const { summary, description, path, query, headers = {}, body, responses, problems = [] } = operation;
   const isProbe = PROBE_PATHS.has(route.replace('GET ', ''));
   const common = isProbe ? COMMON_PROBLEMS : [...COMMON_PROBLEMS, ...TOKEN_PROBLEMS];
   const parameters = [...parametersOf('path', path), ...parametersOf('query', query), ...headerParameters(headers)];
@@ -100,7 +100,9 @@ function operationOf(route: string, operation: Operation, schemas: Record<string
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(body === undefined ? {} : { requestBody: { required: true, content: contentOf(body, 'input', schemas) } }),
     responses: {
-      ...Object.fromEntries(Object.entries(answers).map(([status, answer]) => [status, responseOf(answer, schemas)])),
+      ...Object.fromEntries(
+        Object.entries(responses).map(([status, response]) => [status, responseOf(response, schemas)]),
+      ),
       ...problemResponses([...new Set([...common, ...problems, ...forwardingProblems(problems)])]),
     },
   };
@@ -142,7 +144,7 @@ function headerParameters(headers: Readonly<Record<string, string>>): readonly J
   }));
 }
 
-function responseOf({ description, content, headers }: DescribedAnswer, schemas: Record<string, Json>): Json {
+function responseOf({ description, content, headers }: DescribedResponse, schemas: Record<string, Json>): Json {
   const described = Object.entries(headers ?? {}).map(([name, said]) => [
     name,
     { description: said, schema: { type: 'string' } },

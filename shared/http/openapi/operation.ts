@@ -12,7 +12,7 @@ import type { ProblemKind } from '../problem-kinds';
 export type Contents = Readonly<Record<string, z.ZodType>>;
 
 /** An answer that is no problem. */
-export interface DescribedAnswer {
+export interface DescribedResponse {
   readonly description: string;
   /** Left out: the answer has no body. */
   readonly content?: Contents;
@@ -32,7 +32,7 @@ export interface Operation {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Contents;
   /** By status. */
-  readonly answers: Readonly<Record<number, DescribedAnswer>>;
+  readonly responses: Readonly<Record<number, DescribedResponse>>;
   /** The problems that it can answer, beside the common ones. */
   readonly problems?: readonly ProblemKind[];
 }
@@ -41,6 +41,6 @@ export interface Operation {
 export type Operations = Readonly<Record<string, Operation>>;
 
 /** A description whose answer is one JSON value. */
-export function answersJson(description: string, schema: z.ZodType): DescribedAnswer {
+export function jsonResponse(description: string, schema: z.ZodType): DescribedResponse {
   return { description, content: { 'application/json': schema } };
 }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { Context } from 'koa';
 import { nullIfMissing } from '#process/system-error';
 import { packageFolderOf } from '#process/version';
-import { answerText } from '../text-answer';
+import { respondWithText } from '../text-response';
 import { POLICY, readStatic, type StaticFile, send } from './console-files';
 import { html } from './html';
 
@@ -37,7 +37,7 @@ ${SCRIPTS.map((name) => html`<script defer src="${root}/assets/${name}"></script
 </html>
 `;
   const headers = ['Content-Type', 'text/html; charset=utf-8', 'Content-Security-Policy', POLICY];
-  answerText(ctx, { status: 200, headers, text });
+  respondWithText(ctx, { status: 200, headers, text });
 }
 
 /** False: the page has no such file, or it is not built, and nothing was answered. */

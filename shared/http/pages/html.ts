@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import type { Context } from 'koa';
-import { answerText, JSON_CONTENT_TYPE } from '../text-answer';
+import { JSON_CONTENT_TYPE, respondWithText } from '../text-response';
 
 /** Text that is HTML already, and is not escaped again. */
 export class Html {
@@ -72,11 +72,11 @@ ${body}
     'Vary',
     'Accept',
   ];
-  answerText(ctx, { status: 200, headers, text: page.text });
+  respondWithText(ctx, { status: 200, headers, text: page.text });
 }
 
 /** Answers with a value as JSON, where a browser would get a page. */
 export function sendJson(ctx: Context, value: unknown): void {
   const headers = ['Content-Type', JSON_CONTENT_TYPE, 'Vary', 'Accept'];
-  answerText(ctx, { status: 200, headers, text: JSON.stringify(value) });
+  respondWithText(ctx, { status: 200, headers, text: JSON.stringify(value) });
 }

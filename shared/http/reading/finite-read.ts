@@ -5,7 +5,7 @@ import { type ResumeToken, tokenAt, tokenText } from '#protocol/resume-token';
 import type { Page, ReadWindow } from '#protocol/stream-lookup';
 import { isRestricted, permitEntry } from '../grants/permit';
 import { PROBLEM_KINDS, type Problem, ProblemError } from '../problem';
-import { answerText } from '../text-answer';
+import { respondWithText } from '../text-response';
 import { type EntryFilter, filterOf } from './filters/filter';
 import { findMatches, matchesOf } from './filters/matches';
 import type { Slices } from './filters/slices';
@@ -184,7 +184,7 @@ function newestSeen({ count, to, next }: Page, { query, filter, position, window
 }
 
 function sendBody(ctx: Context, headers: readonly string[], body: Buffer | Readable): void {
-  if (Buffer.isBuffer(body)) return answerText(ctx, { status: 200, headers, text: body });
+  if (Buffer.isBuffer(body)) return respondWithText(ctx, { status: 200, headers, text: body });
   setHeaders(ctx, headers);
   ctx.status = 200;
   ctx.body = body;

@@ -89,7 +89,7 @@ export const READING_OPERATIONS: Operations = {
       'Streamed, whatever the size of the log. `text/event-stream` sends the existing entries, and then every new entry as it becomes visible; the id of an event resumes it at any node. With `prefix`, `type`, `header` or `positions=false` it also sends `progress` events.',
     query: READING_QUERY,
     headers: { 'Last-Event-ID': 'The id of the last event that was seen, or a seq: the stream resumes after it.' },
-    answers: {
+    responses: {
       200: {
         description: 'The entries.',
         content: { 'application/json': z.array(ENTRY), 'application/x-ndjson': ENTRY, 'text/event-stream': z.string() },
@@ -113,7 +113,7 @@ export const READING_OPERATIONS: Operations = {
     description:
       'A stream that is long, slow, trimmed or damaged gets a short or empty page with a `next`. `GET /messages` sends the rest, or the problem.',
     query: STREAM_PAGES_QUERY,
-    answers: {
+    responses: {
       200: {
         description: 'A page for each `stream`, in their order.',
         content: { 'application/json': z.array(STREAM_PAGE) },
@@ -127,7 +127,7 @@ export const READING_OPERATIONS: Operations = {
     description:
       'All pages describe one commit, so each stream with a retained entry appears once. A page may be short or empty; the list is complete when there is no `Link`.',
     query: STREAMS_QUERY,
-    answers: {
+    responses: {
       200: {
         description: 'One page.',
         content: { 'application/json': z.array(STREAM) },
@@ -146,7 +146,7 @@ export const READING_OPERATIONS: Operations = {
     summary: 'The consumers, with position and lag',
     description: 'Sorted by name. A consumer whose entries are all trimmed is not listed.',
     query: CONSUMERS_QUERY,
-    answers: {
+    responses: {
       200: {
         description: 'The consumers.',
         content: { 'application/json': z.array(CONSUMER) },
@@ -164,7 +164,7 @@ export const READING_OPERATIONS: Operations = {
     summary: 'The version and consumer position of a stream',
     path: STREAM_PATH,
     query: STREAM_QUERY,
-    answers: {
+    responses: {
       200: {
         description: 'The stream, even if never written.',
         content: { 'application/json': STREAM },
@@ -178,7 +178,7 @@ export const READING_OPERATIONS: Operations = {
     path: SEQ_PATH,
     query: LOG_QUERY,
     headers: { 'If-None-Match': 'ETags that the client has cached.' },
-    answers: {
+    responses: {
       200: {
         description: 'The entry.',
         content: { 'application/json': ENTRY },

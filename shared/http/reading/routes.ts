@@ -16,7 +16,7 @@ import { type ConcurrencyLimit, waitingLimit } from '../concurrency-limit';
 import { isRestricted, permitEntry, permitRead } from '../grants/permit';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '../problem';
 import { parseQuery, queryIn, readsQuery } from '../query';
-import { JSON_CONTENT_TYPE } from '../text-answer';
+import { JSON_CONTENT_TYPE } from '../text-response';
 import { filterOf } from './filters/filter';
 import { Slices } from './filters/slices';
 import { isLookup, sendPage, viewOf } from './finite-read';

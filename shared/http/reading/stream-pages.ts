@@ -11,7 +11,7 @@ import { StorageError } from '#storage/log-store';
 import { permitRead } from '../grants/permit';
 import { invalidRequest, ProblemError } from '../problem';
 import { parseQuery, queryIn } from '../query';
-import { answerText, JSON_CONTENT_TYPE } from '../text-answer';
+import { JSON_CONTENT_TYPE, respondWithText } from '../text-response';
 import { positionHeaders } from './headers';
 import { pinHistory } from './history-check';
 import { Charge } from './limits/held-bytes';
@@ -88,7 +88,7 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
   const token = tokenAt(position.commit, position, reader.outline);
   if (token !== null) headers.push('Rlog-Position', tokenText(token));
   if (role !== undefined) headers.push('Rlog-Role', role);
-  answerText(ctx, { status: 200, headers, text: pages.text });
+  respondWithText(ctx, { status: 200, headers, text: pages.text });
 }
 
 /** The body of the answer, and the bytes that were read for it. */

@@ -6,7 +6,7 @@
 
 import { Readable } from 'node:stream';
 import { escapeLineBreaks } from '../line-breaks';
-import { JSON_CONTENT_TYPE } from '../text-answer';
+import { JSON_CONTENT_TYPE } from '../text-response';
 import { type Pin, pinHistory } from './history-check';
 import { Charge } from './limits/held-bytes';
 import type { Read } from './limits/reads';

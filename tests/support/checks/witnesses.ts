@@ -4,7 +4,7 @@
  * one exactly after a retry with its id.
  */
 import type { Entry } from '#protocol/entry';
-import type { Answer } from '../http/ask';
+import type { HttpResponse } from '../http/ask';
 import type { Acknowledged, WriteConcern } from '../http/clients';
 import type { RealNode } from '../real/cluster';
 import type { Book } from './converged';
@@ -27,7 +27,7 @@ export class Witnesses {
   constructor(private readonly name = 'witness') {}
 
   /** One append with a new id; never rejects for what became of it. Null: there was no answer. */
-  ask(node: RealNode, w: WriteConcern): Promise<Answer | null> {
+  ask(node: RealNode, w: WriteConcern): Promise<HttpResponse | null> {
     const id = `${this.name}-${this.sent.size + 1}`;
     const message = `message of ${id}`;
     this.sent.set(id, message);
@@ -56,10 +56,15 @@ export class Witnesses {
     expect(this.unknown.filter(({ id }) => (counts.get(id) ?? 0) > 1)).toEqual([]);
   }
 
-  private async try(node: RealNode, { id, message }: Told, w: WriteConcern, isRetry = false): Promise<Answer | null> {
+  private async try(
+    node: RealNode,
+    { id, message }: Told,
+    w: WriteConcern,
+    isRetry = false,
+  ): Promise<HttpResponse | null> {
     const told = { id, message };
     const askedAt = performance.now();
-    let answer: Answer;
+    let answer: HttpResponse;
     try {
       answer = await node.post({ ...told, w });
     } catch {
@@ -71,7 +76,7 @@ export class Witnesses {
     return answer;
   }
 
-  private note(asked: Omit<Acknowledged, 'seq'>, { status, text, json }: Answer, isRetry: boolean): void {
+  private note(asked: Omit<Acknowledged, 'seq'>, { status, text, json }: HttpResponse, isRetry: boolean): void {
     const { seq, type, stored, appended } = json();
     const { id, message } = asked;
     const why = String(type).replace('/problems/', '');

@@ -6,7 +6,7 @@ import { type Agent, type IncomingHttpHeaders, request } from 'node:http';
 
 const WITHIN_MS = 60_000;
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
@@ -28,7 +28,10 @@ export interface Asked {
 }
 
 /** @param base the server's address, without a slash at its end */
-export function ask(base: string, { method = 'GET', path, headers = {}, body, ...bounds }: Asked): Promise<Answer> {
+export function ask(
+  base: string,
+  { method = 'GET', path, headers = {}, body, ...bounds }: Asked,
+): Promise<HttpResponse> {
   const { signal, withinMs = WITHIN_MS, agent = false } = bounds;
   return new Promise((resolve, reject) => {
     const options = { method, headers, agent, ...(signal === undefined ? {} : { signal }) } as const;
@@ -55,7 +58,7 @@ export function ask(base: string, { method = 'GET', path, headers = {}, body, ..
   });
 }
 
-function answerOf(status: number, headers: IncomingHttpHeaders, bytes: Buffer): Answer {
+function answerOf(status: number, headers: IncomingHttpHeaders, bytes: Buffer): HttpResponse {
   const text = bytes.toString('utf8');
   return { status, headers, text, json: () => JSON.parse(text) as Record<string, unknown> };
 }

@@ -6,7 +6,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { RealNode } from '../real/cluster';
-import type { Answer } from './ask';
+import type { HttpResponse } from './ask';
 
 export type WriteConcern = number | 'majority' | 'all';
 
@@ -149,9 +149,9 @@ export class Clients {
   }
 
   /** The answer that acknowledges it; null: to be tried again. */
-  private async tryOnce(append: { id: string; message: string; w: WriteConcern }): Promise<Answer | null> {
+  private async tryOnce(append: { id: string; message: string; w: WriteConcern }): Promise<HttpResponse | null> {
     const { id } = append;
-    let answer: Answer;
+    let answer: HttpResponse;
     try {
       answer = await this.master().post(append);
     } catch {

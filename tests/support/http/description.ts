@@ -8,7 +8,7 @@ import type { Context } from 'koa';
 import { z } from 'zod';
 import type { OpenApiDocument } from '#http/openapi/document';
 import { routesOf } from '#http/pages/document-routes';
-import { textAnswerOf } from '#http/text-answer';
+import { textResponseOf } from '#http/text-response';
 
 /** Where a route, and its answers, are described. */
 export const WHERE =
@@ -54,7 +54,7 @@ export function descriptionOf(app: Koa): Description | null {
 function documentFrom({ stack }: Router['stack'][number]): OpenApiDocument {
   const ctx = { state: {}, protocol: 'http', req: { headers: { host: 'localhost' } } } as Context;
   void stack[0]?.(ctx as never, async () => undefined);
-  return JSON.parse(textAnswerOf(ctx)?.text ?? '') as OpenApiDocument;
+  return JSON.parse(textResponseOf(ctx)?.text ?? '') as OpenApiDocument;
 }
 
 /** A document that answers can be compared with. */

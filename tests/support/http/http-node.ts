@@ -4,7 +4,7 @@
  */
 import type { Entry } from '#protocol/entry';
 import { eventually, type Patience } from '../eventually';
-import { type Answer, type Asked, ask } from './ask';
+import { type Asked, ask, type HttpResponse } from './ask';
 
 const READ_MS = 15_000;
 
@@ -17,16 +17,16 @@ export class HttpNode {
     readonly url: string,
   ) {}
 
-  ask(asked: Asked): Promise<Answer> {
+  ask(asked: Asked): Promise<HttpResponse> {
     return ask(this.url, asked);
   }
 
-  get(path: string): Promise<Answer> {
+  get(path: string): Promise<HttpResponse> {
     return this.ask({ path, withinMs: READ_MS });
   }
 
   /** Sends an append and waits as long as it takes. */
-  post(append: Append, more: Pick<Asked, 'headers' | 'signal' | 'withinMs' | 'agent'> = {}): Promise<Answer> {
+  post(append: Append, more: Pick<Asked, 'headers' | 'signal' | 'withinMs' | 'agent'> = {}): Promise<HttpResponse> {
     const headers = { 'Content-Type': 'application/json', ...more.headers };
     return this.ask({ ...more, method: 'POST', path: '/messages', headers, body: JSON.stringify(append) });
   }

@@ -9,7 +9,7 @@ import pino, { type Logger } from 'pino';
 import { HttpServer } from '#http/server';
 import { type Description, descriptionOf } from './description';
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
@@ -58,13 +58,13 @@ export class HttpService {
   }
 
   /** Sends one request on a connection of its own. */
-  async ask(asked: Asked): Promise<Answer> {
+  async ask(asked: Asked): Promise<HttpResponse> {
     const answer = await this.exchange(asked);
     this.description?.check(asked, answer);
     return answer;
   }
 
-  private exchange({ method = 'GET', path, headers = {}, body }: Asked): Promise<Answer> {
+  private exchange({ method = 'GET', path, headers = {}, body }: Asked): Promise<HttpResponse> {
     return new Promise((resolve, reject) => {
       const outgoing = request({ port: this.port, host: '127.0.0.1', method, path, headers, agent: false });
       outgoing.on('error', reject);
@@ -89,7 +89,12 @@ export class HttpService {
   }
 
   /** Sends a value as JSON. */
-  send(method: string, path: string, value: unknown, headers: Readonly<Record<string, string>> = {}): Promise<Answer> {
+  send(
+    method: string,
+    path: string,
+    value: unknown,
+    headers: Readonly<Record<string, string>> = {},
+  ): Promise<HttpResponse> {
     const body = JSON.stringify(value);
     return this.ask({ method, path, headers: { 'Content-Type': 'application/json', ...headers }, body });
   }

@@ -12,7 +12,7 @@ import type { Context } from 'koa';
 import { escapeLineBreaks } from '#http/line-breaks';
 import { type Problem, problemBody, sendProblem } from '#http/problem';
 import { CHUNK_BYTES } from '#http/reading/limits/chunks';
-import { answerText, type TextAnswer } from '#http/text-answer';
+import { respondWithText, type TextResponse } from '#http/text-response';
 import { committedAt, problemOfOutcome } from '#master/appends/answer';
 import { isSuccess, receiptOf } from '#master/appends/receipt';
 import type { Outcome, OutcomeOf, UnitListener } from '#master/core/append';
@@ -25,13 +25,13 @@ const NDJSON = 'application/x-ndjson';
 /** Keeps the piece of an answer that waits for a slow client small. */
 const JOINED_LINES_MAX = 128;
 
-type Answer = Problem | Promise<TextAnswer<Buffer>>;
+type UnitResponse = Problem | Promise<TextResponse<Buffer>>;
 
 interface Ended {
   readonly count: number;
   readonly outcome: Outcome;
   /** Of a bulk append, formed at once: it is small, and describes the log of that moment. */
-  readonly answer?: Answer | undefined;
+  readonly response?: UnitResponse | undefined;
 }
 
 export class AppendResponse implements UnitListener {
@@ -53,7 +53,11 @@ export class AppendResponse implements UnitListener {
   }
 
   onOutcome(at: number, count: number, outcome: Outcome): void {
-    this.ended.set(at, { count, outcome, answer: this.units.lines.has(at) ? this.answerOf(at, outcome) : undefined });
+    this.ended.set(at, {
+      count,
+      outcome,
+      response: this.units.lines.has(at) ? this.responseOf(at, outcome) : undefined,
+    });
     if (this.isLine) this.epoch ??= this.master.reader.position().epoch;
     if (at === this.at) this.wake?.();
   }
@@ -68,7 +72,7 @@ export class AppendResponse implements UnitListener {
     return this.isLine ? this.sendLines(ctx) : this.sendWhole(ctx);
   }
 
-  private answerOf(at: number, outcome: Outcome): Answer {
+  private responseOf(at: number, outcome: Outcome): UnitResponse {
     const { units, master, isLine } = this;
     const lines = units.lines.get(at);
     if (!isSuccess(outcome)) return problemOfOutcome(outcome, committedAt(master), lines);
@@ -90,16 +94,17 @@ export class AppendResponse implements UnitListener {
 
   private async sendWhole(ctx: Context): Promise<void> {
     await this.untilNext();
-    const { outcome, answer = this.answerOf(0, outcome) } = this.ended.get(0) as Ended;
-    if ('kind' in answer) return sendProblem(ctx, answer);
-    answerText(ctx, await answer);
+    const { outcome, response = this.responseOf(0, outcome) } = this.ended.get(0) as Ended;
+    if ('kind' in response) return sendProblem(ctx, response);
+    respondWithText(ctx, await response);
     if (answered.hasSubscribers && outcome.outcome === 'acknowledged')
       answered.publish({ response: ctx.res, seq: outcome.seq } satisfies Answered);
   }
 
   private async sendLines(ctx: Context): Promise<void> {
     const text = await this.nextLines();
-    if (this.at === this.units.count) return answerText(ctx, { status: 200, headers: ['Content-Type', NDJSON], text });
+    if (this.at === this.units.count)
+      return respondWithText(ctx, { status: 200, headers: ['Content-Type', NDJSON], text });
     ctx.status = 200;
     // nginx would hold the first receipts back until the last line has ended.
     ctx.set({ 'Content-Type': NDJSON, 'X-Accel-Buffering': 'no' });
@@ -145,11 +150,11 @@ export class AppendResponse implements UnitListener {
     }
   }
 
-  private async linesOf(at: number, { count, outcome, answer: formed }: Ended): Promise<Buffer> {
+  private async linesOf(at: number, { count, outcome, response: formed }: Ended): Promise<Buffer> {
     if (outcome.outcome === 'unresolved' && count > 1) return Buffer.from(this.unresolvedLines(at, count, outcome));
-    const answer = formed ?? this.answerOf(at, outcome);
-    if ('kind' in answer) return Buffer.from(lineOf(answer).repeat(count));
-    const { text } = await answer;
+    const response = formed ?? this.responseOf(at, outcome);
+    if ('kind' in response) return Buffer.from(lineOf(response).repeat(count));
+    const { text } = await response;
     if (!formed && outcome.outcome === 'acknowledged' && this.master.reader.position().epoch !== this.epoch)
       throw new Error(`entry ${outcome.first} was acknowledged in an earlier epoch, and may have been replaced`);
     return text;
@@ -167,7 +172,7 @@ export class AppendResponse implements UnitListener {
 }
 
 function isRepeat(ended: Ended): ended is Ended & { readonly outcome: OutcomeOf<'acknowledged'> } {
-  return ended.answer === undefined && ended.outcome.outcome === 'acknowledged' && ended.outcome.repeated;
+  return ended.response === undefined && ended.outcome.outcome === 'acknowledged' && ended.outcome.repeated;
 }
 
 function lineOf(problem: Problem): string {

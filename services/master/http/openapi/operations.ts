@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { COMMON_OPERATIONS } from '#http/openapi/common-operations';
-import { answersJson, type Operations } from '#http/openapi/operation';
+import { jsonResponse, type Operations } from '#http/openapi/operation';
 import { READ_HEADERS, SEQ_PATH } from '#http/openapi/schemas';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
 import { READING_OPERATIONS } from '#http/reading/operations';
@@ -51,7 +51,7 @@ const APPENDING: Operations = {
     description: 'With `w` or `timeoutMs` it waits, as an append does.',
     path: SEQ_PATH,
     query: REPLICATION_QUERY,
-    answers: { 200: { ...answersJson('The nodes.', REPLICATION), headers: READ_HEADERS } },
+    responses: { 200: { ...jsonResponse('The nodes.', REPLICATION), headers: READ_HEADERS } },
     problems: [
       PROBLEM_KINDS.otherHistory,
       PROBLEM_KINDS.notFound,
@@ -67,7 +67,7 @@ const APPENDING: Operations = {
     description: 'Kept for the newest HISTORY_ENTRIES that this master received since it was elected.',
     path: SEQ_PATH,
     query: HOLDS_QUERY,
-    answers: { 200: { ...answersJson('The history.', HISTORY), headers: READ_HEADERS } },
+    responses: { 200: { ...jsonResponse('The history.', HISTORY), headers: READ_HEADERS } },
     problems: [
       PROBLEM_KINDS.notFound,
       PROBLEM_KINDS.trimmed,
@@ -82,7 +82,7 @@ const APPENDING: Operations = {
     description:
       'Deletes the entries below `before` on all nodes; 1 deletes none. Their ids are retained for deduplication, subject to ID_RETENTION. Answered once the trim is committed, and with `purge` once every member has removed the bytes.',
     body: { 'application/json': TRIM },
-    answers: { 200: answersJson('The first entry that is kept.', TRIMMED) },
+    responses: { 200: jsonResponse('The first entry that is kept.', TRIMMED) },
     problems: [PROBLEM_KINDS.notTrimmable, PROBLEM_KINDS.notPurged, ...BAD_BODY, ...REFUSALS],
   },
   'POST /log/upgrade': {
@@ -90,12 +90,12 @@ const APPENDING: Operations = {
     description:
       'Enables streams and crash-atomic bulk appends on a log of format 2. Irreversible: nodes of older releases can no longer follow the log. Idempotent.',
     body: { 'application/json': UPGRADE },
-    answers: { 200: answersJson('The upgrade is committed.', UPGRADE) },
+    responses: { 200: jsonResponse('The upgrade is committed.', UPGRADE) },
     problems: [PROBLEM_KINDS.notUpgradable, ...BAD_BODY, ...REFUSALS],
   },
   'GET /health': {
     summary: 'The state of the log, as this node sees it',
-    answers: { 200: answersJson('Returned in every state.', MASTER_HEALTH) },
+    responses: { 200: jsonResponse('Returned in every state.', MASTER_HEALTH) },
   },
 };
 
@@ -108,7 +108,7 @@ const LEASES: Operations = {
       'A lease tells standby consumers that an instance lives. It lasts 3.5 s, is advisory, and is kept only in the memory of the master.',
     path: LEASE_PATH,
     body: { 'application/json': LEASE },
-    answers: { 200: answersJson('Whether the holder has the lease.', z.strictObject({ granted: z.boolean() })) },
+    responses: { 200: jsonResponse('Whether the holder has the lease.', z.strictObject({ granted: z.boolean() })) },
     problems: [PROBLEM_KINDS.notMaster, ...BAD_BODY, ...REFUSALS],
   },
   'DELETE /leases/:name': {
@@ -116,7 +116,7 @@ const LEASES: Operations = {
     description: "Another holder's lease is not affected.",
     path: LEASE_PATH,
     query: RELEASE_QUERY,
-    answers: { 200: answersJson('Whether the holder had the lease.', z.strictObject({ released: z.boolean() })) },
+    responses: { 200: jsonResponse('Whether the holder had the lease.', z.strictObject({ released: z.boolean() })) },
     problems: [PROBLEM_KINDS.notMaster, ...REFUSALS],
   },
 };
@@ -124,34 +124,34 @@ const LEASES: Operations = {
 const MEMBERS: Operations = {
   'GET /members': {
     summary: 'All members',
-    answers: { 200: answersJson('The members.', z.array(MEMBER)) },
+    responses: { 200: jsonResponse('The members.', z.array(MEMBER)) },
     problems: [PROBLEM_KINDS.notMaster],
   },
   'GET /members/what-if': {
     summary: 'Predict the effect of losing nodes',
     description: 'As if they were lost now, disks included. Computed from the voters and their positions.',
     query: WHAT_IF_QUERY,
-    answers: { 200: answersJson('The predicted effect.', WHAT_IF) },
+    responses: { 200: jsonResponse('The predicted effect.', WHAT_IF) },
     problems: [PROBLEM_KINDS.notMaster, ...REFUSALS],
   },
   'GET /members/:id': {
     summary: 'One member',
     path: ID_PATH,
-    answers: { 200: answersJson('The member.', MEMBER) },
+    responses: { 200: jsonResponse('The member.', MEMBER) },
     problems: [PROBLEM_KINDS.notFound, PROBLEM_KINDS.notMaster],
   },
   'DELETE /members/:id': {
     summary: 'Remove a member permanently',
     path: ID_PATH,
-    answers: { 204: { description: 'The change is committed.' } },
+    responses: { 204: { description: 'The change is committed.' } },
     problems: [PROBLEM_KINDS.notFound, PROBLEM_KINDS.ownNode, PROBLEM_KINDS.superseded, ...REFUSALS],
   },
   'POST /members': {
     summary: 'Add a member, or re-add a removed one',
     body: { 'application/json': ADMIT },
-    answers: {
-      200: answersJson('It is a member already.', MEMBER),
-      201: { ...answersJson('The change is committed.', MEMBER), headers: { Location: 'The path of the member.' } },
+    responses: {
+      200: jsonResponse('It is a member already.', MEMBER),
+      201: { ...jsonResponse('The change is committed.', MEMBER), headers: { Location: 'The path of the member.' } },
     },
     problems: [PROBLEM_KINDS.ownNode, PROBLEM_KINDS.superseded, ...BAD_BODY, ...REFUSALS],
   },
@@ -160,7 +160,7 @@ const MEMBERS: Operations = {
     description:
       'To the node that the body names, or without a body to the most up-to-date one. Naming the master itself changes nothing.',
     body: { 'application/json': TRANSFER },
-    answers: { 200: answersJson('The new master.', z.strictObject({ master: z.string(), url: z.string() })) },
+    responses: { 200: jsonResponse('The new master.', z.strictObject({ master: z.string(), url: z.string() })) },
     problems: [PROBLEM_KINDS.noSuccessor, ...BAD_BODY, ...REFUSALS],
   },
 };
@@ -170,17 +170,17 @@ function forcing(logName: string): Operations {
     'GET /members/force': {
       summary: 'Preview a forced reconfiguration',
       description: 'Changes nothing.',
-      answers: {
-        200: answersJson('The log that it would continue from, and the entries that would be lost.', FORCE_PLANS),
+      responses: {
+        200: jsonResponse('The log that it would continue from, and the entries that would be lost.', FORCE_PLANS),
       },
     },
     'POST /members/force': {
       summary: 'Force a new configuration after a permanent loss of quorum',
       description: 'The last resort: entries that only the lost nodes had are lost.',
       body: { 'application/json': forceBody(logName) },
-      answers: {
-        200: answersJson('With `dryRun`: the preview.', FORCE_PLANS),
-        202: answersJson('The forced reconfiguration has started.', FORCED),
+      responses: {
+        200: jsonResponse('With `dryRun`: the preview.', FORCE_PLANS),
+        202: jsonResponse('The forced reconfiguration has started.', FORCED),
       },
       problems: [
         PROBLEM_KINDS.notYet,

@@ -7,7 +7,7 @@ import type { z } from 'zod';
 import { permitRead } from '#http/grants/permit';
 import { invalidRequest, PROBLEM_KINDS, ProblemError } from '#http/problem';
 import { parseQuery, queryIn, readsQuery } from '#http/query';
-import { JSON_CONTENT_TYPE } from '#http/text-answer';
+import { JSON_CONTENT_TYPE } from '#http/text-response';
 import { tokenAt, tokenText } from '#protocol/resume-token';
 import type { Slices } from '../filters/slices';
 import { positionHeaders, setFilterCount, setHeaders } from '../headers';

@@ -37,7 +37,7 @@ async function serve(log: LogLines, token: string | null = null): Promise<HttpSe
       router,
       stopping,
       http: { tokens: apiToken(token), bodyBytesMax: 1000 },
-      onAnswer: ({ req, res }) => req.once('end', () => answeredAtEndOfBody.push(res.headersSent)),
+      onResponse: ({ req, res }) => req.once('end', () => answeredAtEndOfBody.push(res.headersSent)),
     });
   });
 }

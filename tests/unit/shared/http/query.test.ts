@@ -3,7 +3,7 @@ import pino from 'pino';
 import { createSecondaryApp } from '#secondary/http/app';
 import { FakeMaster } from '#tests/support/fakes/master';
 import { FakeSecondary } from '#tests/support/fakes/secondary';
-import { type Answer, HttpService } from '#tests/support/http/http-service';
+import { type HttpResponse, HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
 
 let master: FakeMaster;
@@ -24,7 +24,7 @@ beforeEach(async () => {
 });
 afterEach(() => Promise.all(Object.values(services).map((service) => service.stop())));
 
-const faults = (answer: Answer) => answer.json().errors as { path: string; message: string }[];
+const faults = (answer: HttpResponse) => answer.json().errors as { path: string; message: string }[];
 
 test.each([
   ['master', 'GET', '/messages'],

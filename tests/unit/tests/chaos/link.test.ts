@@ -27,7 +27,7 @@ beforeEach(async () => {
 });
 afterEach(() => link.close());
 
-function rawAnswer(fate: Fate) {
+function rawResponse(fate: Fate) {
   nextFate = () => fate;
   const socket = connect(Number(new URL(link.url).port), '127.0.0.1');
   socket.write('GET / HTTP/1.1\r\nHost: node\r\n\r\n');
@@ -35,15 +35,16 @@ function rawAnswer(fate: Fate) {
 }
 
 it('cuts an answer at any byte, after the node has served the request', async () => {
-  const whole = await rawAnswer({});
+  const whole = await rawResponse({});
   expect(whole).toContain(BODY);
-  for (let cutAt = 0; cutAt < whole.length; cutAt += 1) expect(await rawAnswer({ cutAt })).toBe(whole.slice(0, cutAt));
+  for (let cutAt = 0; cutAt < whole.length; cutAt += 1)
+    expect(await rawResponse({ cutAt })).toBe(whole.slice(0, cutAt));
   expect(served).toHaveLength(whole.length + 1);
   expect(link.counts).toMatchObject({ lost: 1, cut: whole.length - 1 });
 });
 
 it('an unframed answer that is cut looks complete', async () => {
-  const cutAt = (await rawAnswer({ isUnframed: true })).indexOf(BODY) + 1;
+  const cutAt = (await rawResponse({ isUnframed: true })).indexOf(BODY) + 1;
   nextFate = () => ({ isUnframed: true, cutAt });
   expect(await ask(link.url, { path: '/' })).toMatchObject({ status: 200, text: 'one\n' });
 });

@@ -16,7 +16,7 @@ import { MemoryLogStore } from '#storage/memory';
 import { appendUnit } from '#tests/support/append-unit';
 import { eventually } from '#tests/support/eventually';
 import { collectGarbage } from '#tests/support/garbage';
-import type { Answer, HttpService } from '#tests/support/http/http-service';
+import type { HttpResponse, HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
 import { countingTurns, mostInOneTurn } from '#tests/support/slices';
 
@@ -116,12 +116,12 @@ afterEach(async () => {
   sizes = { known: Number.MAX_SAFE_INTEGER, taken: Number.MAX_SAFE_INTEGER };
 });
 
-const post = (lines: readonly unknown[] | string, query = ''): Promise<Answer> => {
+const post = (lines: readonly unknown[] | string, query = ''): Promise<HttpResponse> => {
   const body = typeof lines === 'string' ? lines : lines.map((line) => JSON.stringify(line)).join('\n');
   return service.ask({ method: 'POST', path: `/messages?atomic=false${query}`, headers: NDJSON, body });
 };
 
-const linesOf = ({ text }: Answer) =>
+const linesOf = ({ text }: HttpResponse) =>
   text
     .split('\n')
     .slice(0, -1)
@@ -307,7 +307,7 @@ describe('a line of a request with atomic=false', () => {
     await eventually('the first is there', () => expect(texts.join('')).toMatch(/^\{"seq":1,.*\}\n$/));
     node.release();
     await ended;
-    const [, b, c] = linesOf({ text: texts.join('') } as Answer);
+    const [, b, c] = linesOf({ text: texts.join('') } as HttpResponse);
     expect(b).toMatchObject({ status: 503, type: '/problems/shutting-down', stored: 'unknown', seq: 2, id: 'b' });
     expect(c).toMatchObject({ status: 201, seq: 3 });
   });
@@ -345,7 +345,7 @@ describe('a line of a request with atomic=false', () => {
     await eventually('the first is there', () => expect(texts).not.toEqual([]));
     depose();
     await ended;
-    const [, b, c] = linesOf({ text: texts.join('') } as Answer);
+    const [, b, c] = linesOf({ text: texts.join('') } as HttpResponse);
     expect(b).toMatchObject({ status: 503, type: '/problems/deposed', stored: 'unknown', seq: 2 });
     expect(c).toMatchObject({ status: 503, type: '/problems/deposed', stored: 'unknown', seq: 3 });
   });

@@ -92,7 +92,9 @@ describe('requests are counted', () => {
     });
     const onAnswer = page.requests.count.bind(page.requests);
     const logger = pino({ level: 'silent' });
-    service = await HttpService.start(({ stopping }) => createHttpApp({ logger, router, stopping, onAnswer }));
+    service = await HttpService.start(({ stopping }) =>
+      createHttpApp({ logger, router, stopping, onResponse: onAnswer }),
+    );
   });
   afterEach(() => service.stop());
 

@@ -136,8 +136,8 @@ describe('what a later release may answer', () => {
   ])('%s fits the document, but fails the tests of this release', (_, value, fault) => {
     const [json] = partsWith('application/json', description.document.paths['/']);
     expect(fits((json?.['application/json'] as Json | undefined)?.schema, value)).toBe(true);
-    const answer = { status: 200, headers: { 'content-type': 'application/json' }, text: JSON.stringify(value) };
-    expect(() => description.check({ path: '/' }, answer)).toThrow(fault);
+    const response = { status: 200, headers: { 'content-type': 'application/json' }, text: JSON.stringify(value) };
+    expect(() => description.check({ path: '/' }, response)).toThrow(fault);
   });
 
   test('another title and nested member fit a problem, but another type does not', () => {

@@ -3,7 +3,7 @@ import Router from '@koa/router';
 import { createHttpApp } from '#http/app';
 import { addReadingRoutes } from '#http/reading/routes';
 import { FakeLogReader } from '#tests/support/fakes/log-reader';
-import { type Answer, HttpService, LogLines } from '#tests/support/http/http-service';
+import { type HttpResponse, HttpService, LogLines } from '#tests/support/http/http-service';
 
 describe('reading the log', () => {
   let reader: FakeLogReader;
@@ -22,7 +22,7 @@ describe('reading the log', () => {
   afterEach(() => service.stop());
 
   const get = (path: string, headers = {}) => service.ask({ path, headers });
-  const seqs = (answer: Answer) => (JSON.parse(answer.text) as { seq: number }[]).map(({ seq }) => seq);
+  const seqs = (answer: HttpResponse) => (JSON.parse(answer.text) as { seq: number }[]).map(({ seq }) => seq);
 
   it('an empty log is an empty array', async () => {
     const answer = await get('/messages');

@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib';
 import type { Outcome, UnitRun } from '#master/core/append';
 import { BULK_LINES_MAX } from '#master/http/append/bulk-request';
 import { FakeMaster } from '#tests/support/fakes/master';
-import type { Answer, HttpService } from '#tests/support/http/http-service';
+import type { HttpResponse, HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
 
 const MESSAGE_BYTES_MAX = 1_000;
@@ -32,12 +32,12 @@ beforeEach(async () => {
 });
 afterEach(() => service.stop());
 
-const post = (body: string | Buffer, query = '', headers: Record<string, string> = {}): Promise<Answer> =>
+const post = (body: string | Buffer, query = '', headers: Record<string, string> = {}): Promise<HttpResponse> =>
   service.ask({ method: 'POST', path: `/messages${query}`, headers: { 'Content-Type': NDJSON, ...headers }, body });
 
 const entriesSeen = () => master.bulks.flatMap(({ entries }) => entries);
 
-function expectRefused(answer: Answer, status: number, name: string): void {
+function expectRefused(answer: HttpResponse, status: number, name: string): void {
   expect(answer.json()).toMatchObject({ type: `/problems/${name}`, status, stored: false });
   expect(answer.status).toBe(status);
   expect(master.bulks).toEqual([]);

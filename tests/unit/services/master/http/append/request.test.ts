@@ -1,5 +1,5 @@
 import { FakeMaster } from '#tests/support/fakes/master';
-import type { Answer, HttpService } from '#tests/support/http/http-service';
+import type { HttpResponse, HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
 
 const MESSAGE_BYTES_MAX = 300 * 1024;
@@ -19,9 +19,9 @@ beforeEach(async () => {
 });
 afterEach(() => service.stop());
 
-const paths = (answer: Answer) => (answer.json().errors as { path: string }[]).map(({ path }) => path).sort();
+const paths = (answer: HttpResponse) => (answer.json().errors as { path: string }[]).map(({ path }) => path).sort();
 
-function expectRefused(answer: Answer, status: number, name: string): void {
+function expectRefused(answer: HttpResponse, status: number, name: string): void {
   expect(answer.json()).toMatchObject({ type: `/problems/${name}`, status, stored: false });
   expect(answer.status).toBe(status);
   expect(answer.headers['content-type']).toBe('application/problem+json');

@@ -9,7 +9,7 @@ import { BULK_LINES_MAX } from '#master/http/append/bulk-request';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { eventually } from '#tests/support/eventually';
 import { FakeMaster } from '#tests/support/fakes/master';
-import { type Answer, HttpService, LogLines } from '#tests/support/http/http-service';
+import { type HttpResponse, HttpService, LogLines } from '#tests/support/http/http-service';
 
 const BODY_BYTES_MAX = 2 ** 22;
 const NDJSON = { 'Content-Type': 'application/x-ndjson' };
@@ -55,10 +55,14 @@ beforeEach(async () => {
 });
 afterEach(() => service.stop());
 
-const post = (body: string | Buffer, query = '?atomic=false', headers: Record<string, string> = {}): Promise<Answer> =>
+const post = (
+  body: string | Buffer,
+  query = '?atomic=false',
+  headers: Record<string, string> = {},
+): Promise<HttpResponse> =>
   service.ask({ method: 'POST', path: `/messages${query}`, headers: { ...NDJSON, ...headers }, body });
 
-const statusesOf = ({ text }: Answer) =>
+const statusesOf = ({ text }: HttpResponse) =>
   text
     .split('\n')
     .slice(0, -1)

@@ -1,5 +1,5 @@
 /**
- * Sends an answer whose body is a text. A handler leaves it with `answerText`; the app writes it
+ * Sends an answer whose body is a text. A handler leaves it with `respondWithText`; the app writes it
  * once the handler is done.
  *
  * Headers that are set one by one, and Koa's handling of bodies, cost some 15 % of the CPU time of a
@@ -12,7 +12,7 @@ import type { Context } from 'koa';
 export const JSON_CONTENT_TYPE = 'application/json; charset=utf-8';
 
 /** An answer with a text as its body; the length is added. */
-export interface TextAnswer<Text = string> {
+export interface TextResponse<Text = string> {
   readonly status: number;
   /** Names and values in turn. */
   readonly headers: readonly string[];
@@ -21,13 +21,13 @@ export interface TextAnswer<Text = string> {
 }
 
 /** Leaves the answer to a request; a second one replaces the first. */
-export function answerText(ctx: Context, answer: TextAnswer<string | Buffer>): void {
-  ctx.state.answer = answer;
+export function respondWithText(ctx: Context, response: TextResponse<string | Buffer>): void {
+  ctx.state.response = response;
 }
 
 /** The answer that was left; undefined for none. */
-export function textAnswerOf(ctx: Context): TextAnswer<string | Buffer> | undefined {
-  return ctx.state.answer as TextAnswer<string | Buffer> | undefined;
+export function textResponseOf(ctx: Context): TextResponse<string | Buffer> | undefined {
+  return ctx.state.response as TextResponse<string | Buffer> | undefined;
 }
 
 /**
@@ -36,7 +36,7 @@ export function textAnswerOf(ctx: Context): TextAnswer<string | Buffer> | undefi
  */
 export function writeText(
   ctx: Context,
-  { status, headers, text }: TextAnswer<string | Buffer>,
+  { status, headers, text }: TextResponse<string | Buffer>,
   requestId: string,
   common: readonly string[],
 ): void {

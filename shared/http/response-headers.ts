@@ -28,7 +28,7 @@ const PREFLIGHT_VALID_S = '7200';
 export const ANY_ORIGIN = '*';
 
 /** Knows the headers for each origin. */
-export class AnswerHeaders {
+export class ResponseHeaders {
   private readonly ofPages: ReadonlyMap<string, Headers>;
   private readonly others: Headers;
 
