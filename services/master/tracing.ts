@@ -16,7 +16,7 @@ import { registeredTracer, startGroupSpan } from '#node/tracing/spans';
 import { StoredGroups } from '#node/tracing/stored-groups';
 import { parseTraceHeaders } from '#node/tracing/traceparent';
 import type { LogRecord } from '#protocol/record';
-import type { Answer, Append, MasterEffect, MasterEvent } from './core/events';
+import type { Append, AppendAnswer, MasterEffect, MasterEvent } from './core/events';
 import type { Publish } from './core/leadership/publish-window';
 import type { MasterView } from './core/view';
 
@@ -40,7 +40,7 @@ interface OpenAppend {
 }
 
 /** Outcomes that a client gets as a status of 500 or above. */
-const FAILURES: ReadonlySet<Answer['outcome']> = new Set(['refused', 'unresolved', 'unreadable']);
+const FAILURES: ReadonlySet<AppendAnswer['outcome']> = new Set(['refused', 'unresolved', 'unreadable']);
 
 export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
   private readonly requests = new TracedRequests();
@@ -113,7 +113,7 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
   }
 
   /** @param answer null: the client has left */
-  private endAppend(request: number, answer: Answer | null): void {
+  private endAppend(request: number, answer: AppendAnswer | null): void {
     const span = this.appends.get(request)?.span;
     this.appends.delete(request);
     span?.setAttribute('rlog.outcome', answer?.outcome ?? 'client-left');

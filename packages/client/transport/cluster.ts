@@ -31,7 +31,7 @@ export interface Search {
 
 export type Need = 'any' | 'master' | Search;
 
-interface Answer {
+interface NodeAnswer {
   /** Null: the request failed. */
   readonly state: NodeState | null;
   readonly askedAt: number;
@@ -68,7 +68,7 @@ export function isMaster({ role, stale }: NodeState): boolean {
 export class Cluster {
   /** `urls`, and at most one other: a master that a node has named. */
   private line: readonly string[];
-  private readonly rows = new Map<string, Partial<Record<Subject | 'stale', Answer>>>();
+  private readonly rows = new Map<string, Partial<Record<Subject | 'stale', NodeAnswer>>>();
   /** An address has a silence from the moment that a probe is sent to it, until it answers. */
   private readonly silences = new Map<string, Silence>();
   private readonly roles = new Map<string, string>();

@@ -16,7 +16,7 @@
  * It knows nothing of how the machines work: it reads disks, positions and what goes out. What is
  * left of this when a run is not promised any more is in guarantee-ledger.ts.
  */
-import type { Answer, MasterEffect, MasterEvent, TrimLog } from '#master/core/events';
+import type { AppendAnswer, MasterEffect, MasterEvent, TrimLog } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
 import type { HardState } from '#protocol/hard-state';
 import { type Identity, isPrefixOf } from '#protocol/identity';
@@ -407,7 +407,7 @@ export class LogChecker implements Watcher {
       throw new Violation('transfer', `${to} takes over, and never held record ${index}`);
   }
 
-  private checkStored({ node, platter }: DiskModel, answer: Extract<Answer, { outcome: 'unresolved' }>): void {
+  private checkStored({ node, platter }: DiskModel, answer: Extract<AppendAnswer, { outcome: 'unresolved' }>): void {
     const { seq, id, stored } = answer;
     if (stored === true && !platter.some((record) => record.id === id && record.seq === seq))
       throw new Violation('S3', `${node} says that ${id} is stored as ${seq}, and does not have it`);

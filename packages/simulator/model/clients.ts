@@ -7,7 +7,7 @@
  * linearizable reads are asked of any master, which may have been replaced and not know it.
  */
 import { isUnmetCondition } from '#master/core/append';
-import type { Answer } from '#master/core/events';
+import type { AppendAnswer } from '#master/core/events';
 import { generatedId, type NewEntry } from '#protocol/entry';
 import { majority, type WriteConcern } from '#protocol/write-concern';
 import type { SeededRandom } from '#simulator/seeded-random';
@@ -235,7 +235,7 @@ export class Clients {
     }
     const taken = [...attempts];
     const check = this.rejectionCheck(first);
-    const onOutcome = (answer: Answer): void => {
+    const onOutcome = (answer: AppendAnswer): void => {
       check(answer);
       for (const [at, attempt] of taken.entries())
         if (this.open.delete(attempt)) this.take(attempt, answerOf(answer, at, taken.length), timeoutMs);
@@ -250,7 +250,7 @@ export class Clients {
   }
 
   /** An unmet condition is a linearizable read that begins now. */
-  private rejectionCheck({ operation, process }: Attempt): (answer: Answer) => void {
+  private rejectionCheck({ operation, process }: Attempt): (answer: AppendAnswer) => void {
     const { view } = process.machine;
     const { commit, truncations } = view;
     const isUpgraded = view.outline.formatIndex !== null;
@@ -284,7 +284,7 @@ export class Clients {
     }
   }
 
-  private take(attempt: Attempt, answer: Answer, timeoutMs: number | null): void {
+  private take(attempt: Attempt, answer: AppendAnswer, timeoutMs: number | null): void {
     const { operation, process } = attempt;
     switch (answer.outcome) {
       case 'acknowledged': {
@@ -368,7 +368,7 @@ function entriesOf({ operation: { texts, lines }, ids }: Attempt): NewEntry[] {
 }
 
 /** What an answer to `count` appends says to the one at `at`. */
-function answerOf(answer: Answer, at: number, count: number): Answer {
+function answerOf(answer: AppendAnswer, at: number, count: number): AppendAnswer {
   if (answer.outcome !== 'acknowledged') return answer;
   return { ...answer, first: answer.first + at, seq: answer.seq - count + 1 + at };
 }

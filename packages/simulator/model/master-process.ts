@@ -4,7 +4,16 @@
  */
 
 import type { ForcePlan } from '#master/core/election/force';
-import type { Answer, MasterEffect, MasterEvent, ReadIndex, Reply, Trim, TrimWay, Upgrade } from '#master/core/events';
+import type {
+  AppendAnswer,
+  MasterEffect,
+  MasterEvent,
+  ReadIndex,
+  Reply,
+  Trim,
+  TrimWay,
+  Upgrade,
+} from '#master/core/events';
 import type { MasterMachine } from '#master/core/master';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import type { NewEntry } from '#protocol/entry';
@@ -48,7 +57,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
   /** The name under which the lock was taken last. */
   private lock = REPLIES;
   private lockedOut = false;
-  private readonly listeners = new Map<number, (answer: Answer, request: number) => void>();
+  private readonly listeners = new Map<number, (answer: AppendAnswer, request: number) => void>();
   /** Of the append that is being dispatched. */
   private took: ((count: number) => void) | undefined;
   private readonly replies = new Map<number, (reply: never) => void>();
@@ -84,7 +93,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /** A client's request; returns its number at this process, by which the client may give up. */
-  append(ask: Ask, onOutcome: (answer: Answer, request: number) => void, took?: (count: number) => void): number {
+  append(ask: Ask, onOutcome: (answer: AppendAnswer, request: number) => void, took?: (count: number) => void): number {
     const request = this.world.nextRequest();
     this.listeners.set(request, onOutcome);
     this.took = took;
@@ -131,7 +140,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /** As `append` with w=1, but the caller flushes. */
-  appendHeld(message: string, holds: boolean, onOutcome: (answer: Answer, request: number) => void): number {
+  appendHeld(message: string, holds: boolean, onOutcome: (answer: AppendAnswer, request: number) => void): number {
     const request = this.world.nextRequest();
     this.listeners.set(request, onOutcome);
     const entries = [{ message, id: null }];
@@ -411,7 +420,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
     this.soon(() => this.dispatch({ type: 'loaded', request, records: early ?? read() }));
   }
 
-  private answer(request: number, answer: Answer): void {
+  private answer(request: number, answer: AppendAnswer): void {
     const onOutcome = this.listeners.get(request);
     this.listeners.delete(request);
     if (onOutcome !== undefined) onOutcome(answer, request);

@@ -188,7 +188,7 @@ export type MasterEvent =
 export type EventOf<Type extends MasterEvent['type']> = Extract<MasterEvent, { readonly type: Type }>;
 
 /** The answer to an append, or to a wait for a write concern. */
-export type Answer =
+export type AppendAnswer =
   | Outcome
   /** Nothing was appended: the store cannot tell whether an id is known, its text, or a stream's version. */
   | { readonly outcome: 'unreadable' }
@@ -292,7 +292,7 @@ export type MasterEffect =
   | { readonly do: 'yield'; readonly isOutnumbered: boolean }
   /** Ask the broker whether this process still has the lock; `lockConfirmed` reports that it has, with this `round`. */
   | { readonly do: 'confirmLock'; readonly round?: number }
-  | { readonly do: 'answer'; readonly request: number; readonly answer: Answer }
+  | { readonly do: 'answer'; readonly request: number; readonly answer: AppendAnswer }
   /** Asks for a `flush` after this time, which is shorter than a tick. Replaces an earlier request. */
   | { readonly do: 'wake'; readonly afterMs: number }
   /** A `separate` append stands for its first `count` entries only. In its first step, before any answer. */

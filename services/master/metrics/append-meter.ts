@@ -6,7 +6,7 @@
 import type { Series } from '#node/metrics/catalogue';
 import { Distribution, DURATIONS_S } from '#process/distribution';
 import type { WriteConcern } from '#protocol/write-concern';
-import type { Answer } from '../core/events';
+import type { AppendAnswer } from '../core/events';
 
 /**
  * Clients may ask for any number of nodes. Above this one, which few logs have, the numbers share a
@@ -43,7 +43,7 @@ export class AppendMeter {
   }
 
   /** The appends have their answer. */
-  ended({ writeConcern, startedAt, count }: MeasuredAppends, answer: Answer): void {
+  ended({ writeConcern, startedAt, count }: MeasuredAppends, answer: AppendAnswer): void {
     const { outcomes, durations } = this.concernOf(writeConcern);
     const outcome = nameOf(answer);
     outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + count);
@@ -81,7 +81,7 @@ export class AppendMeter {
 }
 
 /** The name of the problem where the outcome has one. */
-function nameOf(answer: Answer): string {
+function nameOf(answer: AppendAnswer): string {
   if ('problem' in answer) return answer.problem;
   return answer.outcome === 'acknowledged' && answer.repeated ? 'repeated' : answer.outcome;
 }

@@ -1,7 +1,7 @@
 /** Derives the master's `replication.*` lines from the steps of its core, which knows nothing of them. */
 import type { StepObserver } from '#node/driver';
 import { type ReplicationLog, seqsOf } from '#node/replication-log';
-import type { Answer, MasterEffect, MasterEvent } from '../core/events';
+import type { AppendAnswer, MasterEffect, MasterEvent } from '../core/events';
 import type { MasterView } from '../core/view';
 
 export class MasterLines implements StepObserver<MasterEvent, MasterEffect> {
@@ -37,7 +37,7 @@ export class MasterLines implements StepObserver<MasterEvent, MasterEffect> {
     else this.acked.set(peer, seq);
   }
 
-  private noteAnswer(answer: Answer): void {
+  private noteAnswer(answer: AppendAnswer): void {
     const failure =
       answer.outcome === 'acknowledged' ? {} : { outcome: 'problem' in answer ? answer.problem : answer.outcome };
     if (!('acks' in answer)) return this.log.write('replication.answered', null, failure);

@@ -3,7 +3,7 @@ import type { WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
 import type { ConcernRequest, Outcome, UnitListener, UnitRun } from '../core/append';
-import type { Answer, MasterEffect } from '../core/events';
+import type { AppendAnswer, MasterEffect } from '../core/events';
 import type { Situation } from '../core/refusals';
 import { entryMessageBytes } from '../core/size-limit';
 import type { AppendMeter } from '../metrics/append-meter';
@@ -79,7 +79,7 @@ export class AppendRequests {
   }
 
   /** The core's answer to a request. */
-  answer(request: number, answer: Answer): void {
+  answer(request: number, answer: AppendAnswer): void {
     const { lookups, situation } = this.options;
     const refusal = answer.outcome === 'unreadable' ? lookups.refusalOfLoss(situation()) : null;
     this.waiting.answer(request, refusal ?? answer);

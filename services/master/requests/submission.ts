@@ -6,7 +6,7 @@
 import type { WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
 import type { Outcome, Refused, RequestOrder, UnitListener, UnitRun } from '../core/append';
-import type { Answer } from '../core/events';
+import type { AppendAnswer } from '../core/events';
 import type { MasterTracing } from '../tracing';
 import type { AppendEvents, AppendEventsOptions } from './append-events';
 import { costOf, type Scheduler, type Task, TURN_COST_MAX } from './scheduler';
@@ -120,7 +120,7 @@ export class Submission {
     return this.parts.waiting.add(request, params, (answer, taken) => this.tell(at, taken, answer));
   }
 
-  private tell(at: number, count: number, answer: Answer): void {
+  private tell(at: number, count: number, answer: AppendAnswer): void {
     const { listener } = this;
     if (answer.outcome === 'unreadable') return listener.failed(this.parts.lookups.failure);
     if (answer.outcome !== 'refused' || this.isOrdered) return listener.onOutcome(at, count, answer as Outcome);

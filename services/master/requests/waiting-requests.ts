@@ -2,7 +2,7 @@
 import { WAIT_MS_MAX } from '#http/wait-signal';
 import type { WriteConcern } from '#protocol/write-concern';
 import type { Outcome } from '../core/append';
-import type { Answer, MasterEvent } from '../core/events';
+import type { AppendAnswer, MasterEvent } from '../core/events';
 import type { AppendMeter, MeasuredAppends } from '../metrics/append-meter';
 
 /** What a request resolves to when its client has gone; nobody reads it. */
@@ -28,7 +28,7 @@ export interface Wait {
 
 interface WaitingRequest extends MeasuredAppends {
   count: number;
-  readonly tell: (answer: Answer, count: number) => void;
+  readonly tell: (answer: AppendAnswer, count: number) => void;
   readonly timer: NodeJS.Timeout | undefined;
 }
 
@@ -71,7 +71,7 @@ export class WaitingRequests {
     return this.waiting.has(request);
   }
 
-  answer(request: number, answer: Answer): void {
+  answer(request: number, answer: AppendAnswer): void {
     const waiting = this.waiting.get(request);
     if (waiting === undefined) return;
     this.waiting.delete(request);

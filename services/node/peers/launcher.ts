@@ -15,7 +15,7 @@ const askByHttp = askNodesWith(null);
 export const NODE_ACTIONS = ['stop', 'start', 'pause', 'resume'] as const;
 export type NodeAction = (typeof NODE_ACTIONS)[number];
 
-type Answer = { readonly node: LaunchedNode } | { readonly problem: Problem };
+type LauncherAnswer = { readonly node: LaunchedNode } | { readonly problem: Problem };
 
 export class Launcher {
   private readonly origin: string;
@@ -39,7 +39,7 @@ export class Launcher {
   }
 
   /** Resolves when it is done, or with why it is not. */
-  async turn(node: string, to: NodeAction): Promise<Answer> {
+  async turn(node: string, to: NodeAction): Promise<LauncherAnswer> {
     try {
       const { status, body } = await this.ask(`/nodes/${encodeURIComponent(node)}/${to}`, 'POST');
       const { id, state, detail } = body as LaunchedNode & { readonly detail?: string };

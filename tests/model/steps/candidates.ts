@@ -2,7 +2,7 @@
  * A master without a reign: it begins a log, takes one that it hears of, wins the votes, is forced,
  * or finds that its store was set back.
  */
-import type { Answer } from '#master/core/election/bootstrap';
+import type { VoterAnswer } from '#master/core/election/bootstrap';
 import type { HeardLogs } from '#master/core/election/heard-logs';
 import { branchesBetween, extendsLog, type Identity, isPrefixOf, longerOf } from '#protocol/identity';
 import { isAtLeastAsUpToDate } from '#protocol/log/outline';
@@ -86,7 +86,7 @@ export class Candidates {
       (how === 'untold' && !setup.most.brokerUntold)
     )
       return null;
-    const answered = new Map<string, Answer>();
+    const answered = new Map<string, VoterAnswer>();
     for (const each of heard) {
       const holdsLog = identityOf(node(state, each)) !== null;
       answered.set(names[each] ?? '', { holdsLog, inMemory: setup.inMemory });

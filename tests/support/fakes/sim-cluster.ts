@@ -6,7 +6,7 @@
  */
 
 import type { ForcePlan } from '#master/core/election/force';
-import type { Answer, MasterEvent } from '#master/core/events';
+import type { AppendAnswer, MasterEvent } from '#master/core/events';
 import type { MasterMachine } from '#master/core/master';
 import type { NewEntry } from '#protocol/entry';
 import { entryOf, type LogRecord } from '#protocol/record';
@@ -59,7 +59,7 @@ export class SimCluster {
   readonly random: SeededRandom;
   readonly world: World;
   readonly faults: Faults;
-  readonly answers = new Map<number, Answer>();
+  readonly answers = new Map<number, AppendAnswer>();
   /** Nodes whose next stores fail for want of room. */
   readonly fullDisks = {
     add: (node: string) => {

@@ -2,13 +2,13 @@
 
 import type { AppendOutcome, AppendRequest } from '#console/model/source';
 import { versionConflict } from '#console/model/version-conflict';
-import type { Answer } from '#master/core/events';
+import type { AppendAnswer } from '#master/core/events';
 import { nodeLabel } from '#protocol/node-label';
 
 type Failed = Exclude<AppendOutcome, { status: 'acknowledged' }>;
 
 /** @param elapsedMs since the client asked */
-export function endingOf(request: AppendRequest, answer: Answer, elapsedMs: number): AppendOutcome {
+export function endingOf(request: AppendRequest, answer: AppendAnswer, elapsedMs: number): AppendOutcome {
   const refused = (detail: string, stored: Failed['stored'] = false): Failed => {
     return { status: 'refused', seq: null, detail, stored, elapsedMs };
   };
@@ -56,7 +56,7 @@ function unresolved({
   problem,
   w,
   acks,
-}: Extract<Answer, { outcome: 'unresolved' }>): Pick<Failed, 'status' | 'detail'> {
+}: Extract<AppendAnswer, { outcome: 'unresolved' }>): Pick<Failed, 'status' | 'detail'> {
   const held = `w=${w} was not met: ${acks.length === 0 ? 'no node is' : `${acks.map(nodeLabel).join(', ')} ${acks.length === 1 ? 'is' : 'are'}`} known to hold the entry.`;
   if (problem === 'write-concern-timeout') return { status: 'timeout', detail: `${held} It stays in the log.` };
   if (problem === 'trimmed') return { status: 'timeout', detail: `${held} It was trimmed meanwhile.` };

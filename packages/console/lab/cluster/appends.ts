@@ -5,7 +5,7 @@
 
 import type { AppendOutcome } from '#console/model/source';
 import type { AnsweredAppends } from '#console/model/view';
-import type { Answer } from '#master/core/events';
+import type { AppendAnswer } from '#master/core/events';
 import { fieldFaults } from '#protocol/entry';
 import { capitalLabel } from '#protocol/node-label';
 import type { MasterProcess } from '#simulator/model/master-process';
@@ -125,7 +125,7 @@ export class Appends {
     });
   }
 
-  private answer({ append, process, beganAt }: Open, answer: Answer): void {
+  private answer({ append, process, beganAt }: Open, answer: AppendAnswer): void {
     const elapsedMs = this.world.now - beganAt;
     if (answer.outcome === 'acknowledged') this.counts.add(append.w, elapsedMs);
     this.end(append, process.node, endingOf(append, answer, elapsedMs));

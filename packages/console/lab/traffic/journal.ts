@@ -1,7 +1,7 @@
 /** Keeps the latest steps of the state machines, each as a sentence. */
 
 import { list } from '#console/page/format';
-import type { Answer, MasterEffect, MasterEvent } from '#master/core/events';
+import type { AppendAnswer, MasterEffect, MasterEvent } from '#master/core/events';
 import type { LogEvent } from '#protocol/log-events';
 import { capitalLabel, nodeLabel } from '#protocol/node-label';
 import type { SecondaryEffect, SecondaryEvent } from '#secondary/core/events';
@@ -128,7 +128,7 @@ function describeEffect(effect: Effect): string | undefined {
     : `marks ${nodeLabel(String(effect.facts.peer))} as ${status}`;
 }
 
-function describeAnswer(answer: Answer): string {
+function describeAnswer(answer: AppendAnswer): string {
   if (answer.outcome === 'acknowledged') return `acknowledges entry ${answer.seq} to its client`;
   return answer.outcome === 'unresolved' ? `reports entry ${answer.seq} as unconfirmed` : 'rejects the append';
 }

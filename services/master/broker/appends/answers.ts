@@ -30,7 +30,7 @@ const RESERVED_BYTES = 1024;
 const HEADER_OVERHEAD_BYTES = 6;
 
 /** An answer as HTTP gives it. */
-export interface Answer {
+export interface QueueAppendAnswer {
   readonly status: number;
   readonly text: string;
 }
@@ -41,7 +41,7 @@ export interface Answer {
  */
 export async function answerTo(
   { properties }: Pick<AppendMessage, 'properties'>,
-  { status, text }: Answer,
+  { status, text }: QueueAppendAnswer,
   { publisher, logName }: { readonly publisher: QueuePublisher; readonly logName: string },
 ): Promise<void> {
   const replyTo = replyToOf({ properties });
@@ -66,7 +66,7 @@ function idsOf({ messageId, correlationId }: { readonly messageId?: unknown; rea
 }
 
 /** The answer with this problem. */
-export function problemAnswer(problem: Problem): Answer {
+export function problemAnswer(problem: Problem): QueueAppendAnswer {
   return { status: problem.kind.status, text: problemBody(problem) };
 }
 
@@ -118,7 +118,10 @@ export function moveTo(
   return publisher.publish(rejectedQueue, content, kept);
 }
 
-export async function answerOf(outcome: Outcome, master: Pick<MasterPort, 'reader' | 'replication'>): Promise<Answer> {
+export async function answerOf(
+  outcome: Outcome,
+  master: Pick<MasterPort, 'reader' | 'replication'>,
+): Promise<QueueAppendAnswer> {
   if (!isSuccess(outcome)) return problemAnswer(problemOfOutcome(outcome, committedAt(master)));
   const { status, text } = await receiptOf(outcome, {}, master.reader);
   return { status, text: text.toString() };

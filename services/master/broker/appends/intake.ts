@@ -30,7 +30,7 @@ import type { GrantsFile } from '#process/grants/file';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import type { Topology } from '#protocol/topology';
 import type { QueuePublisher } from '../queue-publisher';
-import { type Answer, answerOf, answerTo, moveTo, problemAnswer } from './answers';
+import { answerOf, answerTo, moveTo, problemAnswer, type QueueAppendAnswer } from './answers';
 import type { DirectReplies } from './direct-replies';
 import { type Disposition, dispositionOf } from './disposition';
 import { type AppendMessage, entryIn, readAppend } from './message';
@@ -240,7 +240,7 @@ export class Intake {
     });
   }
 
-  private answer({ message }: Delivery, answer: Answer): Promise<void> {
+  private answer({ message }: Delivery, answer: QueueAppendAnswer): Promise<void> {
     const { publisher, directReplies } = this.channel;
     return directReplies.guard(message, () => answerTo(message, answer, { publisher, logName: this.options.logName }));
   }

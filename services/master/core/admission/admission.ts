@@ -31,7 +31,7 @@ import type { LogRecord } from '#protocol/record';
 import type { EpochId } from '#protocol/wire/messages';
 import type { WriteConcern } from '#protocol/write-concern';
 import { type Encoded, isUnmetCondition, type StreamVersions } from '../append';
-import type { Answer, Append, Await, GiveUp, Loaded, MasterEffect, Read } from '../events';
+import type { Append, AppendAnswer, Await, GiveUp, Loaded, MasterEffect, Read } from '../events';
 import { type Refused, refused, type Situation } from '../refusals';
 import type { SizeLimit } from '../size-limit';
 import { type Admitted, Conditions, type HeadOf, hasTooManyStreams, type LogEnd } from './conditions';
@@ -273,7 +273,7 @@ export class Admission {
   }
 
   /** Answers a request that appends nothing. Clients do not retry a final answer, so none may be stale. */
-  private reject(event: Append | Await, outcome: Answer, moment: Moment, isExpired = false): void {
+  private reject(event: Append | Await, outcome: AppendAnswer, moment: Moment, isExpired = false): void {
     const { master } = this;
     const { now, leadership, out } = moment;
     const { request } = event;
@@ -289,7 +289,7 @@ export class Admission {
     );
   }
 
-  private answerToClash({ entries }: Append, clash: Clash, now: number): Answer {
+  private answerToClash({ entries }: Append, clash: Clash, now: number): AppendAnswer {
     const { master } = this;
     const erased = clash.is === 'id-conflict' ? clash.erased : undefined;
     const isCommitted = clash.is !== 'id-reserved' && (erased?.last ?? clash.seq) <= master.commit;
@@ -328,7 +328,7 @@ export class Admission {
     this.wait(reading, { first: seq, seq, id: record.id ?? '' }, moment);
   }
 
-  private append(event: Append, reading: Reading, verdict: Admitted | Answer, moment: Moment): void {
+  private append(event: Append, reading: Reading, verdict: Admitted | AppendAnswer, moment: Moment): void {
     const { wasKnown, isExpired, draft } = reading;
     const { leadership, out } = moment;
     const { request } = event;
@@ -352,12 +352,12 @@ export class Admission {
   }
 
   /** What becomes of the append if all of its ids are new. */
-  private verdictIfNew(event: Append, isInOrder: boolean, now: number): Admitted | Answer {
+  private verdictIfNew(event: Append, isInOrder: boolean, now: number): Admitted | AppendAnswer {
     return this.rejectionOf(event, isInOrder, now) ?? this.conditions.check(event);
   }
 
   /** Why these new entries are not appended, whatever their conditions; null: no reason. */
-  private rejectionOf(event: Append, isInOrder: boolean, now: number): Answer | null {
+  private rejectionOf(event: Append, isInOrder: boolean, now: number): AppendAnswer | null {
     const { master } = this;
     const unsatisfiable = master.unsatisfiable(event.writeConcern);
     if (unsatisfiable !== null) return { outcome: 'unsatisfiable', ...unsatisfiable };
@@ -418,7 +418,7 @@ function readingOf(event: Append | Await, draft: Draft | null): Reading {
 }
 
 /** Whether the answer is final, and a later master's log could give another. */
-function mayBeStale(outcome: Answer, commit: number): boolean {
+function mayBeStale(outcome: AppendAnswer, commit: number): boolean {
   if (outcome.outcome === 'id-conflict') return outcome.seq > commit;
   return isUnmetCondition(outcome) || ['ids-known', 'id-reserved', 'unsatisfiable'].includes(outcome.outcome);
 }
@@ -427,6 +427,6 @@ function hasIds({ entries }: Append): boolean {
   return entries.some(({ id }) => id !== null);
 }
 
-function answer(request: number, outcome: Answer, { out }: Moment): void {
+function answer(request: number, outcome: AppendAnswer, { out }: Moment): void {
   out.push({ do: 'answer', request, answer: outcome });
 }

@@ -12,7 +12,7 @@ import { hasPosition, isPlainContent, type NewEntry } from '#protocol/entry';
 import type { OutlineView } from '#protocol/log/outline';
 import { type StreamPosting, UNIT_STREAMS_MAX } from '#protocol/stream';
 import type { Check, StreamVersions } from '../append';
-import type { Answer, Append } from '../events';
+import type { Append, AppendAnswer } from '../events';
 
 /**
  * The newest entry of a stream among all entries that the store was given, trimmed ones included.
@@ -53,7 +53,7 @@ interface Tally {
 }
 
 type Tallies = Map<string, Tally>;
-type Unmet = Extract<Answer, { outcome: 'wrong-expected-version' | 'unreadable' }>;
+type Unmet = Extract<AppendAnswer, { outcome: 'wrong-expected-version' | 'unreadable' }>;
 
 const NO_CHECKS: readonly Check[] = [];
 const NEVER_WRITTEN: StreamPosting = { index: 0, version: 0 };
@@ -65,7 +65,7 @@ export class Conditions {
     private readonly storedHead: HeadOf,
   ) {}
 
-  check({ entries, expectedSeq, checks = NO_CHECKS }: Append): Admitted | Answer {
+  check({ entries, expectedSeq, checks = NO_CHECKS }: Append): Admitted | AppendAnswer {
     const { lastSeq: head } = this.log;
     const isPlain = checks.length === 0 && entries.every(isPlainContent);
     if (!isPlain && !this.isUpgraded) return { outcome: 'not-upgraded' };
@@ -97,7 +97,7 @@ export class Conditions {
     return outline.formatAt(outline.lastIndex) !== 2;
   }
 
-  private checkUnit(entries: readonly NewEntry[], checks: readonly Check[]): Admitted | Answer {
+  private checkUnit(entries: readonly NewEntry[], checks: readonly Check[]): Admitted | AppendAnswer {
     const { commit } = this.log;
     const tallies: Tallies = new Map();
     const versions = new Array<number | undefined>(entries.length);

@@ -34,7 +34,7 @@ import { majority, nodeCount } from '#protocol/write-concern';
 export type BootstrapMode = 'auto' | 'new' | 'never';
 
 /** The facts that a node reports when it has promised this claim. */
-export interface Answer {
+export interface VoterAnswer {
   /** The node holds a log, or has followed one. */
   readonly holdsLog: boolean;
   readonly inMemory: boolean;
@@ -52,7 +52,7 @@ export interface BootstrapFacts {
   /** Members that the settings name. */
   readonly secondaries: readonly string[];
   /** The answers of the nodes that have promised this claim, by node. */
-  readonly answered: ReadonlyMap<string, Answer>;
+  readonly answered: ReadonlyMap<string, VoterAnswer>;
   /** A node was heard, by any message and under any name, that holds another log than this one. */
   readonly someoneHoldsALog: boolean;
   /** This node has listened so long that every node that is up was heard. */

@@ -16,7 +16,7 @@ import type { Voter } from '#protocol/record';
 import { includesVoter, isMajority, sameVoter } from '#protocol/voters';
 import { type EpochId, endOf, isSameEpoch, type MessageOf } from '#protocol/wire/messages';
 import { majority } from '#protocol/write-concern';
-import type { Answer } from './bootstrap';
+import type { VoterAnswer } from './bootstrap';
 
 /** A node that refused its vote because its log is ahead. */
 export interface Refuser {
@@ -35,7 +35,7 @@ export class Election {
   /** Nodes that have granted this claim, each with its store; some may not be voters. */
   readonly granted: Voter[] = [];
   /** The answers of the nodes that have promised this claim. */
-  private readonly answers = new Map<string, Answer>();
+  private readonly answers = new Map<string, VoterAnswer>();
   /** The store that each node has answered with. */
   private readonly stores = new Map<string, string>();
   /** The voters that the last node with a configuration has reported. */
@@ -89,7 +89,7 @@ export class Election {
   }
 
   /** The answers of the nodes that have promised this claim, by node. */
-  get answered(): ReadonlyMap<string, Answer> {
+  get answered(): ReadonlyMap<string, VoterAnswer> {
     return this.answers;
   }
 

@@ -1,7 +1,7 @@
 /** Answers the clients of one reign: when their write concern is met, their time is up, or the reign ends. */
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import { requiredAcks } from '#protocol/write-concern';
-import type { Answer, MasterEffect } from '../events';
+import type { AppendAnswer, MasterEffect } from '../events';
 import { BatchLinger } from './batch-linger';
 import { type Waiter, Waiters } from './waiters';
 
@@ -177,7 +177,7 @@ export class WaitingClients {
 
   private leaveUnresolved(
     { request, repeated, first, seq, id, needed: w, index }: Waiter,
-    why: Pick<Extract<Answer, { outcome: 'unresolved' }>, 'problem' | 'stored'>,
+    why: Pick<Extract<AppendAnswer, { outcome: 'unresolved' }>, 'problem' | 'stored'>,
     out: MasterEffect[],
   ): void {
     const acks = this.holdersOf(index);

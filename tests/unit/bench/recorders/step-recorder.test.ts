@@ -1,5 +1,5 @@
 import { readRows, StepRecorder } from '#bench/recorders/step-recorder';
-import type { Answer, MasterEffect } from '#master/core/events';
+import type { AppendAnswer, MasterEffect } from '#master/core/events';
 import { controlRecord, entryRecord, type LogRecord } from '#protocol/record';
 import type { WireMessage } from '#protocol/wire/messages';
 
@@ -35,7 +35,7 @@ describe('the recorder of steps', () => {
   it('tells the steps of an append on the master, from its request to its answer', () => {
     const steps = recorder();
     const response = {};
-    const answer: Answer = { outcome: 'acknowledged', repeated: false, first: 1, seq: 1, w: 2, acks: [] };
+    const answer: AppendAnswer = { outcome: 'acknowledged', repeated: false, first: 1, seq: 1, w: 2, acks: [] };
     const append = {
       type: 'append',
       request: 7,

@@ -4,7 +4,7 @@ import { answerOf } from '#master/broker/appends/answers';
 import { dispositionOf } from '#master/broker/appends/disposition';
 import { createMaster, type MasterNode } from '#master/compose';
 import { readMasterSettings } from '#master/config';
-import type { Answer } from '#master/core/events';
+import type { AppendAnswer } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
 import { MemoryLogStore } from '#storage/memory';
 import { appendUnit } from '#tests/support/append-unit';
@@ -19,7 +19,7 @@ const BODY = '\n{"message":"a","id":"a"}\n\n{"message":"b","id":"b"}';
 
 let node: MasterNode;
 let service: HttpService;
-let scripted: Answer;
+let scripted: AppendAnswer;
 
 beforeAll(async () => {
   const fail = (error: unknown): never => {
@@ -79,7 +79,7 @@ const REFUSED = {
   missing: [{ id: 's1', status: 'Unhealthy', lastSeenMs: 5, left: true }],
 } as const;
 
-it.each<[string, Answer, readonly Way[]]>([
+it.each<[string, AppendAnswer, readonly Way[]]>([
   ['acknowledged', { outcome: 'acknowledged', ...HELD }, ALL],
   ['repeated', { outcome: 'acknowledged', ...HELD, repeated: true }, APPENDS],
   ['trimmed', { outcome: 'trimmed', first: 1, seq: 2, id: 'b', compared: true }, APPENDS],

@@ -1,5 +1,5 @@
 /** A reign for the tests: what a master would do around it. */
-import type { Answer, MasterEffect } from '#master/core/events';
+import type { AppendAnswer, MasterEffect } from '#master/core/events';
 import { Leadership } from '#master/core/leadership/leadership';
 import { PendingIds } from '#master/core/leadership/pending-ids';
 import { PublishWindow } from '#master/core/leadership/publish-window';
@@ -45,7 +45,7 @@ export class LeadershipHarness {
   readonly membership: Membership;
   readonly pending = new PendingIds();
   readonly effects: MasterEffect[] = [];
-  readonly answers = new Map<number, Answer>();
+  readonly answers = new Map<number, AppendAnswer>();
   readonly stored: LogRecord[] = [];
   leadership: Leadership;
   private requests = 0;

@@ -1,4 +1,4 @@
-import type { Answer, MasterEffect, MasterEvent } from '#master/core/events';
+import type { AppendAnswer, MasterEffect, MasterEvent } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
 import type { MasterCoreSettings } from '#master/core/settings';
 import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
@@ -24,7 +24,7 @@ const SETTINGS: MasterCoreSettings = {
 /** A machine whose store and broker do at once what they are told, and are heard by nobody. */
 class Lone {
   readonly records: LogRecord[] = [];
-  readonly answers = new Map<number, Answer>();
+  readonly answers = new Map<number, AppendAnswer>();
   readonly machine: MasterMachine;
   now = 0;
   /** False: the broker takes its time to hear of a log. */

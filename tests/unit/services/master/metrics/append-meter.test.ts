@@ -1,16 +1,23 @@
-import type { Answer } from '#master/core/events';
+import type { AppendAnswer } from '#master/core/events';
 import { AppendMeter } from '#master/metrics/append-meter';
 import type { WriteConcern } from '#protocol/write-concern';
 
-const ACKNOWLEDGED: Answer = { outcome: 'acknowledged', repeated: false, first: 1, seq: 1, w: 1, acks: ['master'] };
-const LATE: Answer = {
+const ACKNOWLEDGED: AppendAnswer = {
+  outcome: 'acknowledged',
+  repeated: false,
+  first: 1,
+  seq: 1,
+  w: 1,
+  acks: ['master'],
+};
+const LATE: AppendAnswer = {
   ...ACKNOWLEDGED,
   outcome: 'unresolved',
   problem: 'write-concern-timeout',
   id: 'a',
   stored: true,
 };
-const TOO_LARGE: Answer = { outcome: 'too-large', lines: [1], bytesMax: 1 };
+const TOO_LARGE: AppendAnswer = { outcome: 'too-large', lines: [1], bytesMax: 1 };
 
 const appends = (writeConcern: WriteConcern, count = 1) => ({ writeConcern, count, startedAt: performance.now() });
 const totalsOf = (meter: AppendMeter) =>

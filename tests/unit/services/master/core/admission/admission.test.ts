@@ -1,5 +1,5 @@
 import { Admission, type Admitting } from '#master/core/admission/admission';
-import type { Answer, Append, Await, MasterEffect } from '#master/core/events';
+import type { Append, AppendAnswer, Await, MasterEffect } from '#master/core/events';
 import type { Leadership } from '#master/core/leadership/leadership';
 import { refused } from '#master/core/refusals';
 import { SizeLimit } from '#master/core/size-limit';
@@ -99,7 +99,7 @@ class Desk {
     return out;
   }
 
-  answerTo(request: number): Answer | undefined {
+  answerTo(request: number): AppendAnswer | undefined {
     return this.harness.answers.get(request);
   }
 

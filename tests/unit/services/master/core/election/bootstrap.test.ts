@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import {
-  type Answer,
   type BootstrapFacts,
   type BootstrapMode,
   blanksNeeded,
   mayBootstrap,
+  type VoterAnswer,
 } from '#master/core/election/bootstrap';
 import { type BootstrapSituation, Campaign } from '#master/core/election/campaign';
 import { LogOutline } from '#protocol/log/outline';
@@ -12,10 +12,10 @@ import { ReplicaLog } from '#protocol/log/replica-log';
 import { controlRecord, type LogRecord } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
 
-const BLANK: Answer = { holdsLog: false, inMemory: false };
-const BLANK_IN_MEMORY: Answer = { holdsLog: false, inMemory: true };
-const HOLDER: Answer = { holdsLog: true, inMemory: false };
-const HOLDER_IN_MEMORY: Answer = { holdsLog: true, inMemory: true };
+const BLANK: VoterAnswer = { holdsLog: false, inMemory: false };
+const BLANK_IN_MEMORY: VoterAnswer = { holdsLog: false, inMemory: true };
+const HOLDER: VoterAnswer = { holdsLog: true, inMemory: false };
+const HOLDER_IN_MEMORY: VoterAnswer = { holdsLog: true, inMemory: true };
 
 /** A master on disk, on a broker that knows of no log, of whom nobody has heard anything yet. */
 const ALONE: BootstrapFacts = {
@@ -32,7 +32,7 @@ const ALONE: BootstrapFacts = {
   needsVotes: true,
 };
 
-type Given = Partial<Omit<BootstrapFacts, 'answered'>> & { readonly answers?: Readonly<Record<string, Answer>> };
+type Given = Partial<Omit<BootstrapFacts, 'answered'>> & { readonly answers?: Readonly<Record<string, VoterAnswer>> };
 
 function factsOf({ answers = {}, ...changes }: Given): BootstrapFacts {
   return { ...ALONE, ...changes, answered: new Map(Object.entries(answers)) };
