@@ -17,8 +17,8 @@ import { contentOf, hasPosition, type NewEntry, parseGeneratedId } from '#protoc
 import { HEADERS_BYTES_MAX, POSITION_BYTES_MAX } from '#protocol/stream';
 import { WRITER_HEADER, WRITER_LENGTH_MAX, withoutWriter, writerOf } from '#protocol/writer';
 import { BULK_LINES_MAX, type BulkBody } from './bulk-request';
-import type { Head } from './head';
 import { type AppendOptions, boundsOf } from './options';
+import type { RequestHead } from './request-head';
 
 /** A line gains up to 54 bytes. The rest covers a position entry, and the conditions of 1,000 streams. */
 const LINE_GROWTH_BYTES = 60;
@@ -31,16 +31,20 @@ const FIELDS_BYTES_MAX = HEADERS_BYTES_MAX + 4 * 1024;
 const OBJECT_BYTES = '{"message":}'.length;
 
 /** Reads the body, with room for its exemption. */
-export async function readLines(request: IncomingMessage, head: Head, options: AppendOptions): Promise<RawBody> {
+export async function readLines(
+  request: IncomingMessage,
+  requestHead: RequestHead,
+  options: AppendOptions,
+): Promise<RawBody> {
   const { bodyBytesMax } = options;
   const { 'content-encoding': encoding, 'content-length': length } = request.headers;
   const fits = encoding === undefined && Number(length) <= bodyBytesMax;
-  const forPosition = head.framing === 'bulk' && !fits ? POSITION_BYTES_MAX : 0;
-  const overdraftBytes = head.isImport ? importBytesMax(options) - bodyBytesMax : forPosition;
+  const forPosition = requestHead.framing === 'bulk' && !fits ? POSITION_BYTES_MAX : 0;
+  const overdraftBytes = requestHead.isImport ? importBytesMax(options) - bodyBytesMax : forPosition;
   const bytesMax = bodyBytesMax + overdraftBytes;
   const body = await readRawBody(request, { ...boundsOf(options), bytesMax, overdraftBytes });
   const isTooLarge = 'problem' in body && body.problem.kind === PROBLEM_KINDS.tooLarge;
-  return isTooLarge && !head.isImport ? { problem: tooLarge(bodyBytesMax) } : body;
+  return isTooLarge && !requestHead.isImport ? { problem: tooLarge(bodyBytesMax) } : body;
 }
 
 /** Bytes of a bulk append that count against MAX_BODY_BYTES. */

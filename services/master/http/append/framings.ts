@@ -1,5 +1,5 @@
 /**
- * Divides a body into units, by its framing (head.ts). A problem that is returned refuses the whole
+ * Divides a body into units, by its framing (request-head.ts). A problem that is returned refuses the whole
  * request. Where each line is a unit, a fault in a line costs only that line.
  */
 import { parseJsonBody } from '#http/body/json';
@@ -13,9 +13,9 @@ import { type BodyParams, paramFaults, UNIT_LINE, UNIT_LINE_ENTRIES_MAX } from '
 import { countedBytes, hasMoreContent, hasSeveralLines } from './body-size';
 import { orProblem, tooManyLines } from './bulk-problems';
 import { BULK_LINES_MAX, NO_LINE, parseBulkBody, readBulkValues } from './bulk-request';
-import type { Head } from './head';
 import { everyLine, FAULTS_EXPLAINED_MAX, formatFault, namesPosition, type ParsedLine } from './lines';
 import type { AppendOptions } from './options';
+import type { RequestHead } from './request-head';
 import { Units } from './units';
 
 type Limits = Pick<AppendOptions, 'messageBytesMax' | 'bodyBytesMax'>;
@@ -35,40 +35,46 @@ const LINE_TOO_LARGE: Problem = {
 const UNEXPLAINED = invalid(`the line is invalid; only the first ${FAULTS_EXPLAINED_MAX} invalid lines are explained`);
 const BULK_NAMES = Object.keys(UNIT_LINE.shape);
 
-export function unitsOfJson(body: Buffer, head: Head, { messageBytesMax }: Limits): Units | Problem {
+export function unitsOfJson(body: Buffer, requestHead: RequestHead, { messageBytesMax }: Limits): Units | Problem {
   const json = parseJsonBody(body);
   if ('problem' in json) return json.problem;
-  const read = readSingle(normalizeAppend(json.value), head);
-  if ('faults' in read) return invalidRequest([...read.faults, ...head.headerFaults]);
-  if (head.headerFaults.length > 0) return invalidRequest(head.headerFaults);
-  const units = new Units(head, messageBytesMax);
+  const read = readSingle(normalizeAppend(json.value), requestHead);
+  if ('faults' in read) return invalidRequest([...read.faults, ...requestHead.headerFaults]);
+  if (requestHead.headerFaults.length > 0) return invalidRequest(requestHead.headerFaults);
+  const units = new Units(requestHead, messageBytesMax);
   units.addSingle(read);
   return units.problems.get(0) ?? units;
 }
 
-export function* unitsOfNdjson(body: Buffer, head: Head, limits: Limits): Sliced<Units | Problem> {
+export function* unitsOfNdjson(body: Buffer, requestHead: RequestHead, limits: Limits): Sliced<Units | Problem> {
   const { messageBytesMax, bodyBytesMax } = limits;
-  const faults = [...head.headerFaults, ...head.faults];
+  const faults = [...requestHead.headerFaults, ...requestHead.faults];
   const message = formatFault(body);
   if (message !== null) return invalidRequest([...faults, { path: '', message }]);
-  if (faults.length === 0 && head.framing !== 'bulk') return yield* unitsOfLines(body, head, limits);
+  if (faults.length === 0 && requestHead.framing !== 'bulk') return yield* unitsOfLines(body, requestHead, limits);
   // Read as one bulk append, its lines would show faults that they do not have.
-  if (head.framing === 'lines') return invalidRequest(faults);
+  if (requestHead.framing === 'lines') return invalidRequest(faults);
   const parsed = yield* parseBulkBody(body, messageBytesMax);
   const isOversized = countedBytes(body, parsed) > bodyBytesMax;
-  if (isOversized && !head.isImport) return tooLarge(bodyBytesMax);
+  if (isOversized && !requestHead.isImport) return tooLarge(bodyBytesMax);
   const bulk = orProblem(parsed, faults, messageBytesMax);
   if ('kind' in bulk) return bulk;
   if (isOversized && (yield* hasMoreContent(bulk.entries, bodyBytesMax))) return tooLarge(bodyBytesMax);
-  const units = new Units(head, messageBytesMax);
-  yield* units.addBulk(bulk, paramsOf({}, head, faults));
+  const units = new Units(requestHead, messageBytesMax);
+  yield* units.addBulk(bulk, paramsOf({}, requestHead, faults));
   return units.problems.get(0) ?? units;
 }
 
-function* unitsOfLines(body: Buffer, head: Head, { messageBytesMax, bodyBytesMax }: Limits): Sliced<Units | Problem> {
-  if (head.order?.isFailStop === true && head.order.after > 0) return invalidRequest([OVERLAPPING_FAIL_STOP]);
-  if (body.length > bodyBytesMax && (head.framing === 'lines' || hasSeveralLines(body))) return tooLarge(bodyBytesMax);
-  const units = new Units(head, messageBytesMax);
+function* unitsOfLines(
+  body: Buffer,
+  requestHead: RequestHead,
+  { messageBytesMax, bodyBytesMax }: Limits,
+): Sliced<Units | Problem> {
+  if (requestHead.order?.isFailStop === true && requestHead.order.after > 0)
+    return invalidRequest([OVERLAPPING_FAIL_STOP]);
+  if (body.length > bodyBytesMax && (requestHead.framing === 'lines' || hasSeveralLines(body)))
+    return tooLarge(bodyBytesMax);
+  const units = new Units(requestHead, messageBytesMax);
   const reader = new UnitLines(units, messageBytesMax);
   if (!(yield* everyLine(body, (parsed) => reader.read(parsed)))) return tooManyLines(BULK_LINES_MAX);
   return units.count === 0 ? invalidRequest([NO_LINE]) : units;
@@ -90,7 +96,8 @@ class UnitLines {
     const explainedMax = FAULTS_EXPLAINED_MAX - units.problems.size - further.faults;
     if ('fault' in parsed) units.refuse(explainedMax > 0 ? invalid(`the line ${parsed.fault}`) : UNEXPLAINED);
     else if (typeof parsed.value === 'string') this.readEntry({ message: parsed.value }, explainedMax);
-    else if (units.head.framing === 'lines' && 'entries' in parsed.value) this.readBulk(parsed.value, explainedMax);
+    else if (units.requestHead.framing === 'lines' && 'entries' in parsed.value)
+      this.readBulk(parsed.value, explainedMax);
     else this.readEntry(parsed.value, explainedMax);
     return units.count + further.entries <= BULK_LINES_MAX;
   }
@@ -98,7 +105,7 @@ class UnitLines {
   private readEntry(line: object, explainedMax: number): void {
     const { units } = this;
     if (explainedMax <= 0 && !isValidBody(line)) return units.refuse(UNEXPLAINED);
-    const read = readSingle(line, units.head);
+    const read = readSingle(line, units.requestHead);
     if ('faults' in read) units.refuse(explainedMax > 0 ? invalidRequest(read.faults) : UNEXPLAINED);
     else units.addSingle(read);
   }
@@ -112,7 +119,7 @@ class UnitLines {
     if (values.length > UNIT_LINE_ENTRIES_MAX + (values.some(namesPosition) ? 1 : 0))
       return units.refuse(LINE_TOO_LARGE);
     const faults = paramFaults(line);
-    const params = paramsOf(line, units.head, faults);
+    const params = paramsOf(line, units.requestHead, faults);
     const unknown = Object.keys(line).filter((name) => !BULK_NAMES.includes(name));
     if (explainedMax > 0) faults.push(...unknownNames(unknown, BULK_NAMES));
     else if (unknown.length > 0) faults.push({ path: '', message: 'a name is not known' });

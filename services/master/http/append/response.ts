@@ -49,7 +49,7 @@ export class AppendResponse implements UnitListener {
     private readonly units: Units,
     private readonly master: MasterPort,
   ) {
-    this.isLine = units.head.framing === 'separate' || units.head.framing === 'lines';
+    this.isLine = units.requestHead.framing === 'separate' || units.requestHead.framing === 'lines';
   }
 
   onOutcome(at: number, count: number, outcome: Outcome): void {
@@ -76,8 +76,8 @@ export class AppendResponse implements UnitListener {
     const { units, master, isLine } = this;
     const lines = units.lines.get(at);
     if (!isSuccess(outcome)) return problemOfOutcome(outcome, committedAt(master), lines);
-    const isStamped = units.head.holds !== undefined;
-    const writer = units.head.writer?.grant.name;
+    const isStamped = units.requestHead.holds !== undefined;
+    const writer = units.requestHead.writer?.grant.name;
     return receiptOf(outcome, { count: lines?.length, isStamped, writer, isLine }, master.reader);
   }
 

@@ -19,9 +19,9 @@ import { BYTES_PER_COST, type Task } from '#master/requests/scheduler';
 import { StorageError } from '#storage/log-store';
 import { readLines } from './body-size';
 import { unitsOfJson, unitsOfNdjson } from './framings';
-import { type Head, readHead } from './head';
 import { setHeadToken } from './holds-header';
 import { type AppendOptions, boundsOf } from './options';
+import { type RequestHead, readRequestHead } from './request-head';
 import { AppendResponse } from './response';
 
 /** A problem refuses the whole request. */
@@ -37,13 +37,13 @@ export function addAppendRoute(router: Router, options: AppendOptions): void {
 
 async function answerAppend(ctx: Context, options: AppendOptions): Promise<void> {
   try {
-    const head = readHead(ctx, options);
-    const response = await readAndSubmit(ctx, head, options);
+    const requestHead = readRequestHead(ctx, options);
+    const response = await readAndSubmit(ctx, requestHead, options);
     // Only the refusal of a parsed unit knows whether that has an id.
     if ('kind' in response && response.members?.stored !== undefined) return sendProblem(ctx, response);
     if ('kind' in response) return await sendRefusal(ctx, response);
     await response.send(ctx);
-    if (head.framing !== 'single' && head.order?.isFailStop === true) setHeadToken(ctx, options.master);
+    if (requestHead.framing !== 'single' && requestHead.order?.isFailStop === true) setHeadToken(ctx, options.master);
   } catch (cause) {
     throw new ProblemError(cause instanceof StorageError ? storeFailed(cause) : appendFailed(ctx), { cause });
   } finally {
@@ -53,34 +53,36 @@ async function answerAppend(ctx: Context, options: AppendOptions): Promise<void>
   }
 }
 
-async function readAndSubmit(ctx: Context, head: Head, options: AppendOptions): Promise<Submitted> {
+async function readAndSubmit(ctx: Context, requestHead: RequestHead, options: AppendOptions): Promise<Submitted> {
   const { req } = ctx;
-  const body = await (head.framing === 'single'
+  const body = await (requestHead.framing === 'single'
     ? readJsonBytes(req, boundsOf(options))
-    : readLines(req, head, options));
+    : readLines(req, requestHead, options));
   if ('problem' in body) return body.problem;
   // Pipelined requests keep their order too.
-  const keys = [head.order?.producer, req.socket];
+  const keys = [requestHead.order?.producer, req.socket];
   return new Promise((resolve, reject) =>
-    options.master.scheduler.run(appendTask({ ctx, head, body: body.bytes, resolve, reject }, options), ...keys),
+    options.master.scheduler.run(appendTask({ ctx, requestHead, body: body.bytes, resolve, reject }, options), ...keys),
   );
 }
 
 interface ReadRequest {
   readonly ctx: Context;
-  readonly head: Head;
+  readonly requestHead: RequestHead;
   readonly body: Buffer;
   /** Called once the body is parsed: the first receipts are sent while later lines are submitted. */
   readonly resolve: (submitted: Submitted) => void;
   readonly reject: (error: unknown) => void;
 }
 
-function* appendTask({ ctx, head, body, resolve, reject }: ReadRequest, options: AppendOptions): Task {
+function* appendTask({ ctx, requestHead, body, resolve, reject }: ReadRequest, options: AppendOptions): Task {
   const { master, budget } = options;
   try {
     master.scheduler.spend(body.length / BYTES_PER_COST);
     const units =
-      head.framing === 'single' ? unitsOfJson(body, head, options) : yield* unitsOfNdjson(body, head, options);
+      requestHead.framing === 'single'
+        ? unitsOfJson(body, requestHead, options)
+        : yield* unitsOfNdjson(body, requestHead, options);
     if ('kind' in units) return resolve(units);
     const response = new AppendResponse(units, master);
     resolve(response);

@@ -11,7 +11,7 @@ import type { UnitRun } from '#master/core/append';
 import type { Sliced } from '#master/requests/scheduler';
 import { contentLength, messageBytesMaxOf, type NewEntry } from '#protocol/entry';
 import { type BulkLines, isLarger } from './bulk-request';
-import type { Head } from './head';
+import type { RequestHead } from './request-head';
 
 /** Bounds of a run: what one outcome answers, and what one gate lets in, stay small. */
 const RUN_ENTRIES_MAX = 1_024;
@@ -35,13 +35,13 @@ export class Units {
   private open: { readonly params: UnitParams; readonly entries: NewEntry[]; length: number } | null = null;
 
   constructor(
-    readonly head: Head,
+    readonly requestHead: RequestHead,
     private readonly messageBytesMax: number,
   ) {}
 
   addSingle({ entry: given, params }: Single): void {
     if (this.isStopped) return this.refuse(AFTER_BAD_LINE);
-    const entry = this.head.writer?.admit(given) ?? given;
+    const entry = this.requestHead.writer?.admit(given) ?? given;
     if ('kind' in entry) return this.refuse(entry);
     const bytesMax = messageBytesMaxOf(entry, this.messageBytesMax);
     if (isLarger(entry.message, bytesMax))
@@ -66,7 +66,7 @@ export class Units {
 
   *addBulk(bulk: BulkLines, params: UnitParams): Sliced<void> {
     if (this.isStopped) return this.refuse(AFTER_BAD_LINE);
-    const { writer } = this.head;
+    const { writer } = this.requestHead;
     const entries = writer === undefined ? bulk.entries : yield* writer.admitUnit(bulk);
     if ('kind' in entries) return this.refuse(entries);
     this.open = null;
@@ -83,18 +83,18 @@ export class Units {
   takeRuns(): readonly UnitRun[] {
     const runs = this.runs.splice(0);
     this.open = null;
-    if (this.head.order === undefined || this.problems.size === 0) return runs;
-    const order = { ...this.head.order, hasInvalidLine: true } as const;
+    if (this.requestHead.order === undefined || this.problems.size === 0) return runs;
+    const order = { ...this.requestHead.order, hasInvalidLine: true } as const;
     return runs.map((run) => ({ ...run, order }));
   }
 
   private get isStopped(): boolean {
-    return this.head.order?.isFailStop === true && this.problems.size > 0;
+    return this.requestHead.order?.isFailStop === true && this.problems.size > 0;
   }
 
   private addRun({ entries, checks }: Pick<UnitRun, 'entries' | 'checks'>, params: UnitParams, isBulk: boolean): void {
     const { writeConcern, timeoutMs, expectedSeq } = params;
-    const { requestId, order, holds } = this.head;
+    const { requestId, order, holds } = this.requestHead;
     const at = this.count;
     this.runs.push({ at, entries, isBulk, checks, writeConcern, timeoutMs, expectedSeq, requestId, order, holds });
   }

@@ -19,7 +19,7 @@ import { readOrderHeader } from './order-header';
  */
 type Framing = 'single' | 'bulk' | 'separate' | 'lines';
 
-export interface Head extends Outside, Required<Pick<AppendParams, 'requestId' | 'order' | 'holds'>> {
+export interface RequestHead extends Outside, Required<Pick<AppendParams, 'requestId' | 'order' | 'holds'>> {
   readonly framing: Framing;
   /** Of the `Rlog-*` headers. */
   readonly headerFaults: readonly RequestFault[];
@@ -34,7 +34,7 @@ const FRAMINGS: ReadonlyMap<string, Framing> = new Map([
 ]);
 const ID_OF_MANY: RequestFault = { path: ID_HEADER, message: 'is for one entry: give each line its own id' };
 
-export function readHead(ctx: Context, { defaultWriteConcern, master }: AppendOptions): Head {
+export function readRequestHead(ctx: Context, { defaultWriteConcern, master }: AppendOptions): RequestHead {
   const { req } = ctx;
   const { framing, query, faults } = queryOf(ctx, isNdjson(ctx));
   const { order, faults: orderFaults } = readOrderHeader(req);
@@ -58,7 +58,7 @@ export function readHead(ctx: Context, { defaultWriteConcern, master }: AppendOp
   };
 }
 
-type ReadQuery = Pick<Head, 'framing' | 'query' | 'faults'>;
+type ReadQuery = Pick<RequestHead, 'framing' | 'query' | 'faults'>;
 
 let last: (ReadQuery & { readonly url: string; readonly hasLines: boolean }) | null = null;
 
