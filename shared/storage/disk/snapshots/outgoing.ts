@@ -14,7 +14,7 @@ import type { StoreIndexes } from '../indexes/indexes';
 import type { KeyIndex } from '../indexes/key-index';
 import { mergedPostings } from '../indexes/runs/run-writer';
 import { ALL_HASHES, type HashRange } from '../indexes/runs/sorted-run';
-import { encodeHead, encodeTail } from './snapshot';
+import { encodeHeader, encodeTail } from './snapshot';
 
 /** Places in a range of hashes: a little less than a piece. */
 const PART_POSTINGS = 10_000;
@@ -40,8 +40,8 @@ export class OutgoingSnapshot {
   static async of(base: LogBase, indexes: StoreIndexes, isOutdated: () => boolean): Promise<OutgoingSnapshot | null> {
     const { lastIndex } = base.outline;
     const snapshot = new OutgoingSnapshot(lastIndex);
-    const head = encodeHead(base, await encodeBase(base));
-    await snapshot.add(async () => head);
+    const header = encodeHeader(base, await encodeBase(base));
+    await snapshot.add(async () => header);
     let streamsFrom = 0;
     for (const index of isUpgraded(base) ? [indexes.ids, indexes.streams] : [indexes.ids]) {
       streamsFrom = snapshot.size;

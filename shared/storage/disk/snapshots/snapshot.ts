@@ -39,7 +39,7 @@ const UNPACKED_BYTES_MIN = 32 * 1024;
 const MAGIC = 'RLOGSNP1';
 const STREAMS_MAGIC = 'RLOGSNP2';
 const COUNT_BYTES = 6;
-const HEAD_BYTES = MAGIC.length + 4;
+const HEADER_BYTES = MAGIC.length + 4;
 const CRC_BYTES = 4;
 const CHUNK_BYTES = 1024 * POSTING_BYTES;
 
@@ -63,11 +63,11 @@ export interface Snapshot {
 }
 
 /** What precedes the places. `json` is the base. */
-export function encodeHead(base: LogBase, json: Buffer): Buffer {
-  const head = Buffer.alloc(HEAD_BYTES);
-  head.write(isUpgraded(base) ? STREAMS_MAGIC : MAGIC, 'latin1');
-  head.writeUInt32BE(json.length, MAGIC.length);
-  return Buffer.concat([head, json]);
+export function encodeHeader(base: LogBase, json: Buffer): Buffer {
+  const header = Buffer.alloc(HEADER_BYTES);
+  header.write(isUpgraded(base) ? STREAMS_MAGIC : MAGIC, 'latin1');
+  header.writeUInt32BE(json.length, MAGIC.length);
+  return Buffer.concat([header, json]);
 }
 
 /** What follows the places, whose last `streamBytes` are of streams. `crc` is that of all bytes before. */
@@ -135,21 +135,21 @@ export async function verifySnapshot(location: SnapshotLocation): Promise<LogBas
     crc = crc32(part, crc);
   }
   const end = await readRange(file, from + size - CRC_BYTES, CRC_BYTES);
-  if (size < HEAD_BYTES + CRC_BYTES || end.readUInt32BE() !== crc) throw damagedFault('a snapshot is corrupt');
+  if (size < HEADER_BYTES + CRC_BYTES || end.readUInt32BE() !== crc) throw damagedFault('a snapshot is corrupt');
   return (await openSnapshot(location)).base;
 }
 
 /** Begins to read a snapshot, which was verified. */
 export async function openSnapshot({ file, from, size }: SnapshotLocation): Promise<Snapshot> {
-  const head = await readRange(file, from, HEAD_BYTES);
-  const magic = head.toString('latin1', 0, MAGIC.length);
+  const header = await readRange(file, from, HEADER_BYTES);
+  const magic = header.toString('latin1', 0, MAGIC.length);
   if (magic !== MAGIC && magic !== STREAMS_MAGIC) throw damagedFault('a snapshot has an unknown format');
-  const jsonBytes = head.readUInt32BE(MAGIC.length);
-  if (jsonBytes > size - HEAD_BYTES) throw damagedFault('a snapshot is shorter than its header says');
-  const json = await readRange(file, from + HEAD_BYTES, jsonBytes);
+  const jsonBytes = header.readUInt32BE(MAGIC.length);
+  if (jsonBytes > size - HEADER_BYTES) throw damagedFault('a snapshot is shorter than its header says');
+  const json = await readRange(file, from + HEADER_BYTES, jsonBytes);
   const base = parseMetadata(json.toString());
   if (base === null) throw damagedFault('a snapshot has invalid metadata');
-  const start = from + HEAD_BYTES + json.length;
+  const start = from + HEADER_BYTES + json.length;
   const end = from + size - CRC_BYTES - (magic === STREAMS_MAGIC ? COUNT_BYTES : 0);
   const count = Buffer.alloc(COUNT_BYTES);
   if (magic === STREAMS_MAGIC) await file.read(count, end);
