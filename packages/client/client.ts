@@ -58,10 +58,10 @@ import { StreamTurns } from './streams/stream-turns';
 import { Update, type UpdateOptions } from './streams/update';
 import type { UpdateResult } from './streams/update-result';
 import { basesOf } from './transport/address';
-import type { Ask } from './transport/ask';
 import type { CallOptions } from './transport/call';
 import { transportOf } from './transport/choice';
 import { type Exchange, Nodes, type RequestOptions } from './transport/nodes';
+import type { RequestSpec } from './transport/request-spec';
 import type { TokenSource } from './transport/token';
 import { CallOrder } from './values/call-order';
 import { eventParserOf, type InputOf, parserOf, type Schema, type ValueOf } from './values/schema';
@@ -268,9 +268,9 @@ export class RlogClient {
     const { timeoutMs } = checked('get', options, CALL);
     if (typeof entry === 'object') return this.session().get(entry, options);
     // The 404 of a stale node is a reason to ask another one, so it is routed as an answer.
-    const routed = this.router.routeRead((ask, hangUp) => this.nodes.exchange(ask, hangUp), timeoutMs);
-    const exchange: Exchange = async (ask, hangUp) => {
-      const reply = await routed({ ...ask, expectedStatus: 404 }, hangUp);
+    const routed = this.router.routeRead((spec, hangUp) => this.nodes.exchange(spec, hangUp), timeoutMs);
+    const exchange: Exchange = async (spec, hangUp) => {
+      const reply = await routed({ ...spec, expectedStatus: 404 }, hangUp);
       if (reply.status === 404) throw await reply.refusal();
       return reply;
     };
@@ -285,10 +285,10 @@ export class RlogClient {
     const { w = 'majority', ...call } = checked('waitFor', options, WAIT);
     this.own.checkUnambiguous(entry);
     const position = this.own.positionOf(entry);
-    const ask = { path: `/messages/${position.seq}/replication`, query: { w }, isForMaster: true };
+    const spec = { path: `/messages/${position.seq}/replication`, query: { w }, isForMaster: true };
     const exchange = holding(this.nodes, [position].filter(hasIdentity));
     try {
-      const replication = await this.nodes.json<Replication>(ask, { ...call, wait: 'unbounded', exchange });
+      const replication = await this.nodes.json<Replication>(spec, { ...call, wait: 'unbounded', exchange });
       if (replication.committed) this.own.markReported(position);
       return replication;
     } catch (error) {
@@ -329,8 +329,14 @@ export class RlogClient {
   async upgrade(options: CallOptions = {}): Promise<{ readonly format: number }> {
     checked('upgrade', options, CALL);
     const content = { headers: JSON_TYPE, body: JSON.stringify({ format: 3 }) };
-    const ask: Ask = { method: 'POST', path: '/log/upgrade', ...content, isForMaster: true, isIdempotent: true };
-    return this.nodes.json<{ readonly format: number }>(ask, options).catch(explainMissingRoute);
+    const spec: RequestSpec = {
+      method: 'POST',
+      path: '/log/upgrade',
+      ...content,
+      isForMaster: true,
+      isIdempotent: true,
+    };
+    return this.nodes.json<{ readonly format: number }>(spec, options).catch(explainMissingRoute);
   }
 
   /** Any other request that only the master serves: `call('POST', '/members', { id: 'secondary-3' })`. */
@@ -392,9 +398,9 @@ export class RlogClient {
     return new RangeRead(this.router, options, [...asked, ...required], holds);
   }
 
-  private async orNull<Answer>(ask: Ask, options: RequestOptions): Promise<Answer | null> {
+  private async orNull<Answer>(spec: RequestSpec, options: RequestOptions): Promise<Answer | null> {
     try {
-      return await this.nodes.json<Answer>(ask, options);
+      return await this.nodes.json<Answer>(spec, options);
     } catch (error) {
       // The 404 of a proxy says nothing about the log.
       if (error instanceof RefusedError && error.status === 404 && error.kind !== '') return null;

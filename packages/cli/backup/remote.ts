@@ -2,10 +2,10 @@
 
 import { cutOffError, RefusedError, RlogError } from '#client/errors';
 import { basesOf } from '#client/transport/address';
-import type { Ask } from '#client/transport/ask';
 import { Attempt } from '#client/transport/attempt';
 import { Nodes } from '#client/transport/nodes';
 import type { Reply } from '#client/transport/reply';
+import type { RequestSpec } from '#client/transport/request-spec';
 import { type BackupHeader, decodeHeader, LINE_BYTES_MAX, SIZE_HEADER } from '#storage/backup/format';
 import type { Context } from '../command';
 import { isDenial } from '../outcome';
@@ -42,14 +42,14 @@ export async function download(url: string, since: string | undefined, context: 
 export async function committedHeader(context: Context, retryMs: number, since?: string): Promise<BackupHeader> {
   const nodes = nodesAt(context.urls, { ...context, retryMs });
   const options = { timeoutMs: retryMs + CONFIRM_MS };
-  const headerFor = async (query: NonNullable<Ask['query']>): Promise<BackupHeader> => {
+  const headerFor = async (query: NonNullable<RequestSpec['query']>): Promise<BackupHeader> => {
     for await (const header of nodes.stream(() => ({ path: '/backup', query, isForMaster: true }), headerIn, options))
       return header;
     throw new Error('a backup has a header');
   };
   // This read also waits until appends that were acknowledged with w=1 are committed.
   await nodes.json({ path: '/messages', query: { linearizable: true, limit: 1 }, isForMaster: true }, options);
-  const orElse = (kind: string, query: NonNullable<Ask['query']>) => (error: unknown) => {
+  const orElse = (kind: string, query: NonNullable<RequestSpec['query']>) => (error: unknown) => {
     if (error instanceof RefusedError && error.kind === kind) return headerFor(query);
     throw error;
   };

@@ -1,12 +1,12 @@
 /** One `POST /messages` in flight: gathered appends, each in a line, or one bulk append. */
 import type { BulkReceipt, Receipt } from '../answers';
 import { cutOffError, errorOf, isRefusal, MovedError, type Problem, RlogError } from '../errors';
-import { type Ask, withTimeout } from '../transport/ask';
 import type { Attempt } from '../transport/attempt';
 import { ATTEMPT_MS_MIN } from '../transport/call';
 import { type CopyAnswer, GRACE_MS, refusedCopy } from '../transport/hedge';
 import type { Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
+import { type RequestSpec, withTimeout } from '../transport/request-spec';
 import { isPassing } from '../transport/retries';
 import { type Held, heldOf } from './holds';
 import type { Outcome, PendingAppend } from './pending-append';
@@ -82,10 +82,10 @@ export class AppendRequest {
     const { order, tell, mayCopy } = producer;
     for (const append of this.appends) append.sent(this.hangUp);
     try {
-      const base = await nodes.hedged(this.ask(order), this.hangUp, {
+      const base = await nodes.hedged(this.spec(order), this.hangUp, {
         mayCopy,
-        send: async (ask, original) => {
-          const reply = await nodes.send(ask, original);
+        send: async (spec, original) => {
+          const reply = await nodes.send(spec, original);
           const take = this.takerOf(reply, nodes, tell);
           const takeLine = (line: string): boolean => {
             if (original.signal.aborted) return false;
@@ -96,7 +96,7 @@ export class AppendRequest {
           else await reply.eachLine(takeLine);
           return reply.base;
         },
-        copy: (ask, copy) => this.copy(ask, copy, nodes, producer).catch((error: unknown) => this.failedCopy(error)),
+        copy: (spec, copy) => this.copy(spec, copy, nodes, producer).catch((error: unknown) => this.failedCopy(error)),
       });
       return this.answered < this.appends.length ? cutOffError(base, new Error('the answer lacks lines')) : null;
     } catch (error) {
@@ -126,15 +126,15 @@ export class AppendRequest {
   }
 
   /** Only new entries win at once: a repeated one may be the original's, whose receipt is then on its way. */
-  private async copy(ask: Ask, copy: Attempt, nodes: Nodes, producer: Producer): Promise<CopyAnswer<string>> {
+  private async copy(spec: RequestSpec, copy: Attempt, nodes: Nodes, producer: Producer): Promise<CopyAnswer<string>> {
     // Only the end of the original's answer is missing.
-    if (this.answered === this.appends.length) return { graceMs: GRACE_MS.none, take: () => ask.base ?? '' };
+    if (this.answered === this.appends.length) return { graceMs: GRACE_MS.none, take: () => spec.base ?? '' };
     const sentAt = nodes.clock.now();
     // A line whose condition has failed could meet it now, and be stored behind the lines that follow it.
     const hasSeveral = this.appends.length > 1 || this.first.lineCount > 1;
     const mayAppend = this.linesRead === 0 && !(hasSeveral && this.mayHaveCondition);
     for (const { call } of this.appends) call.hedged();
-    const reply = await nodes.send({ ...ask, headers: { ...ask.headers, ...producer.orderOfCopy(mayAppend) } }, copy);
+    const reply = await nodes.send({ ...spec, headers: { ...spec.headers, ...producer.orderOfCopy(mayAppend) } }, copy);
     const lines: Outcome[] = [];
     if (this.form === 'true') lines.push(outcomeOf(await bulkAnswerOf(reply), reply.base));
     else await reply.eachLine((line) => lines.push(outcomeOf(reply.parse(line), reply.base)) > 0);
@@ -182,7 +182,7 @@ export class AppendRequest {
     return this.appends[this.answered]?.skims(line) === true;
   }
 
-  private ask(order: OrderHeaders): Ask {
+  private spec(order: OrderHeaders): RequestSpec {
     const { form } = this;
     const { w, expectedSeq } = this.first.content.options;
     const { leftMs } = this.first.call;
@@ -192,7 +192,7 @@ export class AppendRequest {
     const timed = (append: PendingAppend): string =>
       `{"timeoutMs":${Math.max(0, Math.ceil(leftMs) + this.lagOf(append))},${append.line.slice(1)}`;
     const lines = (): string => this.appends.map(hasOneDeadline ? ({ line }) => line : timed).join('\n');
-    const ask: Ask = {
+    const spec: RequestSpec = {
       method: 'POST',
       path: '/messages',
       query: form === 'true' ? { w, expectedSeq } : { atomic: form, w },
@@ -205,7 +205,7 @@ export class AppendRequest {
       isIdempotent: true,
       body: form === 'true' ? this.first.content.body : lines(),
     };
-    return hasOneDeadline ? withTimeout(ask, leftMs) : ask;
+    return hasOneDeadline ? withTimeout(spec, leftMs) : spec;
   }
 
   /**

@@ -53,15 +53,15 @@ export class Lease {
       const outcome = await this.ask('renew', signal).catch(ignoreRlogError);
       waitMs = isRefusal(outcome, 'not-found') ? UNKNOWN_MS : Math.max(0, beganAt + RENEW_MS - performance.now());
     }
-    const ask = { method: 'DELETE', path: this.path, query: { holder: this.holder }, isForMaster: true } as const;
-    await this.nodes.json({ ...ask, isIdempotent: true }, { timeoutMs: CLAIM_MS }).catch(ignoreRlogError);
+    const spec = { method: 'DELETE', path: this.path, query: { holder: this.holder }, isForMaster: true } as const;
+    await this.nodes.json({ ...spec, isIdempotent: true }, { timeoutMs: CLAIM_MS }).catch(ignoreRlogError);
   }
 
   private async ask(mode: 'claim' | 'renew' | 'take', signal: AbortSignal, timeoutMs?: number): Promise<boolean> {
     const body = JSON.stringify({ holder: this.holder, mode });
     const headers = { 'Content-Type': 'application/json' };
-    const ask = { method: 'PUT', path: this.path, headers, body, isForMaster: true } as const;
-    return (await this.nodes.json<{ readonly granted: boolean }>(ask, { signal, timeoutMs })).granted;
+    const spec = { method: 'PUT', path: this.path, headers, body, isForMaster: true } as const;
+    return (await this.nodes.json<{ readonly granted: boolean }>(spec, { signal, timeoutMs })).granted;
   }
 }
 

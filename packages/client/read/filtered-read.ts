@@ -6,9 +6,9 @@
  */
 import type { Entry } from '../answers';
 import { cutOffError, RlogError, TimeoutError, UnreachableError } from '../errors';
-import type { Ask } from '../transport/ask';
 import type { Exchange, Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
+import type { RequestSpec } from '../transport/request-spec';
 import type { Iteration } from './abandon';
 import { type Filter, filterQuery, ignoredError } from './filter';
 
@@ -16,12 +16,12 @@ import { type Filter, filterQuery, ignoredError } from './filter';
 export interface PageSource {
   readonly nodes: Nodes;
   /** The request for the first page, without the filter. */
-  readonly firstAsk: Ask;
+  readonly firstSpec: RequestSpec;
   readonly firstExchange: Exchange;
   /** Takes the headers of the first page. @returns the last seq that the read covers */
   begin(reply: Reply): number;
   /** The request for the entries from seq `from` on, at a node that shows the seq `highest`. */
-  askFrom(from: number, highest: number): Ask;
+  specFrom(from: number, highest: number): RequestSpec;
   /** Sends a request to a node that holds the token. */
   exchangeHolding(token: string | null): Exchange;
 }
@@ -80,23 +80,23 @@ export class FilteredRead {
     const { signal, timeoutMs } = this.options;
     const call = page === null ? { timeoutMs, exchange: source.firstExchange } : { exchange: this.resuming(page) };
     const read = (reply: Reply): AsyncIterable<Page> => this.pageOf(reply);
-    const pages = source.nodes.stream(() => this.ask(), read, { ...call, signal, iteration, wait: 'bounded' });
+    const pages = source.nodes.stream(() => this.spec(), read, { ...call, signal, iteration, wait: 'bounded' });
     for await (const next of pages) return next;
     throw new Error('an answer has one page');
   }
 
-  private ask(): Ask {
+  private spec(): RequestSpec {
     const { page, source } = this;
-    const ask = page === null ? source.firstAsk : source.askFrom(page.next, page.window.end);
+    const spec = page === null ? source.firstSpec : source.specFrom(page.next, page.window.end);
     const limit = Math.min(this.left, this.pageLimit);
     const paging = { limit: limit === Number.POSITIVE_INFINITY ? undefined : limit, partial: true };
-    return { ...ask, query: { ...ask.query, ...filterQuery(this.options), ...paging } };
+    return { ...spec, query: { ...spec.query, ...filterQuery(this.options), ...paging } };
   }
 
   private resuming({ token, next }: Page): Exchange {
     const exchange = this.source.exchangeHolding(token);
-    return (ask, hangUp) =>
-      exchange(ask, hangUp).catch((error: unknown) => {
+    return (spec, hangUp) =>
+      exchange(spec, hangUp).catch((error: unknown) => {
         if (!(error instanceof TimeoutError)) throw error;
         const message = `the read cannot resume at entry ${next}: ${error.message}`;
         throw new UnreachableError(message, false, { cause: error });

@@ -9,9 +9,9 @@ export type FoundId = Entry | 'trimmed' | 'foreign' | null;
 
 /** @throws RlogError */
 export async function findId(nodes: Nodes, id: string, options: CallOptions): Promise<FoundId> {
-  const ask = { path: '/messages', query: { id, linearizable: true }, isForMaster: true };
+  const spec = { path: '/messages', query: { id, linearizable: true }, isForMaster: true };
   try {
-    const [entry = null] = await nodes.json<readonly Entry[]>(ask, { ...options, wait: 'bounded' });
+    const [entry = null] = await nodes.json<readonly Entry[]>(spec, { ...options, wait: 'bounded' });
     return entry;
   } catch (error) {
     if (isRefusal(error, 'trimmed')) return 'trimmed';

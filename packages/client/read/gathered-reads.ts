@@ -154,8 +154,8 @@ export class GatheredReads {
     };
     const timer = callers.size > 1 ? setInterval(hedge, HEDGE_MS) : undefined;
     try {
-      const exchange = this.router.routeRead((ask, hangUp) => nodes.exchange(ask, hangUp), request.params.timeoutMs);
-      const reply = await exchange(request.ask, attempt);
+      const exchange = this.router.routeRead((spec, hangUp) => nodes.exchange(spec, hangUp), request.params.timeoutMs);
+      const reply = await exchange(request.spec, attempt);
       hasBegun = true;
       const pages = request.pagesIn(await reply.json());
       shared.attempt = null;

@@ -11,14 +11,16 @@ import type { Exchange, Nodes } from '../transport/nodes';
 /** @param tokens resume tokens that the log must hold too, where the node can check them */
 export function holding(nodes: Nodes, positions: readonly Position[], ...tokens: readonly (string | null)[]): Exchange {
   const holds = [...new Set(positions.map(positionText)), ...tokens.filter((token) => token !== null)];
-  return async (ask, hangUp) => {
-    const answer = await nodes.exchange({ ...ask, query: { ...ask.query, holds } }, hangUp).catch((error: unknown) => {
-      if (isHoldsUnknown(error)) return null;
-      throw error;
-    });
+  return async (spec, hangUp) => {
+    const answer = await nodes
+      .exchange({ ...spec, query: { ...spec.query, holds } }, hangUp)
+      .catch((error: unknown) => {
+        if (isHoldsUnknown(error)) return null;
+        throw error;
+      });
     // Release 0.1.0, which ignores unknown parameters, does not send this header.
     if (answer?.headers.has('Rlog-First')) return answer;
-    const reply = answer ?? (await nodes.exchange(ask, hangUp));
+    const reply = answer ?? (await nodes.exchange(spec, hangUp));
     for (const position of positions.filter(hasIdentity)) await compare(nodes, reply.base, position, hangUp);
     return reply;
   };

@@ -3,9 +3,9 @@ import type { ConsumerInfo, StreamInfo } from '../answers';
 import { abortedError, isRefusal, outdatedError, RlogError, TimeoutError, UnreachableError } from '../errors';
 import type { Names } from '../options';
 import { hasIdentity, type Position } from '../position';
-import type { Ask } from '../transport/ask';
 import type { Exchange, RequestOptions } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
+import type { RequestSpec } from '../transport/request-spec';
 import type { Iteration } from './abandon';
 import { explainOldNode, filterQuery } from './filter';
 import { holding } from './holding';
@@ -107,22 +107,22 @@ export async function consumersOf(router: ReadRouter, options: Located<Consumers
 
 function firstPage<Item>(
   router: ReadRouter,
-  { path, query }: Ask,
+  { path, query }: RequestSpec,
   options: Located<ConsumersOptions> & Pick<RequestOptions, 'iteration'>,
 ): Promise<Page<Item>> {
   const { linearizable, minSeq, signal, timeoutMs, iteration } = options;
   const required = { committed: true, linearizable, minSeq: minSeq?.seq };
   const holds = minSeq !== undefined && hasIdentity(minSeq) ? [minSeq] : [];
   const exchange = router.routeRead(holding(router.nodes, holds), timeoutMs);
-  const ask = { path, query: { ...query, ...required }, isForMaster: linearizable === true };
-  return pageOf(router, ask, { signal, timeoutMs, iteration, exchange, wait: 'bounded' });
+  const spec = { path, query: { ...query, ...required }, isForMaster: linearizable === true };
+  return pageOf(router, spec, { signal, timeoutMs, iteration, exchange, wait: 'bounded' });
 }
 
 /** Sends a request to a node that has the listing's commit. One that lags is left for the next. */
 function resuming(router: ReadRouter, token: string | null): Exchange {
   const send = router.route(holding(router.nodes, [], token));
-  return (ask, hangUp) =>
-    send(ask, hangUp).catch((error: unknown) => {
+  return (spec, hangUp) =>
+    send(spec, hangUp).catch((error: unknown) => {
       if (!(error instanceof TimeoutError)) throw error;
       throw new UnreachableError(`the listing cannot resume: ${error.message}`, false, { cause: error });
     });
@@ -130,7 +130,7 @@ function resuming(router: ReadRouter, token: string | null): Exchange {
 
 async function pageOf<Item>(
   { nodes }: ReadRouter,
-  ask: Ask,
+  spec: RequestSpec,
   options: RequestOptions & { readonly exchange: Exchange },
 ): Promise<Page<Item>> {
   async function* read(reply: Reply): AsyncGenerator<Page<Item>, void> {
@@ -139,10 +139,10 @@ async function pageOf<Item>(
   }
   const exchange: Exchange = (...attempt) =>
     options.exchange(...attempt).catch((error: unknown) => {
-      if (isRefusal(error, 'not-found')) throw outdatedError(error, `list ${ask.path.slice(1)}`);
+      if (isRefusal(error, 'not-found')) throw outdatedError(error, `list ${spec.path.slice(1)}`);
       return explainOldNode(error);
     });
-  for await (const page of nodes.stream(() => ask, read, { ...options, exchange })) return page;
+  for await (const page of nodes.stream(() => spec, read, { ...options, exchange })) return page;
   throw new Error('an answer has one page');
 }
 

@@ -8,12 +8,12 @@
  * one answers.
  */
 import { isRefusal, TimeoutError } from '../errors';
-import type { Ask } from '../transport/ask';
 import type { Attempt } from '../transport/attempt';
 import { isMaster, type NodeState, type Search, stateIn } from '../transport/cluster';
 import type { Write } from '../transport/last-write';
 import type { Exchange, Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
+import type { RequestSpec } from '../transport/request-spec';
 
 /** How long a read waits for the write, by what the nodes say. */
 const WAIT_MS = {
@@ -46,23 +46,23 @@ interface Coverage extends NodeState {
   readonly hasLost: boolean;
 }
 
-export async function readOwnWrites(nodes: Nodes, ask: Ask, hangUp: Attempt, ways: Ways): Promise<Reply> {
+export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, hangUp: Attempt, ways: Ways): Promise<Reply> {
   const { clock, cluster } = nodes;
   const write = nodes.lastWrite.current;
-  if (write === null || ask.isForMaster) return ways.routed(ask, hangUp);
-  const { committed, minSeq, timeoutMs = ways.timeoutMs } = ask.query ?? {};
+  if (write === null || spec.isForMaster) return ways.routed(spec, hangUp);
+  const { committed, minSeq, timeoutMs = ways.timeoutMs } = spec.query ?? {};
   const since = clock.now();
   const withinMs = Number(timeoutMs) / 2;
   const deadline = performance.now() + withinMs;
   const base = cluster.pick('any', since);
   // With `w=1` the commit follows the receipt. The master can wait for it, which saves a search.
   const awaitsCommit = write.state === 'new' && committed === true && minSeq === undefined;
-  const query = { ...ask.query, minSeq: write.seq, timeoutMs: Math.floor(Math.min(WAIT_MS.master, withinMs)) };
+  const query = { ...spec.query, minSeq: write.seq, timeoutMs: Math.floor(Math.min(WAIT_MS.master, withinMs)) };
   const waited =
     awaitsCommit && (base === write.base || cluster.leadership(base, since) !== null)
-      ? await ways.routed({ ...ask, query }, hangUp).catch((error: unknown) => nullIfForWait(error, write))
+      ? await ways.routed({ ...spec, query }, hangUp).catch((error: unknown) => nullIfForWait(error, write))
       : null;
-  const reply = waited ?? (await ways.routed(ask, hangUp));
+  const reply = waited ?? (await ways.routed(spec, hangUp));
   const judge = (state: NodeState, url: string): Coverage => coverageOf(state, url, write, committed === true);
   const served = judge(stateIn(reply.headers), reply.base);
   if (served.commit >= write.seq) write.state = 'committed';
@@ -72,7 +72,7 @@ export async function readOwnWrites(nodes: Nodes, ask: Ask, hangUp: Attempt, way
   if (better === null) return reply;
   await reply.discard();
   cluster.prefer(better);
-  return ways.direct({ ...ask, base: better }, hangUp);
+  return ways.direct({ ...spec, base: better }, hangUp);
 }
 
 function coverageOf(state: NodeState, url: string, write: Write, committed: boolean): Coverage {

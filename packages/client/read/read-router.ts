@@ -35,7 +35,7 @@ export class ReadRouter {
   /** As `route`, for the first request of a finite read, which also has to show the client's own appends. */
   routeRead(send: Exchange, timeoutMs: number = Number.POSITIVE_INFINITY): Exchange {
     const ways = { routed: this.route(send, timeoutMs), direct: send, timeoutMs };
-    return (ask, hangUp) => readOwnWrites(this.nodes, ask, hangUp, ways);
+    return (spec, hangUp) => readOwnWrites(this.nodes, spec, hangUp, ways);
   }
 
   /**
@@ -43,19 +43,19 @@ export class ReadRouter {
    * @param timeoutMs of the call; probes take at most half of it
    */
   route(send: Exchange, timeoutMs: number = Number.POSITIVE_INFINITY): Exchange {
-    return async (ask, hangUp) => {
-      if (ask.isForMaster) return send(ask, hangUp);
+    return async (spec, hangUp) => {
+      if (spec.isForMaster) return send(spec, hangUp);
       const search = { signal: hangUp.signal, withinMs: Math.min(PROBE_MS_MAX, timeoutMs / 2) };
       let reply: Reply;
       try {
-        reply = await send(ask, hangUp);
+        reply = await send(spec, hangUp);
       } catch (error) {
         const stale = error instanceof RefusedError || error instanceof TimeoutError ? error.problem?.stale : null;
         const hasLeft = typeof stale === 'string' && (await this.leave(hangUp.route[0] ?? '', stale, search));
         // After a wait in vain, only the next read moves.
         if (!isRefusal(error, 'stale-node')) throw error;
-        if (hasLeft) return send(ask, hangUp);
-        const leftMs = ask.query?.timeoutMs;
+        if (hasLeft) return send(spec, hangUp);
+        const leftMs = spec.query?.timeoutMs;
         if (typeof leftMs !== 'number') throw error;
         // A read with a deadline tries the nodes in turn until then, and ends as any wait does.
         await pause(Math.min(leftMs, OUTAGE_PAUSE_MS), hangUp.signal);
@@ -65,10 +65,10 @@ export class ReadRouter {
       const stale = reply.headers.get('Rlog-Stale');
       if (stale === null) return reply;
       // This node has the entry that the read requires; another stale one may lack it.
-      const served = ask.query?.minSeq ? undefined : stateIn(reply.headers);
+      const served = spec.query?.minSeq ? undefined : stateIn(reply.headers);
       if (!(await this.leave(reply.base, stale, { ...search, served }))) return reply;
       await reply.discard();
-      return send(ask, hangUp);
+      return send(spec, hangUp);
     };
   }
 

@@ -7,10 +7,10 @@ import type { Entry } from '../answers';
 import { cutOffError, SilenceError, TimeoutError, UnreachableError } from '../errors';
 import type { Names } from '../options';
 import { type EntryRef, furthest, hasIdentity, type Position } from '../position';
-import type { Ask } from '../transport/ask';
 import type { Attempt } from '../transport/attempt';
 import type { CallOptions } from '../transport/call';
 import type { Reply } from '../transport/reply';
+import type { RequestSpec } from '../transport/request-spec';
 import type { Iteration } from './abandon';
 import { explainOldNode, FILTER, type Filter, filterQuery, ignoredError, isFiltering } from './filter';
 import { FilteredRead, type PageSource } from './filtered-read';
@@ -158,9 +158,16 @@ export class RangeRead {
     const { signal } = this.options;
     const { timeoutMs, silence } = this;
     return this.router.nodes.stream(
-      () => this.nextAsk(),
+      () => this.nextSpec(),
       (reply) => this.batchesOf(reply),
-      { signal, timeoutMs, silence, iteration, wait: 'bounded', exchange: (ask, hangUp) => this.exchange(ask, hangUp) },
+      {
+        signal,
+        timeoutMs,
+        silence,
+        iteration,
+        wait: 'bounded',
+        exchange: (spec, hangUp) => this.exchange(spec, hangUp),
+      },
     );
   }
 
@@ -169,13 +176,13 @@ export class RangeRead {
     const { nodes } = router;
     return {
       nodes,
-      firstAsk: this.nextAsk(),
-      firstExchange: (ask, hangUp) => this.exchange(ask, hangUp),
+      firstSpec: this.nextSpec(),
+      firstExchange: (spec, hangUp) => this.exchange(spec, hangUp),
       begin: (reply) => this.begin(reply),
-      askFrom: (from, highest) => this.askFrom(from, highest),
+      specFrom: (from, highest) => this.specFrom(from, highest),
       exchangeHolding: (token) => {
         const send = router.route(holding(nodes, this.required.filter(hasIdentity), token));
-        return (ask, hangUp) => send(ask, hangUp).catch(explainOldNode);
+        return (spec, hangUp) => send(spec, hangUp).catch(explainOldNode);
       },
     };
   }
@@ -191,16 +198,16 @@ export class RangeRead {
   }
 
   /** Nodes of earlier releases refuse `order` even with its default. */
-  private get selection(): Ask['query'] {
+  private get selection(): RequestSpec['query'] {
     const { stream, order } = this.options;
     return { stream, order: order === 'asc' ? undefined : order };
   }
 
-  private nextAsk(): Ask {
+  private nextSpec(): RequestSpec {
     const { from, fromVersion, limit, linearizable } = this.options;
     if (this.progress !== null) {
       const { range, last, count } = this.progress;
-      const rest = this.askFrom(last.seq + this.step, range.highest, range.count - count);
+      const rest = this.specFrom(last.seq + this.step, range.highest, range.count - count);
       // The rest of a shared page comes from the master too, so that the read does not depend on a secondary.
       if (linearizable !== true || this.isAnswered) return rest;
       return { ...rest, query: { ...rest.query, linearizable }, isForMaster: true };
@@ -220,13 +227,13 @@ export class RangeRead {
     return { path: '/messages', query, headers: HEADERS, isForMaster: linearizable === true };
   }
 
-  private askFrom(from: number, highest: number, limit?: number): Ask {
+  private specFrom(from: number, highest: number, limit?: number): RequestSpec {
     const committed = this.committed || this.options.linearizable;
     const query = { from, limit, committed, minSeq: highest, timeoutMs: RESUME_WAIT_MS, ...this.selection };
     return { path: '/messages', query, headers: HEADERS };
   }
 
-  private async exchange(ask: Ask, hangUp: Attempt): Promise<Reply> {
+  private async exchange(spec: RequestSpec, hangUp: Attempt): Promise<Reply> {
     const { router, progress } = this;
     const { nodes } = router;
     if (progress === null) {
@@ -235,11 +242,11 @@ export class RangeRead {
         (each) => hasIdentity(each) || (each.seq > 0 && nodes.cluster.known.length > 1),
       );
       return router
-        .routeRead(holding(nodes, holds, ...this.holds), this.timeoutMs)(ask, hangUp)
+        .routeRead(holding(nodes, holds, ...this.holds), this.timeoutMs)(spec, hangUp)
         .catch(explainOldNode);
     }
     try {
-      return await router.route(holding(nodes, [progress.last], progress.range.token))(ask, hangUp);
+      return await router.route(holding(nodes, [progress.last], progress.range.token))(spec, hangUp);
     } catch (error) {
       if (!(error instanceof TimeoutError)) throw error;
       const message = `the read cannot resume after entry ${progress.last.seq}: ${error.message}`;

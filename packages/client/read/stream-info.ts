@@ -32,10 +32,10 @@ export async function streamInfoOf(
   checkStreamName(name);
   const { committed = true, linearizable, minSeq, ...call } = options;
   const query = { committed, linearizable, minSeq: minSeq?.seq };
-  const ask = { path: `/streams/${encodeURIComponent(name)}`, query, isForMaster: linearizable === true };
+  const spec = { path: `/streams/${encodeURIComponent(name)}`, query, isForMaster: linearizable === true };
   const holds = minSeq !== undefined && hasIdentity(minSeq) ? [minSeq] : [];
   const exchange = router.routeRead(holding(router.nodes, holds), call.timeoutMs);
-  return router.nodes.json<StreamInfo>(ask, { ...call, wait: 'bounded', exchange }).catch(explainMissingRoute);
+  return router.nodes.json<StreamInfo>(spec, { ...call, wait: 'bounded', exchange }).catch(explainMissingRoute);
 }
 
 /** Rethrows the error of a route that releases without streams answer with 404. */

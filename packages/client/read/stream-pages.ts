@@ -1,6 +1,6 @@
 /** Forms one request to `GET /stream-pages`, and checks its answer. */
 import type { Entry } from '../answers';
-import type { Ask } from '../transport/ask';
+import type { RequestSpec } from '../transport/request-spec';
 
 /** Of the streams, and of the tokens, in a request: the limits of a node. */
 const NAMES_MAX = 32;
@@ -61,7 +61,7 @@ export class PagesRequest {
     this.length += lengthOf(start);
   }
 
-  get ask(): Ask {
+  get spec(): RequestSpec {
     const { source, at, token } = this.params;
     const linearizable = source === 'linearizable' || undefined;
     // A node that lacks a token or the commit is not waited for: the confirmed master decides.

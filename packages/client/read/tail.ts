@@ -10,10 +10,10 @@ import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import type { Entry } from '../answers';
 import { cutOffError, errorOf, type Problem, RlogError } from '../errors';
 import { checked, type Names } from '../options';
-import type { Ask } from '../transport/ask';
 import { stateIn } from '../transport/cluster';
 import type { Contact } from '../transport/outages';
 import type { Reply } from '../transport/reply';
+import type { RequestSpec } from '../transport/request-spec';
 import { Iteration } from './abandon';
 import { explainOldNode, FILTER, type Filter, filterQuery, ignoredError } from './filter';
 import { fromOldest, type Resolved } from './oldest';
@@ -127,7 +127,7 @@ async function* follow(
   let token = after === undefined ? null : withoutInput(String(after));
   // The token of the start is never beyond the commit, so it may lead to earlier entries than were asked for.
   let firstSeq = token === null ? (from ?? 0) : Number.parseInt(token, 10) + 1;
-  const ask = (): Ask => ({
+  const spec = (): RequestSpec => ({
     path: '/messages',
     query: {
       ...(token === null && { from, fromTime }),
@@ -162,7 +162,7 @@ async function* follow(
   const call = { signal, iteration, exchange, wait: anchor ? 'unbounded' : undefined } as const;
   try {
     for (;;) {
-      for await (const event of nodes.stream(ask, read, call)) {
+      for await (const event of nodes.stream(spec, read, call)) {
         if (stream !== undefined && event.type === 'entry' && event.entry.stream !== stream)
           throw new RlogError(`${base} ignores the parameter stream: upgrade it`, false);
         if (isBefore(event, firstSeq)) continue;

@@ -5,9 +5,10 @@
  * gets a copy only with *evidence* that the copy will be served sooner: a node that would do the work has promptly
  * answered a probe that was sent later. An overloaded node answers probes late too, and gives no evidence.
  */
-import { WAIT_RANK } from './ask';
+
 import type { Cluster, Service } from './cluster';
 import { PROMPT_MS } from './prober';
+import { WAIT_RANK } from './request-spec';
 import { CALM_MS, SILENT_MS, type Waiting } from './waiting';
 
 /** On a slow link no answer is prompt. It is evidence once the request has been silent so many times as long. */

@@ -1,10 +1,10 @@
 /** Detects a gateway that keeps only one value of a repeated parameter, by the count in `Rlog-Filters`. */
 import { RlogError } from '../errors';
-import type { Ask } from './ask';
 import type { Reply } from './reply';
+import type { RequestSpec } from './request-spec';
 
 /** @throws RlogError */
-export function checkFilters({ query }: Ask, { base, headers }: Reply): void {
+export function checkFilters({ query }: RequestSpec, { base, headers }: Reply): void {
   if (query === undefined || (query.prefix ?? query.type ?? query.header) === undefined) return;
   const { prefix = [], type = [], header = [] } = query;
   // Nodes do not count a single prefix.

@@ -3,9 +3,9 @@
  * and the first final answer wins. A copy that fails changes nothing.
  */
 import { RefusedError, type RlogError, TimeoutError } from '../errors';
-import { type Ask, waitRankOf } from './ask';
 import type { Attempt } from './attempt';
 import type { Clock, Timer } from './clock';
+import { type RequestSpec, waitRankOf } from './request-spec';
 import { isLocal } from './retries';
 import type { Waiting } from './waiting';
 
@@ -37,13 +37,13 @@ export function refusedCopy(error: unknown): CopyAnswer<never> | null {
 /** How a request and its copies are sent. `ask` has the token, and for a copy the address. */
 export interface Sender<Result> {
   mayCopy(): boolean;
-  send(ask: Ask, original: Attempt): Promise<Result>;
+  send(spec: RequestSpec, original: Attempt): Promise<Result>;
   /** Resolves with null if the copy gets no final answer. Never rejects. */
-  copy(ask: Ask, copy: Attempt): Promise<CopyAnswer<Result> | null>;
+  copy(spec: RequestSpec, copy: Attempt): Promise<CopyAnswer<Result> | null>;
 }
 
 /** A request that names its node does not wait out its call's retries there: the next attempt may pick another. */
-export function paramsOf({ base }: Ask, attempt: Attempt): Waiting['attempt'] {
+export function paramsOf({ base }: RequestSpec, attempt: Attempt): Waiting['attempt'] {
   return base === undefined ? attempt : { moves: attempt.moves, retries: null };
 }
 
@@ -60,20 +60,24 @@ export class Hedge<Result> implements Waiting {
 
   /** Sends the original. */
   constructor(
-    private readonly request: { readonly ask: Ask; readonly attempt: Attempt; readonly sender: Sender<Result> },
+    private readonly request: {
+      readonly spec: RequestSpec;
+      readonly attempt: Attempt;
+      readonly sender: Sender<Result>;
+    },
     readonly needs: Waiting['needs'],
     readonly patienceMs: number,
     private readonly clock: Clock,
   ) {
-    const { ask, attempt, sender } = request;
-    this.copies = { count: 0, lastAt: 0, uploadMs: (ask.body?.length ?? 0) / UPLOAD_RATE };
+    const { spec, attempt, sender } = request;
+    this.copies = { count: 0, lastAt: 0, uploadMs: (spec.body?.length ?? 0) / UPLOAD_RATE };
     this.original = attempt.branch();
     attempt.current = this.original;
     this.result = new Promise((resolve, reject) => {
       this.resolve = resolve;
       this.reject = reject;
     });
-    sender.send(ask, this.original).then(
+    sender.send(spec, this.original).then(
       (result) => this.wins(this.original) && this.resolve(result),
       (error: unknown) => this.wins(this.original) && this.reject(error),
     );
@@ -88,11 +92,11 @@ export class Hedge<Result> implements Waiting {
   }
 
   get attempt(): Waiting['attempt'] {
-    return paramsOf(this.request.ask, this.request.attempt);
+    return paramsOf(this.request.spec, this.request.attempt);
   }
 
   get waitRank(): number {
-    return waitRankOf(this.request.ask);
+    return waitRankOf(this.request.spec);
   }
 
   get remedy(): Waiting['remedy'] {
@@ -100,7 +104,7 @@ export class Hedge<Result> implements Waiting {
   }
 
   hedge(base: string | null): void {
-    const { ask, attempt, sender } = this.request;
+    const { spec, attempt, sender } = this.request;
     if (base !== null || this.copy?.route.at(-1) === this.base) this.copy?.abort();
     if (base === null) return;
     const copy = attempt.branch();
@@ -108,7 +112,7 @@ export class Hedge<Result> implements Waiting {
     this.copies.count += 1;
     this.copies.lastAt = this.clock.now();
     attempt.isHedged = true;
-    void sender.copy({ ...ask, base, isFresh: base === this.base }, copy).then((answer) => {
+    void sender.copy({ ...spec, base, isFresh: base === this.base }, copy).then((answer) => {
       if (answer === null || copy.signal.aborted) return copy.abort();
       const win = (): unknown => this.wins(copy) && this.resolve(answer.take());
       if (answer.graceMs === GRACE_MS.none) win();

@@ -15,7 +15,6 @@ import {
   UnreachableError,
 } from '../errors';
 import { urlOf } from './address';
-import { type Ask, effectOf, mayWait, queryOf, withTimeout } from './ask';
 import { Attempt } from './attempt';
 import { Call, type CallKind, type CallOptions } from './call';
 import { Clock } from './clock';
@@ -27,6 +26,7 @@ import { Liveness } from './liveness';
 import type { Contact } from './outages';
 import { type Connection, PROMPT_MS, Prober } from './prober';
 import { Reply, type Watch } from './reply';
+import { effectOf, mayWait, queryOf, type RequestSpec, withTimeout } from './request-spec';
 import { isLocal, pause, Retries, type TokenFacts } from './retries';
 import { reauthorizing, type TokenSource, tokenFrom } from './token';
 import type { ResponseHeaders, Transport, TransportRequest, TransportResponse } from './transport';
@@ -47,7 +47,7 @@ interface NodesOptions {
 }
 
 /** One attempt, as `Nodes.exchange` makes it. */
-export type Exchange = (ask: Ask, hangUp: Attempt) => Promise<Reply>;
+export type Exchange = (spec: RequestSpec, hangUp: Attempt) => Promise<Reply>;
 
 export interface RequestOptions extends CallOptions {
   /** Replaces `Nodes.exchange` for the attempts of this call. */
@@ -116,27 +116,27 @@ export class Nodes {
   }
 
   /** Resolves with the JSON body of a 2xx answer. @throws RlogError */
-  async json<Value>(ask: Ask, options: RequestOptions): Promise<Value> {
+  async json<Value>(spec: RequestSpec, options: RequestOptions): Promise<Value> {
     async function* body(reply: Reply): AsyncGenerator<Value, void> {
       yield await reply.json<Value>();
     }
-    for await (const value of this.stream(() => ask, body, options)) return value;
+    for await (const value of this.stream(() => spec, body, options)) return value;
     throw new Error('a JSON body has one value');
   }
 
   /**
    * Yields what `read` makes of a 2xx answer. When the request or `read` fails with a transient error,
-   * `nextAsk` is called for another attempt, and may resume after the last item. Each item renews the
+   * `nextSpec` is called for another attempt, and may resume after the last item. Each item renews the
    * retry budget, as does an idle tail or a wait that a node has served. The deadline applies until the first item.
    * @throws RlogError
    */
   async *stream<Item>(
-    nextAsk: () => Ask,
+    nextSpec: () => RequestSpec,
     read: (reply: Reply, contact: Contact | undefined) => AsyncIterable<Item>,
     options: RequestOptions,
   ): AsyncGenerator<Item, void> {
-    let ask = nextAsk();
-    const effect = effectOf(ask);
+    let spec = nextSpec();
+    const effect = effectOf(spec);
     const call = this.newCall({ effect, isTimedByNode: options.wait !== undefined }, options);
     let outdated = 0;
     let moves = 0;
@@ -156,7 +156,7 @@ export class Nodes {
     try {
       if (options.silence !== undefined && !call.retries.takeOver(options.silence))
         throw call.errorFor(options.silence);
-      for (let isRetry = false; ; ask = nextAsk(), isRetry = true) {
+      for (let isRetry = false; ; spec = nextSpec(), isRetry = true) {
         let isSent = false;
         let tailingSince: number | null = null;
         try {
@@ -166,13 +166,13 @@ export class Nodes {
             const probed = await this.exchange({ path: '/livez', isForMaster: true }, hangUp);
             await probed.discard();
             // The probe passes over a master without a quorum, which may be the only node left.
-            if (isRetry) ask = { ...ask, base: probed.base };
+            if (isRetry) spec = { ...spec, base: probed.base };
           }
           call.sent(hangUp);
           isSent = true;
-          const timed = options.wait === undefined ? ask : withTimeout(ask, call.leftMs);
+          const timed = options.wait === undefined ? spec : withTimeout(spec, call.leftMs);
           const reply = await (options.exchange?.(timed, hangUp) ?? this.exchange(timed, hangUp));
-          if (ask.headers?.Accept === 'text/event-stream') tailingSince = this.clock.now();
+          if (spec.headers?.Accept === 'text/event-stream') tailingSince = this.clock.now();
           call.contact?.recordAnswer();
           for await (const item of read(reply, call.contact)) {
             throwIfInterrupted();
@@ -191,7 +191,7 @@ export class Nodes {
           if (effect === 'idempotent' && hangUp.isHedged) call.hedged();
           if (tailingSince !== null) call.retries.recordServed(tailingSince);
           outdated += Number(isOutdatedNode(error));
-          const triesNext = isOutdatedNode(error) && !ask.isForMaster && outdated < this.options.urls.length;
+          const triesNext = isOutdatedNode(error) && !spec.isForMaster && outdated < this.options.urls.length;
           if (isLocal(error) || triesNext) this.recordFailure(hangUp);
           const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
@@ -209,23 +209,23 @@ export class Nodes {
   }
 
   /** One attempt, hedged unless it may be sent only once. Resolves with a 2xx answer. @throws RlogError */
-  exchange(ask: Ask, hangUp: Attempt): Promise<Reply> {
-    return this.hedged(ask, hangUp, {
-      mayCopy: () => effectOf(ask) !== 'once',
+  exchange(spec: RequestSpec, hangUp: Attempt): Promise<Reply> {
+    return this.hedged(spec, hangUp, {
+      mayCopy: () => effectOf(spec) !== 'once',
       send: (each, original) => this.send(each, original),
       copy: (...copy) => this.copy(...copy),
     });
   }
 
   /** One attempt under the failover policy. @throws RlogError */
-  async hedged<Result>(given: Ask, hangUp: Attempt, plain: Sender<Result>): Promise<Result> {
+  async hedged<Result>(given: RequestSpec, hangUp: Attempt, plain: Sender<Result>): Promise<Result> {
     const { cluster, usualMs } = this;
-    const ask = this.token?.mayRotate ? await this.authorized(given, hangUp) : given;
-    const sender = ask === given ? plain : reauthorizing(plain, (copy) => this.authorized(given, copy));
-    const [kind, wasAborted] = [mayWait(ask) ? 'waiting' : 'prompt', hangUp.signal.aborted] as const;
-    const leastMs = effectOf(ask) === 'read' ? PROMPT_MS : WRITE_PATIENCE_MS;
+    const spec = this.token?.mayRotate ? await this.authorized(given, hangUp) : given;
+    const sender = spec === given ? plain : reauthorizing(plain, (copy) => this.authorized(given, copy));
+    const [kind, wasAborted] = [mayWait(spec) ? 'waiting' : 'prompt', hangUp.signal.aborted] as const;
+    const leastMs = effectOf(spec) === 'read' ? PROMPT_MS : WRITE_PATIENCE_MS;
     const patienceMs = Math.max(leastMs, USUAL_TIMES * usualMs[kind]) * 2 ** hangUp.moves;
-    const hedge = new Hedge({ ask, attempt: hangUp, sender }, needsOf(ask), patienceMs, this.clock);
+    const hedge = new Hedge({ spec, attempt: hangUp, sender }, needsOf(spec), patienceMs, this.clock);
     const [sentAt, unwatch] = [hedge.since, this.liveness.watch(hedge)];
     try {
       const result = await hedge.result;
@@ -236,7 +236,7 @@ export class Nodes {
       return result;
     } catch (error) {
       const now = this.clock.now();
-      if (hangUp.signal.aborted && !wasAborted && ask.base === undefined)
+      if (hangUp.signal.aborted && !wasAborted && spec.base === undefined)
         cluster.recordUnanswered(hedge.base, now, kind === 'prompt' && now - sentAt >= DOUBT_MS);
       throw error;
     } finally {
@@ -244,72 +244,72 @@ export class Nodes {
     }
   }
 
-  private async authorized(ask: Ask, { signal }: Attempt): Promise<Ask> {
+  private async authorized(spec: RequestSpec, { signal }: Attempt): Promise<RequestSpec> {
     const { token } = this.options;
-    if (typeof token !== 'function' || ask.headers?.Authorization !== undefined) return ask;
-    return { ...ask, headers: { ...ask.headers, Authorization: `Bearer ${await tokenFrom(token, signal)}` } };
+    if (typeof token !== 'function' || spec.headers?.Authorization !== undefined) return spec;
+    return { ...spec, headers: { ...spec.headers, Authorization: `Bearer ${await tokenFrom(token, signal)}` } };
   }
 
   /**
    * A refusal or a stale answer may be true of that node alone. It counts only at the original's address,
    * where probes cannot tell whether the original is lost.
    */
-  private async copy(ask: Ask, copy: Attempt): Promise<CopyAnswer<Reply> | null> {
+  private async copy(spec: RequestSpec, copy: Attempt): Promise<CopyAnswer<Reply> | null> {
     // No other node can vouch for this one's life.
-    if (ask.path === '/livez' && !ask.isFresh) return null;
+    if (spec.path === '/livez' && !spec.isFresh) return null;
     try {
-      const reply = await this.send(ask, copy);
+      const reply = await this.send(spec, copy);
       if (!reply.headers.has('Rlog-Stale')) return { graceMs: GRACE_MS.none, take: () => reply };
-      return ask.isFresh ? { graceMs: GRACE_MS.short, take: () => reply } : null;
+      return spec.isFresh ? { graceMs: GRACE_MS.short, take: () => reply } : null;
     } catch (error) {
-      return ask.isFresh ? refusedCopy(error) : null;
+      return spec.isFresh ? refusedCopy(error) : null;
     }
   }
 
   /** One request, redirects followed. Resolves with a 2xx answer. @throws RlogError */
-  async send(ask: Ask, hangUp: Attempt): Promise<Reply> {
-    const { base, response } = await this.follow({ ...ask, path: ask.path + queryOf(ask) }, hangUp);
+  async send(spec: RequestSpec, hangUp: Attempt): Promise<Reply> {
+    const { base, response } = await this.follow({ ...spec, path: spec.path + queryOf(spec) }, hangUp);
     // It may have been replaced without knowing, so the next call looks for the master anew.
-    if (ask.isForMaster && response.headers.has('Rlog-Stale')) this.recordFailure(hangUp);
+    if (spec.isForMaster && response.headers.has('Rlog-Stale')) this.recordFailure(hangUp);
     const watch: Watch = (end) => {
       const since = this.clock.now();
       hangUp.heardAt = since;
       // Answers with entries can be resumed. Those of 0.3.0, whose idle tails are silent, lack the header.
-      const remedy = effectOf(ask) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
+      const remedy = effectOf(spec) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
       const patienceMs = remedy === null ? WRITE_PATIENCE_MS : SILENT_MS * 2 ** hangUp.moves;
-      const needs = effectOf(ask) === 'read' && ask.base === undefined ? 'any' : null;
-      return this.liveness.watch({ base, since, needs, remedy, patienceMs, attempt: paramsOf(ask, hangUp), end });
+      const needs = effectOf(spec) === 'read' && spec.base === undefined ? 'any' : null;
+      return this.liveness.watch({ base, since, needs, remedy, patienceMs, attempt: paramsOf(spec, hangUp), end });
     };
     const reply = new Reply(base, response, watch, this.clock);
-    const isExpected = response.ok || response.status === ask.expectedStatus;
+    const isExpected = response.ok || response.status === spec.expectedStatus;
     // A proxy's sign-in page comes with 200.
     if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) {
       const refusal = await reply.refusal();
       hangUp.isShed = response.status === 429 || isRefusal(refusal, 'overloaded');
       throw refusal;
     }
-    checkFilters(ask, reply);
+    checkFilters(spec, reply);
     return reply;
   }
 
-  private async follow(ask: Ask, hangUp: Attempt): Promise<{ base: string; response: TransportResponse }> {
+  private async follow(spec: RequestSpec, hangUp: Attempt): Promise<{ base: string; response: TransportResponse }> {
     const askedAt = this.clock.now();
-    let base = ask.base ?? this.cluster.pick(ask.isForMaster ? 'master' : 'any', askedAt);
+    let base = spec.base ?? this.cluster.pick(spec.isForMaster ? 'master' : 'any', askedAt);
     hangUp.route = [];
     for (let hops = 0; hops <= REDIRECTS_MAX; hops += 1) {
       hangUp.route.push(base);
       hangUp.heardAt = this.clock.now();
-      let response = await this.fetchFrom(base, ask, 'manual', hangUp);
-      let next = baseOf(response.headers.get('Location'), ask.path);
+      let response = await this.fetchFrom(base, spec, 'manual', hangUp);
+      let next = baseOf(response.headers.get('Location'), spec.path);
       // A browser hides where a redirection leads until it has followed it, without the token.
       const isHidden = response.type === 'opaqueredirect';
       if (isHidden) {
-        response = await this.fetchFrom(base, ask, 'follow', hangUp);
-        next = baseOf(response.url, ask.path);
+        response = await this.fetchFrom(base, spec, 'follow', hangUp);
+        next = baseOf(response.url, spec.path);
       }
       const isRedirected = isHidden || response.status === 307;
-      if (this.token !== null && response.status < 400) this.token.wasAccepted ||= ask.path !== '/livez';
-      if (!isRedirected) this.record(base, ask, response, askedAt);
+      if (this.token !== null && response.status < 400) this.token.wasAccepted ||= spec.path !== '/livez';
+      if (!isRedirected) this.record(base, spec, response, askedAt);
       if (!isRedirected || next === null || this.wouldLeak(base, next)) return { base, response };
       this.cluster.recordMaster(next, askedAt);
       base = next;
@@ -345,7 +345,7 @@ export class Nodes {
   }
 
   /** The headers of a forwarded answer are the master's. */
-  private record(base: string, { method }: Ask, { headers, ok }: TransportResponse, askedAt: number): void {
+  private record(base: string, { method }: RequestSpec, { headers, ok }: TransportResponse, askedAt: number): void {
     const [{ cluster }, now] = [this, this.clock.now()];
     cluster.recordDelay(base, now, now - askedAt);
     const master = headers.get('Rlog-Master')?.replace(/\/+$/, '');
@@ -361,15 +361,15 @@ export class Nodes {
 
   private async fetchFrom(
     base: string,
-    ask: Ask,
+    spec: RequestSpec,
     redirect: 'manual' | 'follow',
     hangUp: Attempt,
   ): Promise<TransportResponse> {
-    const { method = 'GET', path, body = null } = ask;
+    const { method = 'GET', path, body = null } = spec;
     const { token, fetch } = this.options;
     const { signal } = hangUp;
     const headers: Record<string, string> = {
-      ...ask.headers,
+      ...spec.headers,
       ...(typeof token === 'string' && { Authorization: `Bearer ${token}` }),
     };
     try {
@@ -379,7 +379,7 @@ export class Nodes {
         redirect,
         body,
         signal,
-        isFresh: this.cluster.takeSuspicion(base) || ask.isFresh === true,
+        isFresh: this.cluster.takeSuspicion(base) || spec.isFresh === true,
       });
     } catch (error) {
       if (!signal.aborted) this.cluster.recordUnproven(base);
@@ -388,9 +388,9 @@ export class Nodes {
   }
 }
 
-function needsOf(ask: Ask): Waiting['needs'] {
-  if (ask.base !== undefined || effectOf(ask) === 'once') return null;
-  return ask.isForMaster ? 'master' : 'any';
+function needsOf(spec: RequestSpec): Waiting['needs'] {
+  if (spec.base !== undefined || effectOf(spec) === 'once') return null;
+  return spec.isForMaster ? 'master' : 'any';
 }
 
 /** The node's own limit (MAX_WAIT_MS) ended a wait for which the caller has more time. */

@@ -1,9 +1,9 @@
 /** Authenticates requests with a token that may be rotated while the client runs. */
 import { RlogError, UnreachableError } from '../errors';
-import type { Ask } from './ask';
 import type { Attempt } from './attempt';
 import { builtin } from './builtin';
 import type { Sender } from './hedge';
+import type { RequestSpec } from './request-spec';
 
 /** Returns the current bearer token. Called before every request. */
 export type TokenSource = () => string | Promise<string>;
@@ -18,18 +18,18 @@ interface AsyncHooks {
  */
 export function reauthorizing<Result>(
   sender: Sender<Result>,
-  authorize: (copy: Attempt) => Promise<Ask>,
+  authorize: (copy: Attempt) => Promise<RequestSpec>,
 ): Sender<Result> {
   const hooks = builtin('async_hooks') as AsyncHooks | undefined;
   if (hooks === undefined) return sender;
   const context = new hooks.AsyncResource('RlogHedge');
-  const copy: Sender<Result>['copy'] = async (ask, attempt) => {
+  const copy: Sender<Result>['copy'] = async (spec, attempt) => {
     const current = await context.runInAsyncScope(() => authorize(attempt)).catch(() => null);
     return current === null || attempt.signal.aborted
       ? null
-      : sender.copy({ ...ask, headers: { ...current.headers } }, attempt);
+      : sender.copy({ ...spec, headers: { ...current.headers } }, attempt);
   };
-  return { mayCopy: () => sender.mayCopy(), send: (ask, original) => sender.send(ask, original), copy };
+  return { mayCopy: () => sender.mayCopy(), send: (spec, original) => sender.send(spec, original), copy };
 }
 
 /** Stops waiting when the signal aborts; the request then fails as any aborted one does. */

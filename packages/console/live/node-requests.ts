@@ -4,7 +4,7 @@
  */
 import { Refusal } from '../model/source';
 
-export interface Ask {
+export interface RequestSpec {
   /** Node that it is for; null: the one that serves the page. */
   readonly node: string | null;
   /** With its query. */
@@ -53,14 +53,14 @@ export class NodeRequests {
    * Rejects with a `Refusal` of the kind `token` when the node asks for one, of the kind `unreachable`
    * without an answer; with an `AbortError` when the signal aborts.
    */
-  async ask(ask: Ask): Promise<HttpResponse> {
-    const response = await this.send(ask, 'application/json');
+  async ask(spec: RequestSpec): Promise<HttpResponse> {
+    const response = await this.send(spec, 'application/json');
     // A node that ends in mid-answer has not answered.
-    return answerOf(response, await response.text().catch(unanswered(ask.signal)));
+    return answerOf(response, await response.text().catch(unanswered(spec.signal)));
   }
 
   /** Resolves with a response of any status, whose body is still unread. */
-  send({ node, path, method = 'GET', body, signal, token }: Ask, accept: string): Promise<Response> {
+  send({ node, path, method = 'GET', body, signal, token }: RequestSpec, accept: string): Promise<Response> {
     const place = node === null || node === this.self ? path : `/nodes/${encodeURIComponent(node)}${path}`;
     const init: RequestInit = {
       method,
@@ -73,15 +73,15 @@ export class NodeRequests {
   }
 
   /** As `ask`; rejects with a `Refusal` for every problem. */
-  async get(ask: Ask): Promise<unknown> {
-    const answer = await this.ask(ask);
+  async get(spec: RequestSpec): Promise<unknown> {
+    const answer = await this.ask(spec);
     if (!answer.isOk) throw new Refusal(detailOf(answer));
     return answer.body;
   }
 
   /** As `get`, but leaves the body to be streamed. */
-  async download(ask: Ask): Promise<Response> {
-    const response = await this.send(ask, '*/*');
+  async download(spec: RequestSpec): Promise<Response> {
+    const response = await this.send(spec, '*/*');
     if (!response.ok) throw new Refusal(detailOf(answerOf(response, await response.text())));
     return response;
   }

@@ -3,7 +3,7 @@ import { nodeLabel } from '#protocol/node-label';
 import type { BackupRequest, MemberChange, Operator } from '../model/operator';
 import { Refusal } from '../model/source';
 import { saveBackup } from './backup';
-import { type Ask, detailOf, type NodeRequests } from './node-requests';
+import { detailOf, type NodeRequests, type RequestSpec } from './node-requests';
 
 /** A change needs one commit or one election, which take seconds at most. */
 const CHANGE_MS_MAX = 30_000;
@@ -19,8 +19,8 @@ export class LiveOperator implements Operator {
 
   async change(change: MemberChange, token: string | null): Promise<void> {
     const signal = AbortSignal.timeout(CHANGE_MS_MAX);
-    const ask = { ...requestOf(change), node: this.requireMaster(), token, signal };
-    const answer = await this.requests.ask(ask).catch((error: unknown) => {
+    const spec = { ...requestOf(change), node: this.requireMaster(), token, signal };
+    const answer = await this.requests.ask(spec).catch((error: unknown) => {
       if (signal.aborted || (error instanceof Refusal && error.kind === 'unreachable')) return null;
       throw error;
     });
@@ -56,7 +56,7 @@ export class LiveOperator implements Operator {
   }
 }
 
-function requestOf({ kind, node }: MemberChange): Omit<Ask, 'node'> {
+function requestOf({ kind, node }: MemberChange): Omit<RequestSpec, 'node'> {
   switch (kind) {
     case 'transfer':
       return { method: 'POST', path: '/members/transfer', body: { to: node } };

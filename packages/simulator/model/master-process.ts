@@ -39,7 +39,7 @@ interface MasterHost extends ProcessHost {
   transferred(process: SimProcess, effect: Reply<'transfer'>): void;
 }
 
-interface Ask {
+interface AppendRequest {
   readonly entries: readonly NewEntry[];
   readonly writeConcern: WriteConcern;
   readonly separate?: boolean;
@@ -93,11 +93,15 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /** A client's request; returns its number at this process, by which the client may give up. */
-  append(ask: Ask, onOutcome: (answer: AppendAnswer, request: number) => void, took?: (count: number) => void): number {
+  append(
+    appendRequest: AppendRequest,
+    onOutcome: (answer: AppendAnswer, request: number) => void,
+    took?: (count: number) => void,
+  ): number {
     const request = this.world.nextRequest();
     this.listeners.set(request, onOutcome);
     this.took = took;
-    this.dispatch({ type: 'append', request, ...ask, ts: this.world.timestamp, deferFlush: true });
+    this.dispatch({ type: 'append', request, ...appendRequest, ts: this.world.timestamp, deferFlush: true });
     this.flushSoon();
     return request;
   }

@@ -2,7 +2,7 @@
 import type { CallKind } from './call';
 
 /** One HTTP request. */
-export interface Ask {
+export interface RequestSpec {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
   /** Undefined values are left out; a list repeats the parameter. */
@@ -21,16 +21,16 @@ export interface Ask {
 }
 
 /** The request with the remaining time of its call, for a node that waits. */
-export function withTimeout(ask: Ask, leftMs: number): Ask {
-  return leftMs > Number.MAX_SAFE_INTEGER ? ask : { ...ask, query: { ...ask.query, timeoutMs: Math.ceil(leftMs) } };
+export function withTimeout(spec: RequestSpec, leftMs: number): RequestSpec {
+  return leftMs > Number.MAX_SAFE_INTEGER ? spec : { ...spec, query: { ...spec.query, timeoutMs: Math.ceil(leftMs) } };
 }
 
-export function effectOf({ method = 'GET', isIdempotent = method === 'PUT' }: Ask): CallKind['effect'] {
+export function effectOf({ method = 'GET', isIdempotent = method === 'PUT' }: RequestSpec): CallKind['effect'] {
   if (method === 'GET') return 'read';
   return isIdempotent ? 'idempotent' : 'once';
 }
 
-export function mayWait({ isForMaster, query: { minSeq, at, holds = '' } = {}, headers }: Ask): boolean {
+export function mayWait({ isForMaster, query: { minSeq, at, holds = '' } = {}, headers }: RequestSpec): boolean {
   return Boolean(isForMaster || minSeq || at || String(holds) || headers?.['Last-Event-ID']);
 }
 
@@ -47,7 +47,7 @@ export const WAIT_RANK = {
 } as const;
 
 /** Ranks a request for the master. */
-export function waitRankOf({ method, query = {} }: Ask): number {
+export function waitRankOf({ method, query = {} }: RequestSpec): number {
   const { w, minSeq } = query;
   const needsThree = Number(w) >= 3;
   const isWait = method !== 'POST' && (w !== undefined || Boolean(minSeq));
@@ -56,7 +56,7 @@ export function waitRankOf({ method, query = {} }: Ask): number {
   return 'w' in query && w === undefined ? WAIT_RANK.unknown : WAIT_RANK.none;
 }
 
-export function queryOf({ query = {} }: Ask): string {
+export function queryOf({ query = {} }: RequestSpec): string {
   let text = '';
   for (const name in query) {
     const given = query[name];
