@@ -268,9 +268,9 @@ export class RlogClient {
     const { timeoutMs } = checked('get', options, CALL);
     if (typeof entry === 'object') return this.session().get(entry, options);
     // The 404 of a stale node is a reason to ask another one, so it is routed as an answer.
-    const routed = this.router.routeRead((spec, hangUp) => this.nodes.exchange(spec, hangUp), timeoutMs);
-    const exchange: Exchange = async (spec, hangUp) => {
-      const reply = await routed({ ...spec, expectedStatus: 404 }, hangUp);
+    const routed = this.router.routeRead((spec, attempt) => this.nodes.exchange(spec, attempt), timeoutMs);
+    const exchange: Exchange = async (spec, attempt) => {
+      const reply = await routed({ ...spec, expectedStatus: 404 }, attempt);
       if (reply.status === 404) throw await reply.refusal();
       return reply;
     };

@@ -53,7 +53,7 @@ export class AppendRequest {
     readonly number: number,
     readonly appends: readonly [PendingAppend, ...PendingAppend[]],
     readonly form: Form,
-    readonly hangUp: Attempt,
+    readonly attempt: Attempt,
     /** When the request was sent, by the client's clock (transport/clock.ts). */
     readonly sentAt: number,
     private readonly isImport: boolean = false,
@@ -80,9 +80,9 @@ export class AppendRequest {
   /** @returns the failure of the request, which applies to the unanswered appends; null: there are none */
   async send(nodes: Nodes, producer: Producer): Promise<RlogError | null> {
     const { order, tell, mayCopy } = producer;
-    for (const append of this.appends) append.sent(this.hangUp);
+    for (const append of this.appends) append.sent(this.attempt);
     try {
-      const base = await nodes.hedged(this.spec(order), this.hangUp, {
+      const base = await nodes.hedged(this.spec(order), this.attempt, {
         mayCopy,
         send: async (spec, original) => {
           const reply = await nodes.send(spec, original);
@@ -100,7 +100,7 @@ export class AppendRequest {
       });
       return this.answered < this.appends.length ? cutOffError(base, new Error('the answer lacks lines')) : null;
     } catch (error) {
-      this.hangUp.abort();
+      this.attempt.abort();
       const receipt = this.form === 'true' ? this.receiptIfErased(this.first, error) : null;
       if (receipt === null) return error instanceof RlogError ? error : cutOffError('the node', error);
       tell(this.first, receipt);
@@ -114,7 +114,7 @@ export class AppendRequest {
     this.isForwarded = headers.has('Rlog-Master');
     return (line) => {
       const append = this.appends[this.answered];
-      if (append === undefined || this.hangUp.signal.aborted) return false;
+      if (append === undefined || this.attempt.signal.aborted) return false;
       if (!(line instanceof RlogError)) lastWrite.record(base, line);
       const outcome = append.take(this.receiptIfErased(append, line) ?? line);
       if (outcome === 'more') return true;

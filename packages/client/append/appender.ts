@@ -289,7 +289,7 @@ export class Appender {
   /** Abandons these requests, and queues their open calls again. */
   private recall(isRecalled: (request: AppendRequest) => boolean): void {
     for (const request of this.inFlight.filter(isRecalled)) {
-      request.hangUp.abort();
+      request.attempt.abort();
       for (const { call } of request.appends.slice(request.answered)) call.returned(null);
       this.retire(request);
     }
@@ -419,7 +419,7 @@ export class Appender {
     // Requests that fail together count once.
     if (request.number <= this.counts.atFailure) return;
     this.counts.atFailure = this.counts.requests;
-    this.nodes.recordFailure(request.hangUp);
+    this.nodes.recordFailure(request.attempt);
     // Queued calls share the outage; otherwise each request's worth would wait out a budget of its own.
     const cause = request.first.call.causeOf(error);
     const unsent = new UnreachableError(`not sent, as the appends before it fail: ${cause.message}`, false, { cause });

@@ -95,8 +95,8 @@ export class FilteredRead {
 
   private resuming({ token, next }: Page): Exchange {
     const exchange = this.source.exchangeHolding(token);
-    return (spec, hangUp) =>
-      exchange(spec, hangUp).catch((error: unknown) => {
+    return (spec, attempt) =>
+      exchange(spec, attempt).catch((error: unknown) => {
         if (!(error instanceof TimeoutError)) throw error;
         const message = `the read cannot resume at entry ${next}: ${error.message}`;
         throw new UnreachableError(message, false, { cause: error });

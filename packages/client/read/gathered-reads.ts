@@ -154,7 +154,10 @@ export class GatheredReads {
     };
     const timer = callers.size > 1 ? setInterval(hedge, HEDGE_MS) : undefined;
     try {
-      const exchange = this.router.routeRead((spec, hangUp) => nodes.exchange(spec, hangUp), request.params.timeoutMs);
+      const exchange = this.router.routeRead(
+        (spec, attempt) => nodes.exchange(spec, attempt),
+        request.params.timeoutMs,
+      );
       const reply = await exchange(request.spec, attempt);
       hasBegun = true;
       const pages = request.pagesIn(await reply.json());

@@ -11,17 +11,17 @@ import type { Exchange, Nodes } from '../transport/nodes';
 /** @param tokens resume tokens that the log must hold too, where the node can check them */
 export function holding(nodes: Nodes, positions: readonly Position[], ...tokens: readonly (string | null)[]): Exchange {
   const holds = [...new Set(positions.map(positionText)), ...tokens.filter((token) => token !== null)];
-  return async (spec, hangUp) => {
+  return async (spec, attempt) => {
     const answer = await nodes
-      .exchange({ ...spec, query: { ...spec.query, holds } }, hangUp)
+      .exchange({ ...spec, query: { ...spec.query, holds } }, attempt)
       .catch((error: unknown) => {
         if (isHoldsUnknown(error)) return null;
         throw error;
       });
     // Release 0.1.0, which ignores unknown parameters, does not send this header.
     if (answer?.headers.has('Rlog-First')) return answer;
-    const reply = answer ?? (await nodes.exchange(spec, hangUp));
-    for (const position of positions.filter(hasIdentity)) await compare(nodes, reply.base, position, hangUp);
+    const reply = answer ?? (await nodes.exchange(spec, attempt));
+    for (const position of positions.filter(hasIdentity)) await compare(nodes, reply.base, position, attempt);
     return reply;
   };
 }
@@ -33,9 +33,9 @@ function isHoldsUnknown(error: unknown): boolean {
   return faults.some(({ path, message }) => path === 'holds' && !message.startsWith('must be'));
 }
 
-async function compare(nodes: Nodes, base: string, position: Position, hangUp: Attempt): Promise<void> {
+async function compare(nodes: Nodes, base: string, position: Position, attempt: Attempt): Promise<void> {
   const { seq } = position;
-  const reply = await nodes.exchange({ base, path: `/messages/${seq}`, expectedStatus: 410 }, hangUp);
+  const reply = await nodes.exchange({ base, path: `/messages/${seq}`, expectedStatus: 410 }, attempt);
   // Such a node shows nothing of a trimmed entry that could be compared.
   if (reply.status === 410) return reply.discard();
   const { epoch, id } = await reply.json<Entry>();

@@ -121,8 +121,8 @@ function firstPage<Item>(
 /** Sends a request to a node that has the listing's commit. One that lags is left for the next. */
 function resuming(router: ReadRouter, token: string | null): Exchange {
   const send = router.route(holding(router.nodes, [], token));
-  return (spec, hangUp) =>
-    send(spec, hangUp).catch((error: unknown) => {
+  return (spec, attempt) =>
+    send(spec, attempt).catch((error: unknown) => {
       if (!(error instanceof TimeoutError)) throw error;
       throw new UnreachableError(`the listing cannot resume: ${error.message}`, false, { cause: error });
     });

@@ -46,10 +46,10 @@ interface Coverage extends NodeState {
   readonly hasLost: boolean;
 }
 
-export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, hangUp: Attempt, ways: Ways): Promise<Reply> {
+export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, attempt: Attempt, ways: Ways): Promise<Reply> {
   const { clock, cluster } = nodes;
   const write = nodes.lastWrite.current;
-  if (write === null || spec.isForMaster) return ways.routed(spec, hangUp);
+  if (write === null || spec.isForMaster) return ways.routed(spec, attempt);
   const { committed, minSeq, timeoutMs = ways.timeoutMs } = spec.query ?? {};
   const since = clock.now();
   const withinMs = Number(timeoutMs) / 2;
@@ -60,19 +60,19 @@ export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, hangUp: Att
   const query = { ...spec.query, minSeq: write.seq, timeoutMs: Math.floor(Math.min(WAIT_MS.master, withinMs)) };
   const waited =
     awaitsCommit && (base === write.base || cluster.leadership(base, since) !== null)
-      ? await ways.routed({ ...spec, query }, hangUp).catch((error: unknown) => nullIfForWait(error, write))
+      ? await ways.routed({ ...spec, query }, attempt).catch((error: unknown) => nullIfForWait(error, write))
       : null;
-  const reply = waited ?? (await ways.routed(spec, hangUp));
+  const reply = waited ?? (await ways.routed(spec, attempt));
   const judge = (state: NodeState, url: string): Coverage => coverageOf(state, url, write, committed === true);
   const served = judge(stateIn(reply.headers), reply.base);
   if (served.commit >= write.seq) write.state = 'committed';
   // A client of one secondary has asked to see its lag.
   if (served.shows || (cluster.urls.length === 1 && !served.leads && reply.base !== write.base)) return reply;
-  const better = await betterNode(nodes, { write, judge, served, since, deadline }, hangUp.signal);
+  const better = await betterNode(nodes, { write, judge, served, since, deadline }, attempt.signal);
   if (better === null) return reply;
   await reply.discard();
   cluster.prefer(better);
-  return ways.direct({ ...spec, base: better }, hangUp);
+  return ways.direct({ ...spec, base: better }, attempt);
 }
 
 function coverageOf(state: NodeState, url: string, write: Write, committed: boolean): Coverage {

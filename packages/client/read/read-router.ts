@@ -35,7 +35,7 @@ export class ReadRouter {
   /** As `route`, for the first request of a finite read, which also has to show the client's own appends. */
   routeRead(send: Exchange, timeoutMs: number = Number.POSITIVE_INFINITY): Exchange {
     const ways = { routed: this.route(send, timeoutMs), direct: send, timeoutMs };
-    return (spec, hangUp) => readOwnWrites(this.nodes, spec, hangUp, ways);
+    return (spec, attempt) => readOwnWrites(this.nodes, spec, attempt, ways);
   }
 
   /**
@@ -43,23 +43,23 @@ export class ReadRouter {
    * @param timeoutMs of the call; probes take at most half of it
    */
   route(send: Exchange, timeoutMs: number = Number.POSITIVE_INFINITY): Exchange {
-    return async (spec, hangUp) => {
-      if (spec.isForMaster) return send(spec, hangUp);
-      const search = { signal: hangUp.signal, withinMs: Math.min(PROBE_MS_MAX, timeoutMs / 2) };
+    return async (spec, attempt) => {
+      if (spec.isForMaster) return send(spec, attempt);
+      const search = { signal: attempt.signal, withinMs: Math.min(PROBE_MS_MAX, timeoutMs / 2) };
       let reply: Reply;
       try {
-        reply = await send(spec, hangUp);
+        reply = await send(spec, attempt);
       } catch (error) {
         const stale = error instanceof RefusedError || error instanceof TimeoutError ? error.problem?.stale : null;
-        const hasLeft = typeof stale === 'string' && (await this.leave(hangUp.route[0] ?? '', stale, search));
+        const hasLeft = typeof stale === 'string' && (await this.leave(attempt.route[0] ?? '', stale, search));
         // After a wait in vain, only the next read moves.
         if (!isRefusal(error, 'stale-node')) throw error;
-        if (hasLeft) return send(spec, hangUp);
+        if (hasLeft) return send(spec, attempt);
         const leftMs = spec.query?.timeoutMs;
         if (typeof leftMs !== 'number') throw error;
         // A read with a deadline tries the nodes in turn until then, and ends as any wait does.
-        await pause(Math.min(leftMs, OUTAGE_PAUSE_MS), hangUp.signal);
-        this.nodes.recordFailure(hangUp);
+        await pause(Math.min(leftMs, OUTAGE_PAUSE_MS), attempt.signal);
+        this.nodes.recordFailure(attempt);
         throw new TimeoutError(error.message, false, error.problem);
       }
       const stale = reply.headers.get('Rlog-Stale');
@@ -68,7 +68,7 @@ export class ReadRouter {
       const served = spec.query?.minSeq ? undefined : stateIn(reply.headers);
       if (!(await this.leave(reply.base, stale, { ...search, served }))) return reply;
       await reply.discard();
-      return send(spec, hangUp);
+      return send(spec, attempt);
     };
   }
 

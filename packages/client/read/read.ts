@@ -166,7 +166,7 @@ export class RangeRead {
         silence,
         iteration,
         wait: 'bounded',
-        exchange: (spec, hangUp) => this.exchange(spec, hangUp),
+        exchange: (spec, attempt) => this.exchange(spec, attempt),
       },
     );
   }
@@ -177,12 +177,12 @@ export class RangeRead {
     return {
       nodes,
       firstSpec: this.nextSpec(),
-      firstExchange: (spec, hangUp) => this.exchange(spec, hangUp),
+      firstExchange: (spec, attempt) => this.exchange(spec, attempt),
       begin: (reply) => this.begin(reply),
       specFrom: (from, highest) => this.specFrom(from, highest),
       exchangeHolding: (token) => {
         const send = router.route(holding(nodes, this.required.filter(hasIdentity), token));
-        return (spec, hangUp) => send(spec, hangUp).catch(explainOldNode);
+        return (spec, attempt) => send(spec, attempt).catch(explainOldNode);
       },
     };
   }
@@ -233,7 +233,7 @@ export class RangeRead {
     return { path: '/messages', query, headers: HEADERS };
   }
 
-  private async exchange(spec: RequestSpec, hangUp: Attempt): Promise<Reply> {
+  private async exchange(spec: RequestSpec, attempt: Attempt): Promise<Reply> {
     const { router, progress } = this;
     const { nodes } = router;
     if (progress === null) {
@@ -242,11 +242,11 @@ export class RangeRead {
         (each) => hasIdentity(each) || (each.seq > 0 && nodes.cluster.known.length > 1),
       );
       return router
-        .routeRead(holding(nodes, holds, ...this.holds), this.timeoutMs)(spec, hangUp)
+        .routeRead(holding(nodes, holds, ...this.holds), this.timeoutMs)(spec, attempt)
         .catch(explainOldNode);
     }
     try {
-      return await router.route(holding(nodes, [progress.last], progress.range.token))(spec, hangUp);
+      return await router.route(holding(nodes, [progress.last], progress.range.token))(spec, attempt);
     } catch (error) {
       if (!(error instanceof TimeoutError)) throw error;
       const message = `the read cannot resume after entry ${progress.last.seq}: ${error.message}`;

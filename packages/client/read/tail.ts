@@ -140,7 +140,7 @@ async function* follow(
   });
   const { nodes } = router;
   let base = '';
-  const exchange = router.route((each, hangUp) => nodes.exchange(each, hangUp).catch(explainOldNode));
+  const exchange = router.route((each, attempt) => nodes.exchange(each, attempt).catch(explainOldNode));
   const read = (reply: Reply, contact: Contact | undefined): AsyncIterable<TailEvent | TailProgress> => {
     const isTimed = token === null && fromTime !== undefined;
     const names = [...Object.keys(recent), ...(isTimed ? ['fromTime'] : [])];

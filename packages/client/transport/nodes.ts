@@ -47,7 +47,7 @@ interface NodesOptions {
 }
 
 /** One attempt, as `Nodes.exchange` makes it. */
-export type Exchange = (spec: RequestSpec, hangUp: Attempt) => Promise<Reply>;
+export type Exchange = (spec: RequestSpec, attempt: Attempt) => Promise<Reply>;
 
 export interface RequestOptions extends CallOptions {
   /** Replaces `Nodes.exchange` for the attempts of this call. */
@@ -146,10 +146,10 @@ export class Nodes {
     };
     // One for each attempt and the pause before it. In Node 20 a signal costs as much as parsing five entries.
     const retries = effect === 'once' ? null : call.retries;
-    let hangUp = new Attempt(0, retries);
+    let attempt = new Attempt(0, retries);
     const interrupt = (error: RlogError): void => {
       interruption ??= error;
-      hangUp.abort(error);
+      attempt.abort(error);
     };
     call.watch(interrupt);
     options.iteration?.watch(interrupt);
@@ -163,15 +163,15 @@ export class Nodes {
           throwIfInterrupted();
           // It can be sent only once, so not to a node that hangs.
           if (effect === 'once') {
-            const probed = await this.exchange({ path: '/livez', isForMaster: true }, hangUp);
+            const probed = await this.exchange({ path: '/livez', isForMaster: true }, attempt);
             await probed.discard();
             // The probe passes over a master without a quorum, which may be the only node left.
             if (isRetry) spec = { ...spec, base: probed.base };
           }
-          call.sent(hangUp);
+          call.sent(attempt);
           isSent = true;
           const timed = options.wait === undefined ? spec : withTimeout(spec, call.leftMs);
-          const reply = await (options.exchange?.(timed, hangUp) ?? this.exchange(timed, hangUp));
+          const reply = await (options.exchange?.(timed, attempt) ?? this.exchange(timed, attempt));
           if (spec.headers?.Accept === 'text/event-stream') tailingSince = this.clock.now();
           call.contact?.recordAnswer();
           for await (const item of read(reply, call.contact)) {
@@ -183,23 +183,23 @@ export class Nodes {
           }
           return;
         } catch (thrown) {
-          hangUp.abort();
+          attempt.abort();
           if (interruption !== undefined) throw call.errorFor(interruption);
           if (!(thrown instanceof RlogError)) throw thrown;
           const error = isSent ? thrown : thrown.withStored(false);
           call.returned(error);
-          if (effect === 'idempotent' && hangUp.isHedged) call.hedged();
+          if (effect === 'idempotent' && attempt.isHedged) call.hedged();
           if (tailingSince !== null) call.retries.recordServed(tailingSince);
           outdated += Number(isOutdatedNode(error));
           const triesNext = isOutdatedNode(error) && !spec.isForMaster && outdated < this.options.urls.length;
-          if (isLocal(error) || triesNext) this.recordFailure(hangUp);
+          if (isLocal(error) || triesNext) this.recordFailure(attempt);
           const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
           // A tail that has outlived its patience got keep-alives, which are progress too.
           if (tailingSince !== null && this.clock.now() - tailingSince > 2 * SILENT_MS * 2 ** moves) moves = 0;
           else moves += Number(error instanceof MovedError);
-          hangUp = new Attempt(moves, retries);
-          await pause(pauseMs, hangUp.signal, this.clock);
+          attempt = new Attempt(moves, retries);
+          await pause(pauseMs, attempt.signal, this.clock);
         }
       }
     } finally {
@@ -209,8 +209,8 @@ export class Nodes {
   }
 
   /** One attempt, hedged unless it may be sent only once. Resolves with a 2xx answer. @throws RlogError */
-  exchange(spec: RequestSpec, hangUp: Attempt): Promise<Reply> {
-    return this.hedged(spec, hangUp, {
+  exchange(spec: RequestSpec, attempt: Attempt): Promise<Reply> {
+    return this.hedged(spec, attempt, {
       mayCopy: () => effectOf(spec) !== 'once',
       send: (each, original) => this.send(each, original),
       copy: (...copy) => this.copy(...copy),
@@ -218,25 +218,25 @@ export class Nodes {
   }
 
   /** One attempt under the failover policy. @throws RlogError */
-  async hedged<Result>(given: RequestSpec, hangUp: Attempt, plain: Sender<Result>): Promise<Result> {
+  async hedged<Result>(given: RequestSpec, attempt: Attempt, plain: Sender<Result>): Promise<Result> {
     const { cluster, usualMs } = this;
-    const spec = this.token?.mayRotate ? await this.authorized(given, hangUp) : given;
+    const spec = this.token?.mayRotate ? await this.authorized(given, attempt) : given;
     const sender = spec === given ? plain : reauthorizing(plain, (copy) => this.authorized(given, copy));
-    const [kind, wasAborted] = [mayWait(spec) ? 'waiting' : 'prompt', hangUp.signal.aborted] as const;
+    const [kind, wasAborted] = [mayWait(spec) ? 'waiting' : 'prompt', attempt.signal.aborted] as const;
     const leastMs = effectOf(spec) === 'read' ? PROMPT_MS : WRITE_PATIENCE_MS;
-    const patienceMs = Math.max(leastMs, USUAL_TIMES * usualMs[kind]) * 2 ** hangUp.moves;
-    const hedge = new Hedge({ spec, attempt: hangUp, sender }, needsOf(spec), patienceMs, this.clock);
+    const patienceMs = Math.max(leastMs, USUAL_TIMES * usualMs[kind]) * 2 ** attempt.moves;
+    const hedge = new Hedge({ spec, attempt: attempt, sender }, needsOf(spec), patienceMs, this.clock);
     const [sentAt, unwatch] = [hedge.since, this.liveness.watch(hedge)];
     try {
       const result = await hedge.result;
       // Its node had no reason to be silent, so the search for a current node need not wait for it.
       if (hedge.hasCopyWon && kind === 'prompt') cluster.record(hedge.base, null, sentAt);
-      if (hedge.hasCopyWon) cluster.recordCopyWon(hangUp.route.at(-1) ?? '');
+      if (hedge.hasCopyWon) cluster.recordCopyWon(attempt.route.at(-1) ?? '');
       else usualMs[kind] += (Math.min(this.clock.now() - sentAt, WRITE_PATIENCE_MS) - usualMs[kind]) / 8;
       return result;
     } catch (error) {
       const now = this.clock.now();
-      if (hangUp.signal.aborted && !wasAborted && spec.base === undefined)
+      if (attempt.signal.aborted && !wasAborted && spec.base === undefined)
         cluster.recordUnanswered(hedge.base, now, kind === 'prompt' && now - sentAt >= DOUBT_MS);
       throw error;
     } finally {
@@ -267,44 +267,44 @@ export class Nodes {
   }
 
   /** One request, redirects followed. Resolves with a 2xx answer. @throws RlogError */
-  async send(spec: RequestSpec, hangUp: Attempt): Promise<Reply> {
-    const { base, response } = await this.follow({ ...spec, path: spec.path + queryOf(spec) }, hangUp);
+  async send(spec: RequestSpec, attempt: Attempt): Promise<Reply> {
+    const { base, response } = await this.follow({ ...spec, path: spec.path + queryOf(spec) }, attempt);
     // It may have been replaced without knowing, so the next call looks for the master anew.
-    if (spec.isForMaster && response.headers.has('Rlog-Stale')) this.recordFailure(hangUp);
+    if (spec.isForMaster && response.headers.has('Rlog-Stale')) this.recordFailure(attempt);
     const watch: Watch = (end) => {
       const since = this.clock.now();
-      hangUp.heardAt = since;
+      attempt.heardAt = since;
       // Answers with entries can be resumed. Those of 0.3.0, whose idle tails are silent, lack the header.
       const remedy = effectOf(spec) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
-      const patienceMs = remedy === null ? WRITE_PATIENCE_MS : SILENT_MS * 2 ** hangUp.moves;
+      const patienceMs = remedy === null ? WRITE_PATIENCE_MS : SILENT_MS * 2 ** attempt.moves;
       const needs = effectOf(spec) === 'read' && spec.base === undefined ? 'any' : null;
-      return this.liveness.watch({ base, since, needs, remedy, patienceMs, attempt: paramsOf(spec, hangUp), end });
+      return this.liveness.watch({ base, since, needs, remedy, patienceMs, attempt: paramsOf(spec, attempt), end });
     };
     const reply = new Reply(base, response, watch, this.clock);
     const isExpected = response.ok || response.status === spec.expectedStatus;
     // A proxy's sign-in page comes with 200.
     if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) {
       const refusal = await reply.refusal();
-      hangUp.isShed = response.status === 429 || isRefusal(refusal, 'overloaded');
+      attempt.isShed = response.status === 429 || isRefusal(refusal, 'overloaded');
       throw refusal;
     }
     checkFilters(spec, reply);
     return reply;
   }
 
-  private async follow(spec: RequestSpec, hangUp: Attempt): Promise<{ base: string; response: TransportResponse }> {
+  private async follow(spec: RequestSpec, attempt: Attempt): Promise<{ base: string; response: TransportResponse }> {
     const askedAt = this.clock.now();
     let base = spec.base ?? this.cluster.pick(spec.isForMaster ? 'master' : 'any', askedAt);
-    hangUp.route = [];
+    attempt.route = [];
     for (let hops = 0; hops <= REDIRECTS_MAX; hops += 1) {
-      hangUp.route.push(base);
-      hangUp.heardAt = this.clock.now();
-      let response = await this.fetchFrom(base, spec, 'manual', hangUp);
+      attempt.route.push(base);
+      attempt.heardAt = this.clock.now();
+      let response = await this.fetchFrom(base, spec, 'manual', attempt);
       let next = baseOf(response.headers.get('Location'), spec.path);
       // A browser hides where a redirection leads until it has followed it, without the token.
       const isHidden = response.type === 'opaqueredirect';
       if (isHidden) {
-        response = await this.fetchFrom(base, spec, 'follow', hangUp);
+        response = await this.fetchFrom(base, spec, 'follow', attempt);
         next = baseOf(response.url, spec.path);
       }
       const isRedirected = isHidden || response.status === 307;
@@ -320,10 +320,10 @@ export class Nodes {
     throw new UnreachableError(`${base} did not lead to the master within ${REDIRECTS_MAX} redirects`, false);
   }
 
-  private async probe(base: string, subject: Subject, hangUp: Attempt, connection: Connection): Promise<unknown> {
+  private async probe(base: string, subject: Subject, attempt: Attempt, connection: Connection): Promise<unknown> {
     if (subject === 'positions')
-      return (await this.send(await this.authorized({ ...EMPTY_READ, base }, hangUp), hangUp)).json();
-    return this.askLife(base, { signal: hangUp.signal, ...connection });
+      return (await this.send(await this.authorized({ ...EMPTY_READ, base }, attempt), attempt)).json();
+    return this.askLife(base, { signal: attempt.signal, ...connection });
   }
 
   private async askLife(base: string, request: TransportRequest): Promise<ResponseHeaders> {
@@ -363,11 +363,11 @@ export class Nodes {
     base: string,
     spec: RequestSpec,
     redirect: 'manual' | 'follow',
-    hangUp: Attempt,
+    attempt: Attempt,
   ): Promise<TransportResponse> {
     const { method = 'GET', path, body = null } = spec;
     const { token, fetch } = this.options;
-    const { signal } = hangUp;
+    const { signal } = attempt;
     const headers: Record<string, string> = {
       ...spec.headers,
       ...(typeof token === 'string' && { Authorization: `Bearer ${token}` }),

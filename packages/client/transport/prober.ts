@@ -11,7 +11,7 @@ export const PROMPT_MS = 300;
 export type Connection = Pick<TransportRequest, 'isFresh' | 'isAlone'>;
 
 /** Sends a probe whose response feeds the cluster. Rejects without one. */
-export type SendProbe = (url: string, subject: Subject, hangUp: Attempt, connection: Connection) => Promise<unknown>;
+export type SendProbe = (url: string, subject: Subject, attempt: Attempt, connection: Connection) => Promise<unknown>;
 
 /** No probe is needed if one was sent at `since` or later, and ended within `everyMs`. */
 export interface ProbeOrder {
@@ -45,37 +45,37 @@ export class Prober {
     const [key, now] = [`${subject} ${url}`, this.clock.now()];
     const { sentAt = Number.NEGATIVE_INFINITY, endedAt = null } = this.last.get(key) ?? {};
     if (endedAt === null ? now - sentAt < repeatMs : sentAt >= since && now - endedAt < everyMs) return;
-    const [probe, hangUp] = [{ sentAt: now, endedAt: null as number | null }, new Attempt()];
+    const [probe, attempt] = [{ sentAt: now, endedAt: null as number | null }, new Attempt()];
     this.last.set(key, probe);
-    this.inFlight.set(hangUp, { outlivesCalls });
+    this.inFlight.set(attempt, { outlivesCalls });
     // After an unanswered probe, the open connections to the address may all be dead.
     const isFresh = this.cluster.silentMs(url, now) > 0;
     this.cluster.recordProbe(url, now);
-    const timer = this.clock.setTimer(() => hangUp.abort(), PROBE_MS_MAX);
-    hangUp.signal.addEventListener('abort', () => this.clock.clearTimer(timer));
-    void this.send(url, subject, hangUp, { isFresh, isAlone })
+    const timer = this.clock.setTimer(() => attempt.abort(), PROBE_MS_MAX);
+    attempt.signal.addEventListener('abort', () => this.clock.clearTimer(timer));
+    void this.send(url, subject, attempt, { isFresh, isAlone })
       .catch((error: unknown) => {
-        if (!this.inFlight.has(hangUp)) return;
+        if (!this.inFlight.has(attempt)) return;
         this.cluster.record(url, null, now);
         const silence = this.cluster.silenceAt(url);
-        if (silence !== undefined) silence.failure = hangUp.signal.aborted ? null : networkFailureOf(error);
+        if (silence !== undefined) silence.failure = attempt.signal.aborted ? null : networkFailureOf(error);
         // Neither a refused connection nor one lost probe among answered ones is a sign of load.
-        if (hangUp.signal.aborted && this.cluster.stateOf(url, 'life', now) === null)
+        if (attempt.signal.aborted && this.cluster.stateOf(url, 'life', now) === null)
           this.cluster.recordDelay(url, this.clock.now());
       })
       .then(() => {
         this.clock.clearTimer(timer);
-        if (!hangUp.signal.aborted) probe.endedAt = this.clock.now();
-        if (this.inFlight.delete(hangUp)) onEnded?.();
+        if (!attempt.signal.aborted) probe.endedAt = this.clock.now();
+        if (this.inFlight.delete(attempt)) onEnded?.();
       });
   }
 
   abandon(): void {
     if (this.last.size === 0) return;
-    for (const [hangUp, { outlivesCalls }] of this.inFlight) {
+    for (const [attempt, { outlivesCalls }] of this.inFlight) {
       if (outlivesCalls) continue;
-      hangUp.abort();
-      this.inFlight.delete(hangUp);
+      attempt.abort();
+      this.inFlight.delete(attempt);
     }
     this.last.clear();
     this.cluster.forgetProbes(this.clock.now());
