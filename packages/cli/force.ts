@@ -11,7 +11,7 @@
 import type { Health } from '#client/answers';
 import type { RlogClient } from '#client/client';
 import { isRefusal, RefusedError, RlogError } from '#client/errors';
-import { isPassing, pause } from '#client/transport/retries';
+import { isRetriable, pause } from '#client/transport/retries';
 import { keptEntries } from '#protocol/entry';
 
 const HALFWAY = 'Nodes may have set entries aside already. The log then takes no appends until a force completes.';
@@ -128,7 +128,7 @@ class Force {
       this.served = { at: performance.now(), turn: this.turn };
       return null;
     }
-    const mayRepeat = error instanceof RlogError && isPassing(error) && (isHalfway || error.stored === false);
+    const mayRepeat = error instanceof RlogError && isRetriable(error) && (isHalfway || error.stored === false);
     if (!mayRepeat && !isRefusal(error, 'standby')) throw error;
     this.turn += 1;
     const isLate = performance.now() - this.served.at > Math.max(this.order.retryMs ?? 0, SEARCH_MS_MIN);

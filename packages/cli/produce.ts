@@ -8,7 +8,7 @@ import type { BulkReceipt, Receipt } from '#client/answers';
 import type { AppendOptions, EachReceipt, NewEntry } from '#client/append/pending-append';
 import type { Writer } from '#client/append/writer';
 import { AbortedError, isRefusal, RefusedError, RlogError } from '#client/errors';
-import { isPassing } from '#client/transport/retries';
+import { isRetriable } from '#client/transport/retries';
 import { contentLength, type EntryContent, type EveryField } from '#protocol/entry';
 import type { Context } from './command';
 import type { Batches } from './input/batches';
@@ -329,5 +329,5 @@ function mayBeStored(outcome: Outcome, unit: InputUnit, first: RlogError): boole
 /** Whether a failed run has receipts, before its refused entry or after it. */
 function isPartlyStored(run: InputUnit, error: RlogError): boolean {
   if ((error.ids?.length ?? run.length) < run.length) return true;
-  return error instanceof RefusedError && !isPassing(error) && error.stored !== false;
+  return error instanceof RefusedError && !isRetriable(error) && error.stored !== false;
 }

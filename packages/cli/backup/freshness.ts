@@ -3,7 +3,7 @@
  * committed; any other node may lack entries without knowing it.
  */
 import { RefusedError, RlogError, TimeoutError, UnreachableError } from '#client/errors';
-import { isPassing } from '#client/transport/retries';
+import { isRetriable } from '#client/transport/retries';
 import { flag } from '#process/cli/program';
 import type { Context } from '../command';
 import { findNodes, requireAccess, type SeenNode } from '../nodes';
@@ -30,7 +30,7 @@ export async function confirmed<Result>(
     if (!(cause instanceof RlogError)) throw cause;
     if (isDenial(cause)) throw cause;
     // A proxy's page or redirect says nothing about the quorum.
-    if (cause instanceof RefusedError && cause.kind === '' && !isPassing(cause)) throw cause;
+    if (cause instanceof RefusedError && cause.kind === '' && !isRetriable(cause)) throw cause;
     if (cause instanceof RefusedError && cause.kind === 'lost')
       throw new RlogError(`${cause.message}. Nothing was written; rlog export still copies the entries`, false, {
         cause,
@@ -53,7 +53,7 @@ async function acrossFailover<Result>(confirm: Confirm<Result>, context: Context
   try {
     return await confirm(retryMs);
   } catch (error) {
-    const isTransient = error instanceof TimeoutError || (error instanceof RlogError && isPassing(error));
+    const isTransient = error instanceof TimeoutError || (error instanceof RlogError && isRetriable(error));
     if (!isTransient || bulkRetryMs <= retryMs) throw error;
     const nodes = await findNodes(context);
     if (nodes.every(({ health }) => health === null)) throw error;

@@ -3,14 +3,14 @@ import { AmqpError } from '#amqp/error';
 import { isConnectionLimit, sizeLimitIn } from '#amqp/refusal';
 import type { Entry } from '#client/answers';
 import { ConsumerError, isRefusal, RefusedError, RlogError, TimeoutError, UnreachableError } from '#client/errors';
-import { isPassing } from '#client/transport/retries';
+import { isRetriable } from '#client/transport/retries';
 
 /** Whether the same relay may succeed later. */
 export function isOutage(error: unknown): error is Error {
   if (error instanceof AmqpError) return error.code !== 'denied' || isConnectionLimit(error.message);
   if (error instanceof ConsumerError) return error.reason === 'fenced' || error.reason === 'stop-timeout';
   if (error instanceof RefusedError)
-    return error.status >= 500 || isPassing(error) || isRefusal(error, 'wrong-expected-version');
+    return error.status >= 500 || isRetriable(error) || isRefusal(error, 'wrong-expected-version');
   return error instanceof UnreachableError || error instanceof TimeoutError;
 }
 

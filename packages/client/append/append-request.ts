@@ -7,7 +7,7 @@ import { type CopyAnswer, GRACE_MS, refusedCopy } from '../transport/hedge';
 import type { Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import { type RequestSpec, withTimeout } from '../transport/request-spec';
-import { isPassing } from '../transport/retries';
+import { isRetriable } from '../transport/retries';
 import { type Held, heldOf } from './holds';
 import type { Outcome, PendingAppend } from './pending-append';
 
@@ -219,7 +219,7 @@ export class AppendRequest {
 }
 
 function isTransient(line: Outcome): line is RlogError {
-  return line instanceof RlogError && isPassing(line);
+  return line instanceof RlogError && isRetriable(line);
 }
 
 /** In the form of a line's answer. */

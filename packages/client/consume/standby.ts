@@ -1,7 +1,7 @@
 /** Lets a consumer wait for its turn as the active instance, in the log in which it began. */
 import { isRefusal, RlogError, TimeoutError } from '../errors';
 import type { StreamLog } from '../streams/stream-log';
-import { isPassing, pause } from '../transport/retries';
+import { isRetriable, pause } from '../transport/retries';
 import type { Checkpoint } from './checkpoint';
 import type { Input } from './input';
 import type { Job } from './job';
@@ -43,7 +43,7 @@ export async function standBy(waiting: Waiting, lease: Lease, { info }: Stored):
         observedAt = performance.now();
       }
     } catch (error) {
-      if (!(error instanceof TimeoutError || (error instanceof RlogError && isPassing(error)))) throw error;
+      if (!(error instanceof TimeoutError || (error instanceof RlogError && isRetriable(error)))) throw error;
     }
     await pause(CLAIM_MS, signal);
   }

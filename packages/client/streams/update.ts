@@ -18,7 +18,7 @@ import { checkCounts, checked, checkFunctions, type Names } from '../options';
 import type { FoundId } from '../read/find-id';
 import { checkStreamName } from '../read/stream-info';
 import type { CallOptions } from '../transport/call';
-import { isPassing } from '../transport/retries';
+import { isRetriable } from '../transport/retries';
 import { type Awaitable, isThenable } from '../values/awaitable';
 import { type Decision, decisionOf, isUpdateOf } from './decision';
 import { type Bounds, type Folding, Folds } from './folds';
@@ -147,7 +147,7 @@ export class Update<State> {
       return await this.attempt();
     } catch (error) {
       if (error instanceof RlogError)
-        turn.end(isPassing(error) || (error instanceof TimeoutError && timeoutMs === undefined));
+        turn.end(isRetriable(error) || (error instanceof TimeoutError && timeoutMs === undefined));
       if (folds.hasOwnEntry) return unfoldedResult({ receipt: null, repeated: true, conflicts: this.conflicts }, error);
       if (!(error instanceof RlogError)) throw error;
       throw error.withStored(error.stored === false && this.mayBeStored ? 'unknown' : error.stored, [this.id]);
@@ -278,5 +278,5 @@ const ID_REFUSALS = ['id-conflict', 'ids-known', 'ids-expired'] as const;
 
 /** The master has refused what was decided, as invalid or too large. */
 function isAboutLines(error: unknown): boolean {
-  return error instanceof RefusedError && error.stored === false && error.status < 500 && !isPassing(error);
+  return error instanceof RefusedError && error.stored === false && error.status < 500 && !isRetriable(error);
 }

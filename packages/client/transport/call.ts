@@ -14,7 +14,7 @@ import {
 import type { Attempt } from './attempt';
 import { type Clock, startTimer } from './clock';
 import { type Contact, contactOf } from './outages';
-import { isLocal, isPassing, type Retries, TIMER_MS_MAX } from './retries';
+import { isLocal, isRetriable, type Retries, TIMER_MS_MAX } from './retries';
 import { whenAborted } from './shared-aborts';
 
 export interface CallOptions {
@@ -160,10 +160,10 @@ export class Call {
   causeOf(error: RlogError): RlogError {
     const { refusal } = this;
     const { denial, silence, nodes } = this.retries;
-    if (denial !== null && isPassing(error)) return denial.error;
+    if (denial !== null && isRetriable(error)) return denial.error;
     const isOfThisRound = refusal !== null && refusal.later > 0 && refusal.later < nodes;
     const cause = isOfThisRound && error instanceof UnreachableError ? refusal.error : error;
-    if (silence === null || !(isPassing(cause) || cause instanceof TimeoutError)) return cause;
+    if (silence === null || !(isRetriable(cause) || cause instanceof TimeoutError)) return cause;
     return cause instanceof UnreachableError ? silence : copyOf(cause, `${cause.message}; ${silence.message}`);
   }
 

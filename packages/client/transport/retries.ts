@@ -31,7 +31,7 @@ export interface TokenFacts {
 const LOCAL_REFUSALS = ['no-master', 'no-quorum', 'recovering', 'not-ready', 'standby', 'deposed', 'shutting-down'];
 
 /** Whether the same request may succeed later or at another node. */
-export function isPassing(error: RlogError): boolean {
+export function isRetriable(error: RlogError): boolean {
   if (error instanceof UnreachableError) return true;
   if (!(error instanceof RefusedError)) return false;
   return [408, 429, 502, 503].includes(error.status) || isProxyTimeout(error);
@@ -39,7 +39,7 @@ export function isPassing(error: RlogError): boolean {
 
 /** Whether another node may answer differently. During a rotation, nodes disagree about the token. */
 export function isLocal(error: RlogError): boolean {
-  return isPassing(error) || isDenial(error);
+  return isRetriable(error) || isDenial(error);
 }
 
 function isDenial(error: RlogError): boolean {
