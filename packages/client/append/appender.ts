@@ -30,7 +30,7 @@ import { isMasterPrompt, SLOW_TIMES } from '../transport/evidence';
 import { nextTurn } from '../transport/next-turn';
 import type { Nodes } from '../transport/nodes';
 import { PROMPT_MS } from '../transport/prober';
-import { isLocal } from '../transport/retries';
+import { isNodeSpecific } from '../transport/retries';
 import { AppendRequest, type OrderHeaders } from './append-request';
 import { entryFault, membersFault } from './arguments';
 import { type BulkLine, isCheck, lacksChecks, withUpgradeAdvice } from './check-lines';
@@ -319,7 +319,7 @@ export class Appender {
         append.isSuspect = true;
         return;
       }
-      if (isLocal(outcome)) failures.push(outcome);
+      if (isNodeSpecific(outcome)) failures.push(outcome);
       // The refusal is due to another line, so it costs no retry.
       if (!isOutOfOrder(outcome) || (after === undefined && append === request.first && !append.hasAdvanced))
         this.retryOrFail(append, outcome, request);

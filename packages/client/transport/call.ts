@@ -14,7 +14,7 @@ import {
 import type { Attempt } from './attempt';
 import { type Clock, startTimer } from './clock';
 import { type Contact, contactOf } from './outages';
-import { isLocal, isRetriable, type Retries, TIMER_MS_MAX } from './retries';
+import { isNodeSpecific, isRetriable, type Retries, TIMER_MS_MAX } from './retries';
 import { whenAborted } from './shared-aborts';
 
 export interface CallOptions {
@@ -113,7 +113,7 @@ export class Call {
     this.isInFlight = false;
     if (error !== null) this.contact?.recordFailure(error);
     this.mayBeStored ||= error === null || mayHaveStored(error);
-    if (error instanceof RefusedError && isLocal(error)) this.refusal = { error, later: 0 };
+    if (error instanceof RefusedError && isNodeSpecific(error)) this.refusal = { error, later: 0 };
     else if (this.refusal !== null) this.refusal.later += 1;
   }
 
@@ -132,7 +132,7 @@ export class Call {
     if (this.kind.effect === 'once' && this.mayBeStored) return null;
     // A node may have a shorter time limit than the caller.
     const isEarly = error instanceof TimeoutError && this.kind.effect === 'idempotent';
-    const pauseMs = isLocal(error) || isEarly ? this.retries.afterFailure(error) : null;
+    const pauseMs = isNodeSpecific(error) || isEarly ? this.retries.afterFailure(error) : null;
     if (pauseMs === null || (pauseMs === 0 && !isEarly)) return pauseMs;
     return this.hasTimeAfter(pauseMs) ? pauseMs : null;
   }

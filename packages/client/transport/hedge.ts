@@ -6,7 +6,7 @@ import { RefusedError, type RlogError, TimeoutError } from '../errors';
 import type { Attempt } from './attempt';
 import type { Clock, Timer } from './clock';
 import { type RequestSpec, waitRankOf } from './request-spec';
-import { isLocal } from './retries';
+import { isNodeSpecific } from './retries';
 import type { Waiting } from './waiting';
 
 /** How much longer the original must stay silent before a copy's answer wins. */
@@ -30,7 +30,7 @@ export interface CopyAnswer<Result> {
 /** Null unless the error is a verdict on the request itself. */
 export function refusedCopy(error: unknown): CopyAnswer<never> | null {
   const isFinal =
-    error instanceof TimeoutError || (error instanceof RefusedError && error.status < 500 && !isLocal(error));
+    error instanceof TimeoutError || (error instanceof RefusedError && error.status < 500 && !isNodeSpecific(error));
   return isFinal ? { graceMs: GRACE_MS.long, take: () => Promise.reject(error) } : null;
 }
 

@@ -27,7 +27,7 @@ import type { Contact } from './outages';
 import { type Connection, PROMPT_MS, Prober } from './prober';
 import { Reply, type Watch } from './reply';
 import { effectOf, mayWait, queryOf, type RequestSpec, withTimeout } from './request-spec';
-import { isLocal, pause, Retries, type TokenFacts } from './retries';
+import { isNodeSpecific, pause, Retries, type TokenFacts } from './retries';
 import { reauthorizing, type TokenSource, tokenFrom } from './token';
 import type { ResponseHeaders, Transport, TransportRequest, TransportResponse } from './transport';
 import { SILENT_MS, type Waiting } from './waiting';
@@ -192,7 +192,7 @@ export class Nodes {
           if (tailingSince !== null) call.retries.recordServed(tailingSince);
           outdated += Number(isOutdatedNode(error));
           const triesNext = isOutdatedNode(error) && !spec.isForMaster && outdated < this.options.urls.length;
-          if (isLocal(error) || triesNext) this.recordFailure(attempt);
+          if (isNodeSpecific(error) || triesNext) this.recordFailure(attempt);
           const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
           // A tail that has outlived its patience got keep-alives, which are progress too.

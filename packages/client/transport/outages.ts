@@ -4,7 +4,7 @@
  */
 import { MovedError, RefusedError, type RlogError, UnreachableError } from '../errors';
 import type { Clock, Timer } from './clock';
-import { isLocal } from './retries';
+import { isNodeSpecific } from './retries';
 
 /** More than two keep-alives of a tail. A frozen node causes no error until the retry budget is spent. */
 export const UNANSWERED_MS = 5_000;
@@ -84,7 +84,7 @@ export class Contact {
   /** A refusal that no other node would lift is an answer, and a move to a better node is no failure. */
   recordFailure(error: RlogError): void {
     if (error instanceof MovedError) this.expectAnswer();
-    else this.record(error instanceof RefusedError && !isLocal(error) ? undefined : error);
+    else this.record(error instanceof RefusedError && !isNodeSpecific(error) ? undefined : error);
   }
 
   end(hasSucceeded: boolean): void {

@@ -28,7 +28,15 @@ export interface TokenFacts {
 }
 
 /** These may be true of one node only, so the others are tried before `Retry-After` is honoured. */
-const LOCAL_REFUSALS = ['no-master', 'no-quorum', 'recovering', 'not-ready', 'standby', 'deposed', 'shutting-down'];
+const NODE_SPECIFIC_REFUSALS = [
+  'no-master',
+  'no-quorum',
+  'recovering',
+  'not-ready',
+  'standby',
+  'deposed',
+  'shutting-down',
+];
 
 /** Whether the same request may succeed later or at another node. */
 export function isRetriable(error: RlogError): boolean {
@@ -38,7 +46,7 @@ export function isRetriable(error: RlogError): boolean {
 }
 
 /** Whether another node may answer differently. During a rotation, nodes disagree about the token. */
-export function isLocal(error: RlogError): boolean {
+export function isNodeSpecific(error: RlogError): boolean {
   return isRetriable(error) || isDenial(error);
 }
 
@@ -99,9 +107,10 @@ export class Retries {
     this.lastAt = now;
     this.failures += 1;
     const asked = error instanceof RefusedError ? error.retryAfterMs : null;
-    const mayBeLocal = asked === null || (error instanceof RefusedError && LOCAL_REFUSALS.includes(error.kind));
-    if (mayBeLocal && this.failures < this.nodes) return 0;
-    const isFailover = mayBeLocal && now - this.beganAt < FAILOVER.lastsMs;
+    const mayBeNodeSpecific =
+      asked === null || (error instanceof RefusedError && NODE_SPECIFIC_REFUSALS.includes(error.kind));
+    if (mayBeNodeSpecific && this.failures < this.nodes) return 0;
+    const isFailover = mayBeNodeSpecific && now - this.beganAt < FAILOVER.lastsMs;
     const pauseMs = isFailover ? this.roundPauseMs() : (asked ?? this.backOffMs());
     return now + pauseMs - this.beganAt > this.budgetMs ? null : pauseMs;
   }
