@@ -38,7 +38,7 @@ interface NodeAnswer {
 }
 
 /** How long an address took to answer. */
-export interface Service {
+export interface ProbeTiming {
   readonly askedAt: number;
   readonly answeredAt: number;
 }
@@ -74,7 +74,7 @@ export class Cluster {
   private readonly roles = new Map<string, string>();
   private readonly probedAt = new Map<string, number>();
   /** The answer to the latest probe of each address, and the latest that the master gave there. */
-  private readonly services = new Map<string, { any?: Service; master?: Service }>();
+  private readonly timings = new Map<string, { any?: ProbeTiming; master?: ProbeTiming }>();
   /** When the last copy without evidence was sent, unless a copy has won since. */
   guessedAt: number = Number.NEGATIVE_INFINITY;
   /** How long each address takes to answer. */
@@ -149,12 +149,12 @@ export class Cluster {
   }
 
   /** A node at this address has answered a probe. An earlier probe does not replace a later one. */
-  recordService(url: string, role: NodeState['role'], service: Service): void {
-    const row = this.services.get(url) ?? {};
+  recordTiming(url: string, role: NodeState['role'], timing: ProbeTiming): void {
+    const row = this.timings.get(url) ?? {};
     // Nodes up to 0.3.0 name no role.
     for (const by of role === 'secondary' ? (['any'] as const) : (['any', 'master'] as const))
-      if (service.askedAt >= (row[by]?.askedAt ?? service.askedAt)) row[by] = service;
-    this.services.set(url, row);
+      if (timing.askedAt >= (row[by]?.askedAt ?? timing.askedAt)) row[by] = timing;
+    this.timings.set(url, row);
   }
 
   recordRole(url: string, role: string): void {
@@ -166,8 +166,8 @@ export class Cluster {
     return this.roles.get(url) === 'secondary';
   }
 
-  serviceOf(url: string, by: 'any' | 'master'): Service | undefined {
-    return this.services.get(url)?.[by];
+  timingOf(url: string, by: 'any' | 'master'): ProbeTiming | undefined {
+    return this.timings.get(url)?.[by];
   }
 
   recordProbe(url: string, sentAt: number): void {
@@ -226,7 +226,7 @@ export class Cluster {
   recordMaster(url: string, now: number): void {
     this.recordRole(url, 'master');
     this.line = [...new Set([...this.line.filter((each) => each === url || this.urls.includes(each)), url])];
-    for (const table of [this.delays, this.services, this.probedAt, this.roles])
+    for (const table of [this.delays, this.timings, this.probedAt, this.roles])
       for (const each of table.keys()) if (!this.line.includes(each)) table.delete(each);
     for (const [each, row] of this.rows)
       if (!this.line.includes(each)) this.rows.delete(each);

@@ -6,7 +6,7 @@
  * answered a probe that was sent later. An overloaded node answers probes late too, and gives no evidence.
  */
 
-import type { Cluster, Service } from './cluster';
+import type { Cluster, ProbeTiming } from './cluster';
 import { PROMPT_MS } from './prober';
 import { WAIT_RANK } from './request-spec';
 import { CALM_MS, SILENT_MS, type Waiting } from './waiting';
@@ -25,7 +25,7 @@ export function serving(
   now: number,
 ): string[] {
   const urls = needs === null ? [base] : [...cluster.besides(base), base];
-  return urls.filter((url) => isEvidence(cluster.serviceOf(url, by), since, now));
+  return urls.filter((url) => isEvidence(cluster.timingOf(url, by), since, now));
 }
 
 /** Where a copy may go. One for the master stays at its address while the master answers there. */
@@ -41,12 +41,12 @@ export function targetsOf(cluster: Cluster, request: Waiting, now: number): stri
 
 /** Whether there is evidence that the master would serve a request sooner than the one that was sent at `since`. */
 export function isMasterPrompt(cluster: Cluster, since: number, now: number): boolean {
-  return cluster.known.some((url) => isEvidence(cluster.serviceOf(url, 'master'), since, now));
+  return cluster.known.some((url) => isEvidence(cluster.timingOf(url, 'master'), since, now));
 }
 
-function isEvidence(service: Service | undefined, since: number, now: number): boolean {
-  if (service === undefined || service.askedAt < since || now - service.answeredAt > CALM_MS) return false;
-  return service.answeredAt - service.askedAt <= Math.max(PROMPT_MS, (now - since) / SLOW_TIMES);
+function isEvidence(timing: ProbeTiming | undefined, since: number, now: number): boolean {
+  if (timing === undefined || timing.askedAt < since || now - timing.answeredAt > CALM_MS) return false;
+  return timing.answeredAt - timing.askedAt <= Math.max(PROMPT_MS, (now - since) / SLOW_TIMES);
 }
 
 export function lastSentAt({ since, copies }: Waiting): number {

@@ -337,7 +337,7 @@ export class Nodes {
     if (isAnswered) {
       cluster.recordDelay(base, now, now - askedAt);
       cluster.record(base, state, askedAt);
-      cluster.recordService(base, state.role, { askedAt, answeredAt: now });
+      cluster.recordTiming(base, state.role, { askedAt, answeredAt: now });
     }
     await body?.cancel();
     if (!isAnswered) throw new UnreachableError(`${base} has answered a probe with ${status}`, false);

@@ -38,7 +38,7 @@ export function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaite
       if (url !== base) return { url, subject: 'life', since, everyMs: Math.max(othersMs, cluster.delayOf(base) / 2) };
       // A busy node serves its open connections before new ones. A probe on one would overtake a queued request.
       const isAlone =
-        (cluster.serviceOf(url, needs === 'master' ? 'master' : 'any')?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
+        (cluster.timingOf(url, needs === 'master' ? 'master' : 'any')?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
       // A balancer may have given the last probe to a frozen node, so it is repeated when a copy would be due.
       const repeatMs = isAtSecondary || isLastChance ? PROMPT_MS : Math.min(request.patienceMs, PROBE_MS_MAX);
       return { url, subject: 'life', since, everyMs: ownMs, repeatMs, isAlone };
@@ -47,6 +47,6 @@ export function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaite
 
 /** When the master last answered promptly at this address. */
 function servedAt(cluster: Cluster, url: string): number {
-  const service = cluster.serviceOf(url, 'master');
-  return service !== undefined && service.answeredAt - service.askedAt <= PROMPT_MS ? service.answeredAt : 0;
+  const timing = cluster.timingOf(url, 'master');
+  return timing !== undefined && timing.answeredAt - timing.askedAt <= PROMPT_MS ? timing.answeredAt : 0;
 }

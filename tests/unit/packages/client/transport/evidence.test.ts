@@ -119,7 +119,7 @@ test('probes take a connection of their own until one shows that the request has
   const request = { base: 'a', since: 0, needs: 'master', remedy: null, patienceMs: 1_000, attempt: new Attempt() };
   const probeAt = (now) => decide(cluster, [request], { now, connectionsMax: Infinity })[0].probes[0];
   expect(probeAt(300).isAlone).toBe(true);
-  cluster.recordService('a', 'master', { askedAt: 300, answeredAt: 302 });
+  cluster.recordTiming('a', 'master', { askedAt: 300, answeredAt: 302 });
   expect(probeAt(600).isAlone).toBe(false);
 });
 
