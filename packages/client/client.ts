@@ -99,7 +99,7 @@ const WAIT: Names<WaitOptions> = { ...CALL, w: true };
 
 const RETRY_MS = 30_000;
 /** A healthy log commits within this time, however short `retryMs` is. */
-const PATIENCE_MS_MIN = 5_000;
+const REQUEST_TIMEOUT_MS_MIN = 5_000;
 const JSON_TYPE = { 'Content-Type': 'application/json' };
 
 export type WaitOptions = Pick<AppendOptions, 'w' | 'timeoutMs' | 'signal'>;
@@ -132,7 +132,7 @@ export class RlogClient {
       pages: (starts, params, call) => this.gathered.read(starts, params, call),
       range: (read, holds) => this.rangeOf(read, [], [holds ?? []].flat()),
       tail: (tail, start) => tailOf(this.router, tail, start),
-      patienceMs: Math.max(retryMs, PATIENCE_MS_MIN),
+      requestTimeoutMs: Math.max(retryMs, REQUEST_TIMEOUT_MS_MIN),
       findId: (id, call) => findId(this.nodes, id, call),
     };
   }

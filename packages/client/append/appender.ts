@@ -434,8 +434,8 @@ export class Appender {
   /** The master does not know `request`: it is still on its way, was lost, or waits at a former master. */
   private recallOverdue(request: AppendRequest): void {
     request.wasOvertaken = true;
-    const patienceMs = (this.overdueMs(request) + request.length / SLOW_RATE) * 2 ** this.counts.overdue;
-    if (!this.inFlight.includes(request) || this.failedAt - request.sentAt < patienceMs) return;
+    const silenceMsMax = (this.overdueMs(request) + request.length / SLOW_RATE) * 2 ** this.counts.overdue;
+    if (!this.inFlight.includes(request) || this.failedAt - request.sentAt < silenceMsMax) return;
     this.counts.overdue += 1;
     this.recall(({ number }) => number <= request.number);
   }

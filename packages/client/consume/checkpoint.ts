@@ -120,7 +120,7 @@ export class Checkpoint {
   }
 
   private durably(signal: AbortSignal): OwnCallOptions & { readonly w: 'majority' } {
-    return { w: 'majority', signal, timeoutMs: this.log.patienceMs, skipsPauses: true };
+    return { w: 'majority', signal, timeoutMs: this.log.requestTimeoutMs, skipsPauses: true };
   }
 
   /** The appender resends the same ids while the outcome is unknown. */

@@ -58,7 +58,7 @@ export async function* stepsOf(log: StreamLog, source: Source, signal: AbortSign
     token = event.token;
     unitEnd = part === undefined ? seq : seq + part[1] - part[0];
     if (isPlainStream(input) && seq < unitEnd && seq > streamEnd)
-      streamEnd = (await log.streamInfo(input.stream, { minSeq: entry, signal, timeoutMs: log.patienceMs })).seq;
+      streamEnd = (await log.streamInfo(input.stream, { minSeq: entry, signal, timeoutMs: log.requestTimeoutMs })).seq;
     if (seq === unitEnd || seq === streamEnd) yield close();
   }
 }

@@ -116,14 +116,14 @@ async function betterNode(
       const state = cluster.stateOf(url, 'positions', beganAt);
       return state ? [judge(state, url)] : [];
     });
-  const patientUntil = (): number => {
+  const waitsUntil = (): number => {
     if (write.state === 'overdue') return beganAt + (seen().length === urls.length ? 0 : WAIT_MS.secondaries);
     return Math.max(beganAt + WAIT_MS.secondaries, since + waitMsFor(seen(), urls.length));
   };
-  const endsAt = (): number => Math.min(patientUntil(), clock.readingAt(deadline));
+  const endsAt = (): number => Math.min(waitsUntil(), clock.readingAt(deadline));
   const better = await liveness.seek({ among: urls, since: beganAt, rank, endsAt }, signal);
   if (write.state === 'lost' || seen().some(({ hasLost }) => hasLost)) write.state = 'lost';
-  else if (!seen().some(decides) && clock.now() >= patientUntil()) write.state = 'overdue';
+  else if (!seen().some(decides) && clock.now() >= waitsUntil()) write.state = 'overdue';
   return better;
 }
 

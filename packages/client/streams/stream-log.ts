@@ -22,7 +22,7 @@ export interface StreamLog {
   findId(id: string, options: CallOptions): Promise<FoundId>;
   tail(options: FilteredTailOptions, start: TailStart): AsyncGenerator<TailEvent | TailProgress, void>;
   /** How long a call without a deadline of its own waits for a majority, in ms. */
-  readonly patienceMs: number;
+  readonly requestTimeoutMs: number;
 }
 
 /** Keeps a union a union, unlike `Omit`. */

@@ -91,7 +91,7 @@ export class Update<State> {
   private turn: Turn | undefined;
   private readonly bounds: Bounds = {
     signal: () => this.options.signal,
-    request: () => ({ timeoutMs: this.log.patienceMs, ...this.call }),
+    request: () => ({ timeoutMs: this.log.requestTimeoutMs, ...this.call }),
     callback: async (pending) => {
       const { signal, timeoutMs } = this.options;
       const settled = Promise.allSettled([pending]);
@@ -142,7 +142,7 @@ export class Update<State> {
       await folds.begin();
       if (turn.begun !== null) await log.wait(turn.begun, this.call);
       // Later updates do not wait out this one's longer deadline.
-      if ((timeoutMs ?? 0) > log.patienceMs) timer = setTimeout(() => turn.end(true), log.patienceMs);
+      if ((timeoutMs ?? 0) > log.requestTimeoutMs) timer = setTimeout(() => turn.end(true), log.requestTimeoutMs);
       await folds.load();
       return await this.attempt();
     } catch (error) {

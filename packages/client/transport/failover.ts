@@ -50,11 +50,11 @@ export function decide(
   const guessed = requestToGuessFor(cluster, forMaster, now);
   return waiting.map((each) => {
     if ('among' in each) return seek(cluster, each, now);
-    const { base, since, needs, remedy, patienceMs } = each;
+    const { base, since, needs, remedy, silenceMsMax } = each;
     const move = needs === 'master' ? formerMasters.get(base) : undefined;
     if (move !== undefined) return { end: move };
-    const probeMs = Math.min(Math.max(needs === 'master' ? PROMPT_MS : patienceMs, cluster.doubtMs), CALM_MS);
-    const overdueAt = since + (remedy === 'resume' ? patienceMs : probeMs);
+    const probeMs = Math.min(Math.max(needs === 'master' ? PROMPT_MS : silenceMsMax, cluster.doubtMs), CALM_MS);
+    const overdueAt = since + (remedy === 'resume' ? silenceMsMax : probeMs);
     if (now < overdueAt) return { nextAt: overdueAt };
     if (remedy === 'resume' && serving(cluster, each, 'any', now).length > 0)
       return { end: new MovedError(`${base} has stopped sending`) };
@@ -112,12 +112,12 @@ function hedgeOf(
   request: Waiting,
   { now, mayGuess }: { readonly now: number; readonly mayGuess: boolean },
 ): Pick<Decision, 'hedge' | 'isGuess'> {
-  const { base, since, needs, patienceMs, copies } = request;
+  const { base, since, needs, silenceMsMax, copies } = request;
   const { count = 0, uploadMs = 0 } = copies ?? {};
   const sentAt = lastSentAt(request);
   // A balancer may keep a stale node for long, and only a copy after that reaches another.
   const maxMs = isUnfit(cluster.stateOf(base, 'stale', since)?.stale, needs) ? PROBE_MS_MAX : BACKOFF_MS_MAX;
-  const backoffMs = Math.min(Math.max(patienceMs, cluster.doubtMs) * 2 ** Math.max(0, count - 1), maxMs);
+  const backoffMs = Math.min(Math.max(silenceMsMax, cluster.doubtMs) * 2 ** Math.max(0, count - 1), maxMs);
   // A new master has never seen the request, so any node that knows of it gives evidence.
   const isOutdated = needs === 'master' && cluster.electedAt > sentAt;
   // Copies may have taken the last connections of a bounded pool, which the probes need.

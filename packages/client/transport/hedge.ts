@@ -66,7 +66,7 @@ export class Hedge<Result> implements Waiting {
       readonly sender: Sender<Result>;
     },
     readonly needs: Waiting['needs'],
-    readonly patienceMs: number,
+    readonly silenceMsMax: number,
     private readonly clock: Clock,
   ) {
     const { spec, attempt, sender } = request;

@@ -36,7 +36,7 @@ const REDIRECTS_MAX = 5;
 /** A read without entries, for its headers. */
 const EMPTY_READ = { path: '/messages', query: { from: Number.MAX_SAFE_INTEGER } };
 /** Before the first copy of a write, which costs more than that of a read. */
-const WRITE_PATIENCE_MS = 1_000;
+const WRITE_SILENCE_MS_MAX = 1_000;
 
 interface NodesOptions {
   /** Without a slash at the end. */
@@ -223,16 +223,16 @@ export class Nodes {
     const spec = this.token?.mayRotate ? await this.authorized(given, attempt) : given;
     const sender = spec === given ? plain : reauthorizing(plain, (copy) => this.authorized(given, copy));
     const [kind, wasAborted] = [mayWait(spec) ? 'waiting' : 'prompt', attempt.signal.aborted] as const;
-    const leastMs = effectOf(spec) === 'read' ? PROMPT_MS : WRITE_PATIENCE_MS;
-    const patienceMs = Math.max(leastMs, USUAL_TIMES * usualMs[kind]) * 2 ** attempt.moves;
-    const hedge = new Hedge({ spec, attempt: attempt, sender }, needsOf(spec), patienceMs, this.clock);
+    const leastMs = effectOf(spec) === 'read' ? PROMPT_MS : WRITE_SILENCE_MS_MAX;
+    const silenceMsMax = Math.max(leastMs, USUAL_TIMES * usualMs[kind]) * 2 ** attempt.moves;
+    const hedge = new Hedge({ spec, attempt: attempt, sender }, needsOf(spec), silenceMsMax, this.clock);
     const [sentAt, unwatch] = [hedge.since, this.liveness.watch(hedge)];
     try {
       const result = await hedge.result;
       // Its node had no reason to be silent, so the search for a current node need not wait for it.
       if (hedge.hasCopyWon && kind === 'prompt') cluster.record(hedge.base, null, sentAt);
       if (hedge.hasCopyWon) cluster.recordCopyWon(attempt.route.at(-1) ?? '');
-      else usualMs[kind] += (Math.min(this.clock.now() - sentAt, WRITE_PATIENCE_MS) - usualMs[kind]) / 8;
+      else usualMs[kind] += (Math.min(this.clock.now() - sentAt, WRITE_SILENCE_MS_MAX) - usualMs[kind]) / 8;
       return result;
     } catch (error) {
       const now = this.clock.now();
@@ -276,9 +276,9 @@ export class Nodes {
       attempt.heardAt = since;
       // Answers with entries can be resumed. Those of 0.3.0, whose idle tails are silent, lack the header.
       const remedy = effectOf(spec) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
-      const patienceMs = remedy === null ? WRITE_PATIENCE_MS : SILENT_MS * 2 ** attempt.moves;
+      const silenceMsMax = remedy === null ? WRITE_SILENCE_MS_MAX : SILENT_MS * 2 ** attempt.moves;
       const needs = effectOf(spec) === 'read' && spec.base === undefined ? 'any' : null;
-      return this.liveness.watch({ base, since, needs, remedy, patienceMs, attempt: paramsOf(spec, attempt), end });
+      return this.liveness.watch({ base, since, needs, remedy, silenceMsMax, attempt: paramsOf(spec, attempt), end });
     };
     const reply = new Reply(base, response, watch, this.clock);
     const isExpected = response.ok || response.status === spec.expectedStatus;

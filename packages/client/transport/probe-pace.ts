@@ -40,7 +40,7 @@ export function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaite
       const isAlone =
         (cluster.timingOf(url, needs === 'master' ? 'master' : 'any')?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
       // A balancer may have given the last probe to a frozen node, so it is repeated when a copy would be due.
-      const repeatMs = isAtSecondary || isLastChance ? PROMPT_MS : Math.min(request.patienceMs, PROBE_MS_MAX);
+      const repeatMs = isAtSecondary || isLastChance ? PROMPT_MS : Math.min(request.silenceMsMax, PROBE_MS_MAX);
       return { url, subject: 'life', since, everyMs: ownMs, repeatMs, isAlone };
     });
 }

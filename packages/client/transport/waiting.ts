@@ -12,7 +12,7 @@ export interface Waiting {
   readonly needs: 'master' | 'any' | null;
   /** After `patienceMs` of silence: send a copy, or resume behind the last item. Null: neither. */
   readonly remedy: 'hedge' | 'resume' | null;
-  readonly patienceMs: number;
+  readonly silenceMsMax: number;
   readonly attempt: Pick<Attempt, 'moves' | 'retries'>;
   /** How likely the request is to wait for a member, as one of `WAIT_RANK`. */
   readonly waitRank?: number;

@@ -116,7 +116,7 @@ test('a dead pool of connections is replaced by the second probe', async () => {
 
 test('probes take a connection of their own until one shows that the request has left the accept queue', () => {
   const cluster = new Cluster(['a']);
-  const request = { base: 'a', since: 0, needs: 'master', remedy: null, patienceMs: 1_000, attempt: new Attempt() };
+  const request = { base: 'a', since: 0, needs: 'master', remedy: null, silenceMsMax: 1_000, attempt: new Attempt() };
   const probeAt = (now) => decide(cluster, [request], { now, connectionsMax: Infinity })[0].probes[0];
   expect(probeAt(300).isAlone).toBe(true);
   cluster.recordTiming('a', 'master', { askedAt: 300, answeredAt: 302 });
