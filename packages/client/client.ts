@@ -57,7 +57,7 @@ import type { StreamLog } from './streams/stream-log';
 import { StreamTurns } from './streams/stream-turns';
 import { Update, type UpdateOptions } from './streams/update';
 import type { UpdateResult } from './streams/update-result';
-import { basesOf } from './transport/address';
+import { baseUrlsOf } from './transport/address';
 import type { CallOptions } from './transport/call';
 import { transportOf } from './transport/choice';
 import { type Exchange, Nodes, type RequestOptions } from './transport/nodes';
@@ -121,7 +121,7 @@ export class RlogClient {
   constructor(options: ClientOptions) {
     const { urls, token = '', retryMs = RETRY_MS, fetch: given } = checked('RlogClient', options, CLIENT);
     const fetch = transportOf(given);
-    this.nodes = new Nodes({ urls: basesOf(urls), token: token === '' ? null : token, retryMs, fetch });
+    this.nodes = new Nodes({ urls: baseUrlsOf(urls), token: token === '' ? null : token, retryMs, fetch });
     this.appender = new Appender(this.nodes, this.own);
     this.router = new ReadRouter(this.nodes);
     this.gathered = new GatheredReads(this.router);

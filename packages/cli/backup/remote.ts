@@ -1,7 +1,7 @@
 /** Requests backups and commit positions with the client's retry and liveness rules. */
 
 import { cutOffError, RefusedError, RlogError } from '#client/errors';
-import { basesOf } from '#client/transport/address';
+import { baseUrlsOf } from '#client/transport/address';
 import { Attempt } from '#client/transport/attempt';
 import { Nodes } from '#client/transport/nodes';
 import type { Reply } from '#client/transport/reply';
@@ -73,7 +73,7 @@ export async function commitAt(url: string, context: Context): Promise<number> {
 }
 
 function nodesAt(urls: readonly string[], { token, retryMs }: Context): Nodes {
-  return new Nodes({ urls: basesOf(urls), token, retryMs, fetch });
+  return new Nodes({ urls: baseUrlsOf(urls), token, retryMs, fetch });
 }
 
 async function* headerIn(reply: Reply): AsyncGenerator<BackupHeader> {
@@ -92,8 +92,8 @@ async function opened(reply: Reply): Promise<Download> {
     if (found === null) continue;
     if ('header' in found) return { header: found.header, size: Number(reply.headers.get(SIZE_HEADER)), start, rest };
     await rest.return();
-    throw new RlogError(`${reply.base} sends backup version ${found.version}: upgrade rlog`, false);
+    throw new RlogError(`${reply.baseUrl} sends backup version ${found.version}: upgrade rlog`, false);
   }
   await rest.return();
-  throw cutOffError(reply.base, new Error('the answer has no backup header'));
+  throw cutOffError(reply.baseUrl, new Error('the answer has no backup header'));
 }

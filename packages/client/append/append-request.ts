@@ -82,7 +82,7 @@ export class AppendRequest {
     const { order, tell, mayCopy } = producer;
     for (const append of this.appends) append.sent(this.attempt);
     try {
-      const base = await nodes.hedged(this.spec(order), this.attempt, {
+      const baseUrl = await nodes.hedged(this.spec(order), this.attempt, {
         mayCopy,
         send: async (spec, original) => {
           const reply = await nodes.send(spec, original);
@@ -90,15 +90,15 @@ export class AppendRequest {
           const takeLine = (line: string): boolean => {
             if (original.signal.aborted) return false;
             this.linesRead += 1;
-            return this.skims(line) || take(outcomeOf(reply.parse(line), reply.base));
+            return this.skims(line) || take(outcomeOf(reply.parse(line), reply.baseUrl));
           };
-          if (this.form === 'true') take(outcomeOf(await bulkAnswerOf(reply), reply.base));
+          if (this.form === 'true') take(outcomeOf(await bulkAnswerOf(reply), reply.baseUrl));
           else await reply.eachLine(takeLine);
-          return reply.base;
+          return reply.baseUrl;
         },
         copy: (spec, copy) => this.copy(spec, copy, nodes, producer).catch((error: unknown) => this.failedCopy(error)),
       });
-      return this.answered < this.appends.length ? cutOffError(base, new Error('the answer lacks lines')) : null;
+      return this.answered < this.appends.length ? cutOffError(baseUrl, new Error('the answer lacks lines')) : null;
     } catch (error) {
       this.attempt.abort();
       const receipt = this.form === 'true' ? this.receiptIfErased(this.first, error) : null;
@@ -109,13 +109,17 @@ export class AppendRequest {
   }
 
   /** The function takes the outcome of the next line, and returns whether it was wanted. */
-  private takerOf({ base, headers }: Reply, { lastWrite }: Nodes, tell: Producer['tell']): (line: Outcome) => boolean {
+  private takerOf(
+    { baseUrl, headers }: Reply,
+    { lastWrite }: Nodes,
+    tell: Producer['tell'],
+  ): (line: Outcome) => boolean {
     this.head = heldOf(headers.get('Rlog-Token') ?? '') ?? this.head;
     this.isForwarded = headers.has('Rlog-Master');
     return (line) => {
       const append = this.appends[this.answered];
       if (append === undefined || this.attempt.signal.aborted) return false;
-      if (!(line instanceof RlogError)) lastWrite.record(base, line);
+      if (!(line instanceof RlogError)) lastWrite.record(baseUrl, line);
       const outcome = append.take(this.receiptIfErased(append, line) ?? line);
       if (outcome === 'more') return true;
       this.answered += 1;
@@ -128,7 +132,7 @@ export class AppendRequest {
   /** Only new entries win at once: a repeated one may be the original's, whose receipt is then on its way. */
   private async copy(spec: RequestSpec, copy: Attempt, nodes: Nodes, producer: Producer): Promise<CopyAnswer<string>> {
     // Only the end of the original's answer is missing.
-    if (this.answered === this.appends.length) return { graceMs: GRACE_MS.none, take: () => spec.base ?? '' };
+    if (this.answered === this.appends.length) return { graceMs: GRACE_MS.none, take: () => spec.baseUrl ?? '' };
     const sentAt = nodes.clock.now();
     // A line whose condition has failed could meet it now, and be stored behind the lines that follow it.
     const hasSeveral = this.appends.length > 1 || this.first.lineCount > 1;
@@ -136,10 +140,10 @@ export class AppendRequest {
     for (const { call } of this.appends) call.hedged();
     const reply = await nodes.send({ ...spec, headers: { ...spec.headers, ...producer.orderOfCopy(mayAppend) } }, copy);
     const lines: Outcome[] = [];
-    if (this.form === 'true') lines.push(outcomeOf(await bulkAnswerOf(reply), reply.base));
-    else await reply.eachLine((line) => lines.push(outcomeOf(reply.parse(line), reply.base)) > 0);
+    if (this.form === 'true') lines.push(outcomeOf(await bulkAnswerOf(reply), reply.baseUrl));
+    else await reply.eachLine((line) => lines.push(outcomeOf(reply.parse(line), reply.baseUrl)) > 0);
     const open = lines.slice(this.linesRead);
-    const [first = cutOffError(reply.base, new Error('the answer lacks lines'))] = open;
+    const [first = cutOffError(reply.baseUrl, new Error('the answer lacks lines'))] = open;
     if (isTransient(first)) throw first;
     const isNew = open.every((line) => !(line instanceof RlogError || line.repeated));
     const doubtMs = open.some(isTransient) ? GRACE_MS.long : GRACE_MS.short;
@@ -149,7 +153,7 @@ export class AppendRequest {
         const take = this.takerOf(reply, nodes, producer.tell);
         this.replacedAt = sentAt;
         for (const line of lines.slice(this.linesRead)) if (isTransient(line) || !take(line)) break;
-        if (this.answered === this.appends.length) return reply.base;
+        if (this.answered === this.appends.length) return reply.baseUrl;
         return Promise.reject(new MovedError('the master has only a part of the request'));
       },
     };
@@ -229,12 +233,12 @@ async function bulkAnswerOf(reply: Reply): Promise<Problem> {
 }
 
 /** Turns `parsed` itself into the receipt: a copy would cost more than its parsing. */
-function outcomeOf(parsed: unknown, base: string): Outcome {
+function outcomeOf(parsed: unknown, baseUrl: string): Outcome {
   const answer = Object(parsed) as Problem;
   const { status } = answer;
   if (status >= 300) return errorOf(answer, status === 503 ? REFUSED_PAUSE_MS : null);
   if (typeof (answer.seq ?? answer.last) !== 'number')
-    return new RlogError(`${base} is not a node: its answer is not a receipt`, 'unknown');
+    return new RlogError(`${baseUrl} is not a node: its answer is not a receipt`, 'unknown');
   const receipt: Record<string, unknown> = answer;
   delete receipt.status;
   receipt.acks ??= [];

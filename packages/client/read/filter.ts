@@ -119,7 +119,7 @@ export function explainOldNode(error: unknown): never {
 }
 
 /** The error for an answer that does not confirm these parameters: release 0.1.0 ignores unknown ones. */
-export function ignoredError(base: string, names: readonly string[]): RlogError {
+export function ignoredError(baseUrl: string, names: readonly string[]): RlogError {
   const remedy = 'upgrade it, or let its proxy pass on the headers Rlog-*';
-  return new RlogError(`${base} ignores the parameter ${names.join(', ')}: ${remedy}`, false);
+  return new RlogError(`${baseUrl} ignores the parameter ${names.join(', ')}: ${remedy}`, false);
 }

@@ -106,7 +106,7 @@ export class FilteredRead {
   private async *pageOf(reply: Reply): AsyncGenerator<Page, void> {
     const { headers } = reply;
     if (!['Rlog-Next', 'Rlog-Count', 'Rlog-First'].every((name) => headers.has(name)))
-      throw ignoredError(reply.base, Object.keys(filterQuery(this.options)));
+      throw ignoredError(reply.baseUrl, Object.keys(filterQuery(this.options)));
     const first = Number(headers.get('Rlog-First'));
     const window = this.page?.window ?? { first, end: this.source.begin(reply) };
     const entries = await this.entriesOf(reply, Number(headers.get('Rlog-Count')));
@@ -131,7 +131,7 @@ export class FilteredRead {
       const step = this.options.order === 'desc' ? -1 : 1;
       const isInOrder = entries.every(({ seq }, at) => at === 0 || (seq - (entries[at - 1] as Entry).seq) * step > 0);
       if (entries.length === count && isInOrder) return entries;
-      throw cutOffError(reply.base, new Error(`the answer does not have its ${count} entries in order`));
+      throw cutOffError(reply.baseUrl, new Error(`the answer does not have its ${count} entries in order`));
     } catch (error) {
       if (error instanceof RlogError) this.pageLimit = Math.max(1, Math.min(entries.length, Math.floor(count / 2)));
       throw error;

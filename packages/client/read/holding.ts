@@ -21,7 +21,7 @@ export function holding(nodes: Nodes, positions: readonly Position[], ...tokens:
     // Release 0.1.0, which ignores unknown parameters, does not send this header.
     if (answer?.headers.has('Rlog-First')) return answer;
     const reply = answer ?? (await nodes.exchange(spec, attempt));
-    for (const position of positions.filter(hasIdentity)) await compare(nodes, reply.base, position, attempt);
+    for (const position of positions.filter(hasIdentity)) await compare(nodes, reply.baseUrl, position, attempt);
     return reply;
   };
 }
@@ -33,14 +33,14 @@ function isHoldsUnknown(error: unknown): boolean {
   return faults.some(({ path, message }) => path === 'holds' && !message.startsWith('must be'));
 }
 
-async function compare(nodes: Nodes, base: string, position: Position, attempt: Attempt): Promise<void> {
+async function compare(nodes: Nodes, baseUrl: string, position: Position, attempt: Attempt): Promise<void> {
   const { seq } = position;
-  const reply = await nodes.exchange({ base, path: `/messages/${seq}`, expectedStatus: 410 }, attempt);
+  const reply = await nodes.exchange({ baseUrl, path: `/messages/${seq}`, expectedStatus: 410 }, attempt);
   // Such a node shows nothing of a trimmed entry that could be compared.
   if (reply.status === 410) return reply.discard();
   const { epoch, id } = await reply.json<Entry>();
   if ((position.epoch ?? epoch) === epoch && (position.id ?? id) === id) return;
-  const detail = `${base} has another entry with seq ${seq}`;
+  const detail = `${baseUrl} has another entry with seq ${seq}`;
   // Until that entry is committed, this node may be the one that has to truncate.
   if (Number(reply.headers.get('Rlog-Commit')) < seq) throw new UnreachableError(detail, false);
   const title = 'The log has another history';

@@ -96,11 +96,11 @@ export async function consumersOf(router: ReadRouter, options: Located<Consumers
     if (last.answers === STALLED_ANSWERS) {
       // Every node passes a linearizable request on to the master.
       const remedy = `try another node${options.linearizable ? ', without linearizable' : ''}`;
-      throw new UnreachableError(`${reply.base} makes no progress in its search for consumers; ${remedy}`, false);
+      throw new UnreachableError(`${reply.baseUrl} makes no progress in its search for consumers; ${remedy}`, false);
     }
     options.onProgress?.(left);
     if (performance.now() >= deadline)
-      throw new TimeoutError(`${reply.base} still has to search ${left} entries for consumers`, false, null);
+      throw new TimeoutError(`${reply.baseUrl} still has to search ${left} entries for consumers`, false, null);
     if (timeoutMs !== undefined) timeoutMs = Math.max(1, Math.ceil(deadline - performance.now()));
   }
 }

@@ -54,31 +54,31 @@ export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, attempt: At
   const since = clock.now();
   const withinMs = Number(timeoutMs) / 2;
   const deadline = performance.now() + withinMs;
-  const base = cluster.pick('any', since);
+  const baseUrl = cluster.pick('any', since);
   // With `w=1` the commit follows the receipt. The master can wait for it, which saves a search.
   const awaitsCommit = write.state === 'new' && committed === true && minSeq === undefined;
   const query = { ...spec.query, minSeq: write.seq, timeoutMs: Math.floor(Math.min(WAIT_MS.master, withinMs)) };
   const waited =
-    awaitsCommit && (base === write.base || cluster.leadership(base, since) !== null)
+    awaitsCommit && (baseUrl === write.baseUrl || cluster.leadership(baseUrl, since) !== null)
       ? await ways.routed({ ...spec, query }, attempt).catch((error: unknown) => nullIfForWait(error, write))
       : null;
   const reply = waited ?? (await ways.routed(spec, attempt));
   const judge = (state: NodeState, url: string): Coverage => coverageOf(state, url, write, committed === true);
-  const served = judge(stateIn(reply.headers), reply.base);
+  const served = judge(stateIn(reply.headers), reply.baseUrl);
   if (served.commit >= write.seq) write.state = 'committed';
   // A client of one secondary has asked to see its lag.
-  if (served.shows || (cluster.urls.length === 1 && !served.leads && reply.base !== write.base)) return reply;
+  if (served.shows || (cluster.urls.length === 1 && !served.leads && reply.baseUrl !== write.baseUrl)) return reply;
   const better = await betterNode(nodes, { write, judge, served, since, deadline }, attempt.signal);
   if (better === null) return reply;
   await reply.discard();
   cluster.prefer(better);
-  return ways.direct({ ...spec, base: better }, attempt);
+  return ways.direct({ ...spec, baseUrl: better }, attempt);
 }
 
 function coverageOf(state: NodeState, url: string, write: Write, committed: boolean): Coverage {
   const { head, commit, epoch, stale } = state;
   // A node of an earlier epoch may have another entry with the seq.
-  const isOfItsEpoch = epoch >= write.epoch || url === write.base;
+  const isOfItsEpoch = epoch >= write.epoch || url === write.baseUrl;
   const isHeld = head >= write.seq && isOfItsEpoch;
   const leads = isMaster(state) && isOfItsEpoch;
   const [shows, hasLost] = [commit >= write.seq || (!committed && isHeld), leads && stale === null && head < write.seq];

@@ -66,17 +66,17 @@ export class ReadRouter {
       if (stale === null) return reply;
       // This node has the entry that the read requires; another stale one may lack it.
       const served = spec.query?.minSeq ? undefined : stateIn(reply.headers);
-      if (!(await this.leave(reply.base, stale, { ...search, served }))) return reply;
+      if (!(await this.leave(reply.baseUrl, stale, { ...search, served }))) return reply;
       await reply.discard();
       return send(spec, attempt);
     };
   }
 
   /** Moves reads from a stale node to a better one. Resolves with false when there is none. */
-  async leave(base: string, stale: string, { signal, withinMs = PROBE_MS_MAX, served }: Leaving): Promise<boolean> {
+  async leave(baseUrl: string, stale: string, { signal, withinMs = PROBE_MS_MAX, served }: Leaving): Promise<boolean> {
     const { clock, cluster, liveness } = this.nodes;
     const since = clock.now();
-    const search = currentNode(cluster, { base, stale, served }, since);
+    const search = currentNode(cluster, { baseUrl, stale, served }, since);
     const hasFailed = (url: string): boolean => cluster.stateOf(url, 'positions', since - FAILED_MS) === null;
     const unheard = (): string[] =>
       search.among.filter((url) => cluster.stateOf(url, 'positions', since) === undefined);
@@ -86,7 +86,7 @@ export class ReadRouter {
     if (clock.now() >= endsAt()) for (const url of unheard()) if (!hasFailed(url)) cluster.record(url, null, since);
     if (better !== null) cluster.prefer(better);
     if (better !== null || signal?.aborted || clock.now() < this.reconnectsAt) return better !== null;
-    this.reconnecting ??= this.reconnect(base, Math.min(withinMs / 2, RECONNECTS.withinMs)).finally(
+    this.reconnecting ??= this.reconnect(baseUrl, Math.min(withinMs / 2, RECONNECTS.withinMs)).finally(
       () => (this.reconnecting = null),
     );
     return this.reconnecting;
@@ -96,21 +96,21 @@ export class ReadRouter {
    * Asks one node for its head, and resolves with undefined if the node does not tell in time. A recent
    * answer is reused, because the node may be overloaded, and each of its tails asks once a second.
    */
-  async headOf(base: string, signal: AbortSignal | undefined): Promise<number | undefined> {
+  async headOf(baseUrl: string, signal: AbortSignal | undefined): Promise<number | undefined> {
     const { clock, cluster, liveness } = this.nodes;
     const now = clock.now();
     const since = now - PROMPT_MS;
-    const state = (): NodeState | null | undefined => cluster.stateOf(base, 'positions', since);
+    const state = (): NodeState | null | undefined => cluster.stateOf(baseUrl, 'positions', since);
     const endsAt = (): number => (state() === undefined ? now + PROBE_MS_MAX : now);
-    await liveness.seek({ among: [base], since, rank: () => null, endsAt }, signal);
+    await liveness.seek({ among: [baseUrl], since, rank: () => null, endsAt }, signal);
     return state()?.head;
   }
 
-  private async reconnect(base: string, withinMs: number): Promise<boolean> {
+  private async reconnect(baseUrl: string, withinMs: number): Promise<boolean> {
     const { clock } = this.nodes;
     const endsAt = clock.now() + withinMs;
     for (let count = 0; count < RECONNECTS.count && clock.now() < endsAt; count += 1) {
-      const state = await this.nodes.reconnect(base, Math.max(1, endsAt - clock.now()));
+      const state = await this.nodes.reconnect(baseUrl, Math.max(1, endsAt - clock.now()));
       // Releases up to 0.3.0, and proxies, answer without the state.
       if (state?.stale === null && state.role !== null) return true;
     }
@@ -121,18 +121,18 @@ export class ReadRouter {
 
 /** A node that has said that it is stale. */
 interface Stale {
-  readonly base: string;
+  readonly baseUrl: string;
   readonly stale: string;
   /** Its answer. Given: another stale node qualifies if it holds more. */
   readonly served?: NodeState | undefined;
 }
 
 /** The search for a node to read from instead. */
-export function currentNode(cluster: Cluster, { base, stale, served }: Stale, since: number): Search {
+export function currentNode(cluster: Cluster, { baseUrl, stale, served }: Stale, since: number): Search {
   // Entries beyond the commit count a half: the master may have committed them without announcing it.
   const heldBy = ({ head, commit }: NodeState): number => (head > commit ? commit + 0.5 : commit);
   // A client that lists only a lagging node has asked to see its lag.
-  const among = (stale === 'lagging' ? cluster.urls : cluster.known).filter((url) => url !== base);
+  const among = (stale === 'lagging' ? cluster.urls : cluster.known).filter((url) => url !== baseUrl);
   const rank = (state: NodeState): number | null => {
     if (state.stale === null) return Number.POSITIVE_INFINITY;
     return served !== undefined && heldBy(state) > heldBy(served) ? heldBy(state) : null;

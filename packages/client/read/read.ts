@@ -268,7 +268,8 @@ export class RangeRead {
     } catch (error) {
       if (this.count < range.count) throw error;
     }
-    if (this.count < range.count) throw cutOffError(reply.base, new Error(`the answer lacks ${this.missing(range)}`));
+    if (this.count < range.count)
+      throw cutOffError(reply.baseUrl, new Error(`the answer lacks ${this.missing(range)}`));
   }
 
   /** The entries up to the first one that does not continue the read. They count as handed over. */
@@ -301,8 +302,8 @@ export class RangeRead {
   private begin(reply: Reply): number {
     const { fromVersion, fromTime, linearizable } = this.options;
     const version = reply.headers.get('Rlog-Version');
-    if (version === null && fromVersion !== undefined) throw ignoredError(reply.base, ['fromVersion']);
-    if (fromTime !== undefined && !reply.headers.has('Rlog-First')) throw ignoredError(reply.base, ['fromTime']);
+    if (version === null && fromVersion !== undefined) throw ignoredError(reply.baseUrl, ['fromVersion']);
+    if (fromTime !== undefined && !reply.headers.has('Rlog-First')) throw ignoredError(reply.baseUrl, ['fromTime']);
     this.version = version === null ? null : Number(version);
     this.token = reply.headers.get('Rlog-Position');
     this.first = Number(reply.headers.get('Rlog-First') ?? 1);
@@ -334,8 +335,8 @@ export function numberIn(reply: Reply, name: string): number {
   return Number(headerIn(reply, name));
 }
 
-export function headerIn({ base, headers }: Reply, name: string): string {
+export function headerIn({ baseUrl, headers }: Reply, name: string): string {
   const text = headers.get(name);
   if (text !== null) return text;
-  throw new UnreachableError(`the answer of ${base} has no header ${name}; a proxy must pass on Rlog-*`, false);
+  throw new UnreachableError(`the answer of ${baseUrl} has no header ${name}; a proxy must pass on Rlog-*`, false);
 }

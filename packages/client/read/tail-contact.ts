@@ -71,6 +71,6 @@ export class TailContact {
   private recordStale(stale: string, now: number): void {
     this.stuckSince ??= now;
     if (stale === 'lagging' && now - this.stuckSince < UNANSWERED_MS) this.contact.recordAnswer();
-    else this.contact.recordFailure(new UnreachableError(`${this.reply.base} receives no entries: ${stale}`, false));
+    else this.contact.recordFailure(new UnreachableError(`${this.reply.baseUrl} receives no entries: ${stale}`, false));
   }
 }

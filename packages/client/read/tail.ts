@@ -139,12 +139,12 @@ async function* follow(
     headers: { Accept: 'text/event-stream', ...(token !== null && { 'Last-Event-ID': token }) },
   });
   const { nodes } = router;
-  let base = '';
+  let baseUrl = '';
   const exchange = router.route((each, attempt) => nodes.exchange(each, attempt).catch(explainOldNode));
   const read = (reply: Reply, contact: Contact | undefined): AsyncIterable<TailEvent | TailProgress> => {
     const isTimed = token === null && fromTime !== undefined;
     const names = [...Object.keys(recent), ...(isTimed ? ['fromTime'] : [])];
-    if (names.length > 0 && !reply.headers.has('Rlog-First')) throw ignoredError(reply.base, names);
+    if (names.length > 0 && !reply.headers.has('Rlog-First')) throw ignoredError(reply.baseUrl, names);
     // Without the token, a reconnect would resolve the time again. Only a blank node has none.
     if (isTimed && reply.headers.get('Rlog-Head') !== '0') headerIn(reply, 'Rlog-Position');
     // The tail of a stream omits other entries, and one that starts beyond the node's head omits those
@@ -153,18 +153,18 @@ async function* follow(
     const start = isToken(token ?? '') ? null : reply.headers.get('Rlog-Position');
     if (start !== null) onStart?.(start);
     token = start ?? token;
-    if (base !== '') onResume?.();
-    base = reply.base;
-    const headOf = omitsEntries ? () => router.headOf(reply.base, signal) : null;
+    if (baseUrl !== '') onResume?.();
+    baseUrl = reply.baseUrl;
+    const headOf = omitsEntries ? () => router.headOf(reply.baseUrl, signal) : null;
     const report = contact && new TailContact(reply, contact, headOf);
-    return eventsOf(reply, (stale) => router.leave(reply.base, stale, { signal }), report);
+    return eventsOf(reply, (stale) => router.leave(reply.baseUrl, stale, { signal }), report);
   };
   const call = { signal, iteration, exchange, wait: anchor ? 'unbounded' : undefined } as const;
   try {
     for (;;) {
       for await (const event of nodes.stream(spec, read, call)) {
         if (stream !== undefined && event.type === 'entry' && event.entry.stream !== stream)
-          throw new RlogError(`${base} ignores the parameter stream: upgrade it`, false);
+          throw new RlogError(`${baseUrl} ignores the parameter stream: upgrade it`, false);
         if (isBefore(event, firstSeq)) continue;
         firstSeq = 0;
         token = event.token;
@@ -204,7 +204,7 @@ async function* eventsOf(
     if (stale === 'lagging') await report?.checkHead();
     report?.expectBytes();
   }
-  throw cutOffError(reply.base, new Error('the stream ended'));
+  throw cutOffError(reply.baseUrl, new Error('the stream ended'));
 }
 
 function tailEventOf({ event: type, id: token = '', data }: EventSourceMessage): TailEvent | TailProgress {

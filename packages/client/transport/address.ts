@@ -18,7 +18,7 @@ export function withoutCredentials(address: string): string {
  * URLs without a slash at the end.
  * @throws TypeError for anything else than a list of addresses
  */
-export function basesOf(urls: readonly string[]): readonly string[] {
+export function baseUrlsOf(urls: readonly string[]): readonly string[] {
   if (!Array.isArray(urls) || urls.length === 0)
     throw new TypeError("urls must be a list of nodes, such as ['http://127.0.0.1:8000']");
   return urls.map((address: unknown) => {

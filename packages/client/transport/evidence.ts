@@ -20,23 +20,23 @@ const GUESS_EVERY_MS = 15_000;
 /** The addresses that have evidence for a copy, given by the master or by any node. Its own comes last. */
 export function serving(
   cluster: Cluster,
-  { base, since, needs }: Waiting,
+  { baseUrl, since, needs }: Waiting,
   by: 'any' | 'master',
   now: number,
 ): string[] {
-  const urls = needs === null ? [base] : [...cluster.besides(base), base];
+  const urls = needs === null ? [baseUrl] : [...cluster.besides(baseUrl), baseUrl];
   return urls.filter((url) => isEvidence(cluster.timingOf(url, by), since, now));
 }
 
 /** Where a copy may go. One for the master stays at its address while the master answers there. */
 export function targetsOf(cluster: Cluster, request: Waiting, now: number): string[] {
-  const { base, needs } = request;
+  const { baseUrl, needs } = request;
   if (needs !== 'master') return serving(cluster, request, 'any', now);
   // The master is not to blame if a secondary does not even answer probes.
-  if (cluster.wasSecondary(base) && cluster.silentMs(base, now) >= PROMPT_MS)
-    return serving(cluster, request, 'any', now).filter((url) => url !== base);
+  if (cluster.wasSecondary(baseUrl) && cluster.silentMs(baseUrl, now) >= PROMPT_MS)
+    return serving(cluster, request, 'any', now).filter((url) => url !== baseUrl);
   const urls = serving(cluster, request, 'master', now);
-  return urls.includes(base) ? [base] : urls;
+  return urls.includes(baseUrl) ? [baseUrl] : urls;
 }
 
 /** Whether there is evidence that the master would serve a request sooner than the one that was sent at `since`. */

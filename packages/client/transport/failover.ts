@@ -50,16 +50,16 @@ export function decide(
   const guessed = requestToGuessFor(cluster, forMaster, now);
   return waiting.map((each) => {
     if ('among' in each) return seek(cluster, each, now);
-    const { base, since, needs, remedy, silenceMsMax } = each;
-    const move = needs === 'master' ? formerMasters.get(base) : undefined;
+    const { baseUrl, since, needs, remedy, silenceMsMax } = each;
+    const move = needs === 'master' ? formerMasters.get(baseUrl) : undefined;
     if (move !== undefined) return { end: move };
     const probeMs = Math.min(Math.max(needs === 'master' ? PROMPT_MS : silenceMsMax, cluster.doubtMs), CALM_MS);
     const overdueAt = since + (remedy === 'resume' ? silenceMsMax : probeMs);
     if (now < overdueAt) return { nextAt: overdueAt };
     if (remedy === 'resume' && serving(cluster, each, 'any', now).length > 0)
-      return { end: new MovedError(`${base} has stopped sending`) };
+      return { end: new MovedError(`${baseUrl} has stopped sending`) };
     const end = moveOf(cluster, each, now) ?? (waiting.length < connectionsMax ? silenceOf(cluster, each, now) : null);
-    if (needs === 'master' && end instanceof MovedError) formerMasters.set(base, end);
+    if (needs === 'master' && end instanceof MovedError) formerMasters.set(baseUrl, end);
     if (end !== null) return { end };
     const mayCopy = remedy === 'hedge' && 2 * waiting.length < connectionsMax;
     const copy = mayCopy ? hedgeOf(cluster, each, { now, mayGuess: each === guessed }) : {};
@@ -79,30 +79,32 @@ function seek(cluster: Cluster, search: Seeking, now: number): Decision {
 
 /** To end the request earlier would only send it to the same node again. But any node has an answer to a read. */
 function silenceOf(cluster: Cluster, request: Waiting, now: number): RlogError | null {
-  const { base, needs, attempt } = request;
+  const { baseUrl, needs, attempt } = request;
   const silentSince = silentSinceOf(cluster, request, now);
   const mayLeave = needs === 'any' && now - silentSince >= SILENT_MS * 2 ** attempt.moves;
-  const other = mayLeave ? cluster.besides(base).find((url) => cluster.stateOf(url, 'life', silentSince)) : undefined;
-  if (other !== undefined) return new MovedError(`${base} is silent, and ${other} answers`, other);
+  const other = mayLeave
+    ? cluster.besides(baseUrl).find((url) => cluster.stateOf(url, 'life', silentSince))
+    : undefined;
+  if (other !== undefined) return new MovedError(`${baseUrl} is silent, and ${other} answers`, other);
   if (now < failsAt(cluster, request, now)) return null;
-  return new SilenceError(base, silentSince, now - silentSince, cluster.silenceAt(base)?.failure ?? null);
+  return new SilenceError(baseUrl, silentSince, now - silentSince, cluster.silenceAt(baseUrl)?.failure ?? null);
 }
 
 function moveOf(cluster: Cluster, request: Waiting, now: number): RlogError | null {
-  const { base, since, needs } = request;
+  const { baseUrl, since, needs } = request;
   const doubted = doubtedSince(cluster, request, now);
   if (doubted === null) return null;
-  const own = cluster.stateOf(base, 'life');
-  const better = cluster.besides(base).find((url) => {
+  const own = cluster.stateOf(baseUrl, 'life');
+  const better = cluster.besides(baseUrl).find((url) => {
     const other = cluster.stateOf(url, 'life', Math.max(doubted, now - PROBE_MS_MAX));
     if (needs === null || other?.stale !== null || other.role === null) return false;
     // An epoch has one master, so this is another address of the node, or the master to which it forwards.
     const isSame = own?.epoch === other.epoch && own.stale !== 'no-quorum';
     return needs === 'any' || (other.role === 'master' && !isSame);
   });
-  if (better !== undefined) return new MovedError(`${base} has not answered, and ${better} is current`, better);
-  if (now - since < CALM_MS || !cluster.isReplaced(base, since)) return null;
-  const cause = `${base} is cut off, and another master was elected`;
+  if (better !== undefined) return new MovedError(`${baseUrl} has not answered, and ${better} is current`, better);
+  if (now - since < CALM_MS || !cluster.isReplaced(baseUrl, since)) return null;
+  const cause = `${baseUrl} is cut off, and another master was elected`;
   return needs === null ? new UnreachableError(cause, 'unknown') : new MovedError(cause);
 }
 
@@ -112,16 +114,16 @@ function hedgeOf(
   request: Waiting,
   { now, mayGuess }: { readonly now: number; readonly mayGuess: boolean },
 ): Pick<Decision, 'hedge' | 'isGuess'> {
-  const { base, since, needs, silenceMsMax, copies } = request;
+  const { baseUrl, since, needs, silenceMsMax, copies } = request;
   const { count = 0, uploadMs = 0 } = copies ?? {};
   const sentAt = lastSentAt(request);
   // A balancer may keep a stale node for long, and only a copy after that reaches another.
-  const maxMs = isUnfit(cluster.stateOf(base, 'stale', since)?.stale, needs) ? PROBE_MS_MAX : BACKOFF_MS_MAX;
+  const maxMs = isUnfit(cluster.stateOf(baseUrl, 'stale', since)?.stale, needs) ? PROBE_MS_MAX : BACKOFF_MS_MAX;
   const backoffMs = Math.min(Math.max(silenceMsMax, cluster.doubtMs) * 2 ** Math.max(0, count - 1), maxMs);
   // A new master has never seen the request, so any node that knows of it gives evidence.
   const isOutdated = needs === 'master' && cluster.electedAt > sentAt;
   // Copies may have taken the last connections of a bounded pool, which the probes need.
-  const otherwise = Math.min(cluster.silentMs(base, now), now - sentAt) >= CALM_MS ? { hedge: null } : {};
+  const otherwise = Math.min(cluster.silentMs(baseUrl, now), now - sentAt) >= CALM_MS ? { hedge: null } : {};
   if (now < sentAt + uploadMs + (isOutdated ? 0 : backoffMs)) return otherwise;
   const proven = isOutdated ? serving(cluster, request, 'any', now) : targetsOf(cluster, request, now);
   const isGuess = mayGuess && proven.length === 0;

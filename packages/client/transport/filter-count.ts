@@ -4,7 +4,7 @@ import type { Reply } from './reply';
 import type { RequestSpec } from './request-spec';
 
 /** @throws RlogError */
-export function checkFilters({ query }: RequestSpec, { base, headers }: Reply): void {
+export function checkFilters({ query }: RequestSpec, { baseUrl, headers }: Reply): void {
   if (query === undefined || (query.prefix ?? query.type ?? query.header) === undefined) return;
   const { prefix = [], type = [], header = [] } = query;
   // Nodes do not count a single prefix.
@@ -15,5 +15,5 @@ export function checkFilters({ query }: RequestSpec, { base, headers }: Reply): 
   if (isUncounted || Number(applied) === sent) return;
   const received =
     prefixes === 0 ? `${applied} of ${sent} types and headers` : 'only some of the prefixes, types and headers';
-  throw new RlogError(`${base} received ${received}: a proxy must pass on repeated parameters`, false);
+  throw new RlogError(`${baseUrl} received ${received}: a proxy must pass on repeated parameters`, false);
 }

@@ -43,8 +43,8 @@ export interface Sender<Result> {
 }
 
 /** A request that names its node does not wait out its call's retries there: the next attempt may pick another. */
-export function paramsOf({ base }: RequestSpec, attempt: Attempt): Waiting['attempt'] {
-  return base === undefined ? attempt : { moves: attempt.moves, retries: null };
+export function paramsOf({ baseUrl }: RequestSpec, attempt: Attempt): Waiting['attempt'] {
+  return baseUrl === undefined ? attempt : { moves: attempt.moves, retries: null };
 }
 
 export class Hedge<Result> implements Waiting {
@@ -83,7 +83,7 @@ export class Hedge<Result> implements Waiting {
     );
   }
 
-  get base(): string {
+  get baseUrl(): string {
     return this.original.route.at(-1) ?? '';
   }
 
@@ -103,16 +103,16 @@ export class Hedge<Result> implements Waiting {
     return this.grace === undefined && this.request.sender.mayCopy() ? 'hedge' : null;
   }
 
-  hedge(base: string | null): void {
+  hedge(baseUrl: string | null): void {
     const { spec, attempt, sender } = this.request;
-    if (base !== null || this.copy?.route.at(-1) === this.base) this.copy?.abort();
-    if (base === null) return;
+    if (baseUrl !== null || this.copy?.route.at(-1) === this.baseUrl) this.copy?.abort();
+    if (baseUrl === null) return;
     const copy = attempt.branch();
     this.copy = copy;
     this.copies.count += 1;
     this.copies.lastAt = this.clock.now();
     attempt.isHedged = true;
-    void sender.copy({ ...spec, base, isFresh: base === this.base }, copy).then((answer) => {
+    void sender.copy({ ...spec, baseUrl, isFresh: baseUrl === this.baseUrl }, copy).then((answer) => {
       if (answer === null || copy.signal.aborted) return copy.abort();
       const win = (): unknown => this.wins(copy) && this.resolve(answer.take());
       if (answer.graceMs === GRACE_MS.none) win();

@@ -3,7 +3,7 @@ import type { BulkReceipt, Receipt } from '../answers';
 
 export interface Write {
   /** Address of the node that acknowledged it, which need not be spelled as in `urls`. */
-  readonly base: string;
+  readonly baseUrl: string;
   readonly seq: number;
   /** 0: not known. */
   readonly epoch: number;
@@ -19,12 +19,12 @@ export class LastWrite {
     return this.write?.state === 'lost' ? null : this.write;
   }
 
-  record(base: string, receipt: Receipt | BulkReceipt): void {
+  record(baseUrl: string, receipt: Receipt | BulkReceipt): void {
     const { current } = this;
     const { epoch = 0, repeated } = receipt;
     const seq = 'last' in receipt ? receipt.last : receipt.seq;
     // After a failover or a restore, a new entry can have a lower seq.
     const isOfOtherMaster = !repeated && epoch > 0 && epoch !== current?.epoch;
-    if (seq > (current?.seq ?? 0) || isOfOtherMaster) this.write = { base, seq, epoch, state: 'new' };
+    if (seq > (current?.seq ?? 0) || isOfOtherMaster) this.write = { baseUrl, seq, epoch, state: 'new' };
   }
 }

@@ -15,7 +15,7 @@ const IS_SERVER = builtin('timers') !== undefined || 'EdgeRuntime' in globalThis
 /** A browser has six connections to a host. If requests hold them all, a probe's silence says nothing. */
 const CONNECTIONS_MAX = IS_SERVER ? Number.POSITIVE_INFINITY : 6;
 
-type Watched = (Waiting | Seeking) & { end(error: RlogError | null): void; hedge?(base: string | null): void };
+type Watched = (Waiting | Seeking) & { end(error: RlogError | null): void; hedge?(baseUrl: string | null): void };
 
 export class Liveness {
   private readonly watched = new Set<Watched>();
@@ -32,8 +32,8 @@ export class Liveness {
     this.cluster.expireDelays(watched.since);
     if (this.watched.add(watched).size === 1) this.schedule(PROMPT_MS);
     // Callers with deadlines shorter than the policy's patience would otherwise never leave a frozen node.
-    if ('base' in watched && this.cluster.owesAnswer(watched.base))
-      this.prober.ask({ url: watched.base, subject: 'life', since: watched.since, everyMs: PROMPT_MS });
+    if ('baseUrl' in watched && this.cluster.owesAnswer(watched.baseUrl))
+      this.prober.ask({ url: watched.baseUrl, subject: 'life', since: watched.since, everyMs: PROMPT_MS });
     if ('needs' in watched && watched.needs === 'master') this.probeBypassedMaster(watched.since);
     return () => this.forget(watched);
   }

@@ -110,9 +110,9 @@ export class Nodes {
   }
 
   /** The state of the node behind a new connection, which the next request reuses; null: no answer in time. */
-  async reconnect(base: string, withinMs: number): Promise<NodeState | null> {
+  async reconnect(baseUrl: string, withinMs: number): Promise<NodeState | null> {
     const signal = AbortSignal.timeout(Math.ceil(withinMs));
-    return this.askLife(base, { isFresh: true, signal }).then(stateIn, () => null);
+    return this.askLife(baseUrl, { isFresh: true, signal }).then(stateIn, () => null);
   }
 
   /** Resolves with the JSON body of a 2xx answer. @throws RlogError */
@@ -166,7 +166,7 @@ export class Nodes {
             const probed = await this.exchange({ path: '/livez', isForMaster: true }, attempt);
             await probed.discard();
             // The probe passes over a master without a quorum, which may be the only node left.
-            if (isRetry) spec = { ...spec, base: probed.base };
+            if (isRetry) spec = { ...spec, baseUrl: probed.baseUrl };
           }
           call.sent(attempt);
           isSent = true;
@@ -230,14 +230,14 @@ export class Nodes {
     try {
       const result = await hedge.result;
       // Its node had no reason to be silent, so the search for a current node need not wait for it.
-      if (hedge.hasCopyWon && kind === 'prompt') cluster.record(hedge.base, null, sentAt);
+      if (hedge.hasCopyWon && kind === 'prompt') cluster.record(hedge.baseUrl, null, sentAt);
       if (hedge.hasCopyWon) cluster.recordCopyWon(attempt.route.at(-1) ?? '');
       else usualMs[kind] += (Math.min(this.clock.now() - sentAt, WRITE_SILENCE_MS_MAX) - usualMs[kind]) / 8;
       return result;
     } catch (error) {
       const now = this.clock.now();
-      if (attempt.signal.aborted && !wasAborted && spec.base === undefined)
-        cluster.recordUnanswered(hedge.base, now, kind === 'prompt' && now - sentAt >= DOUBT_MS);
+      if (attempt.signal.aborted && !wasAborted && spec.baseUrl === undefined)
+        cluster.recordUnanswered(hedge.baseUrl, now, kind === 'prompt' && now - sentAt >= DOUBT_MS);
       throw error;
     } finally {
       unwatch();
@@ -268,7 +268,7 @@ export class Nodes {
 
   /** One request, redirects followed. Resolves with a 2xx answer. @throws RlogError */
   async send(spec: RequestSpec, attempt: Attempt): Promise<Reply> {
-    const { base, response } = await this.follow({ ...spec, path: spec.path + queryOf(spec) }, attempt);
+    const { baseUrl, response } = await this.follow({ ...spec, path: spec.path + queryOf(spec) }, attempt);
     // It may have been replaced without knowing, so the next call looks for the master anew.
     if (spec.isForMaster && response.headers.has('Rlog-Stale')) this.recordFailure(attempt);
     const watch: Watch = (end) => {
@@ -277,10 +277,18 @@ export class Nodes {
       // Answers with entries can be resumed. Those of 0.3.0, whose idle tails are silent, lack the header.
       const remedy = effectOf(spec) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
       const silenceMsMax = remedy === null ? WRITE_SILENCE_MS_MAX : SILENT_MS * 2 ** attempt.moves;
-      const needs = effectOf(spec) === 'read' && spec.base === undefined ? 'any' : null;
-      return this.liveness.watch({ base, since, needs, remedy, silenceMsMax, attempt: paramsOf(spec, attempt), end });
+      const needs = effectOf(spec) === 'read' && spec.baseUrl === undefined ? 'any' : null;
+      return this.liveness.watch({
+        baseUrl,
+        since,
+        needs,
+        remedy,
+        silenceMsMax,
+        attempt: paramsOf(spec, attempt),
+        end,
+      });
     };
-    const reply = new Reply(base, response, watch, this.clock);
+    const reply = new Reply(baseUrl, response, watch, this.clock);
     const isExpected = response.ok || response.status === spec.expectedStatus;
     // A proxy's sign-in page comes with 200.
     if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) {
@@ -292,66 +300,66 @@ export class Nodes {
     return reply;
   }
 
-  private async follow(spec: RequestSpec, attempt: Attempt): Promise<{ base: string; response: TransportResponse }> {
+  private async follow(spec: RequestSpec, attempt: Attempt): Promise<{ baseUrl: string; response: TransportResponse }> {
     const askedAt = this.clock.now();
-    let base = spec.base ?? this.cluster.pick(spec.isForMaster ? 'master' : 'any', askedAt);
+    let baseUrl = spec.baseUrl ?? this.cluster.pick(spec.isForMaster ? 'master' : 'any', askedAt);
     attempt.route = [];
     for (let hops = 0; hops <= REDIRECTS_MAX; hops += 1) {
-      attempt.route.push(base);
+      attempt.route.push(baseUrl);
       attempt.heardAt = this.clock.now();
-      let response = await this.fetchFrom(base, spec, 'manual', attempt);
-      let next = baseOf(response.headers.get('Location'), spec.path);
+      let response = await this.fetchFrom(baseUrl, spec, 'manual', attempt);
+      let next = baseUrlOf(response.headers.get('Location'), spec.path);
       // A browser hides where a redirection leads until it has followed it, without the token.
       const isHidden = response.type === 'opaqueredirect';
       if (isHidden) {
-        response = await this.fetchFrom(base, spec, 'follow', attempt);
-        next = baseOf(response.url, spec.path);
+        response = await this.fetchFrom(baseUrl, spec, 'follow', attempt);
+        next = baseUrlOf(response.url, spec.path);
       }
       const isRedirected = isHidden || response.status === 307;
       if (this.token !== null && response.status < 400) this.token.wasAccepted ||= spec.path !== '/livez';
-      if (!isRedirected) this.record(base, spec, response, askedAt);
-      if (!isRedirected || next === null || this.wouldLeak(base, next)) return { base, response };
+      if (!isRedirected) this.record(baseUrl, spec, response, askedAt);
+      if (!isRedirected || next === null || this.wouldLeak(baseUrl, next)) return { baseUrl, response };
       this.cluster.recordMaster(next, askedAt);
-      base = next;
-      if (isHidden && response.status !== 401) return { base, response };
-      await new Reply(base, response).discard();
+      baseUrl = next;
+      if (isHidden && response.status !== 401) return { baseUrl, response };
+      await new Reply(baseUrl, response).discard();
     }
     // Behind a load balancer, or during a failover, a later attempt does arrive.
-    throw new UnreachableError(`${base} did not lead to the master within ${REDIRECTS_MAX} redirects`, false);
+    throw new UnreachableError(`${baseUrl} did not lead to the master within ${REDIRECTS_MAX} redirects`, false);
   }
 
-  private async probe(base: string, subject: Subject, attempt: Attempt, connection: Connection): Promise<unknown> {
+  private async probe(baseUrl: string, subject: Subject, attempt: Attempt, connection: Connection): Promise<unknown> {
     if (subject === 'positions')
-      return (await this.send(await this.authorized({ ...EMPTY_READ, base }, attempt), attempt)).json();
-    return this.askLife(base, { signal: attempt.signal, ...connection });
+      return (await this.send(await this.authorized({ ...EMPTY_READ, baseUrl }, attempt), attempt)).json();
+    return this.askLife(baseUrl, { signal: attempt.signal, ...connection });
   }
 
-  private async askLife(base: string, request: TransportRequest): Promise<ResponseHeaders> {
+  private async askLife(baseUrl: string, request: TransportRequest): Promise<ResponseHeaders> {
     // Browsers refuse `fetch` as a method of another object.
     const { fetch } = this.options;
     const askedAt = this.clock.now();
-    const { status, headers, body } = await fetch(`${base}/livez`, request);
+    const { status, headers, body } = await fetch(`${baseUrl}/livez`, request);
     const [{ cluster }, now, state] = [this, this.clock.now(), stateIn(headers)];
     // With 5xx, a proxy answers for a node that it cannot reach.
     const isAnswered = status < 500;
     if (isAnswered) {
-      cluster.recordDelay(base, now, now - askedAt);
-      cluster.record(base, state, askedAt);
-      cluster.recordTiming(base, state.role, { askedAt, answeredAt: now });
+      cluster.recordDelay(baseUrl, now, now - askedAt);
+      cluster.record(baseUrl, state, askedAt);
+      cluster.recordTiming(baseUrl, state.role, { askedAt, answeredAt: now });
     }
     await body?.cancel();
-    if (!isAnswered) throw new UnreachableError(`${base} has answered a probe with ${status}`, false);
+    if (!isAnswered) throw new UnreachableError(`${baseUrl} has answered a probe with ${status}`, false);
     return headers;
   }
 
   /** The headers of a forwarded answer are the master's. */
-  private record(base: string, { method }: RequestSpec, { headers, ok }: TransportResponse, askedAt: number): void {
+  private record(baseUrl: string, { method }: RequestSpec, { headers, ok }: TransportResponse, askedAt: number): void {
     const [{ cluster }, now] = [this, this.clock.now()];
-    cluster.recordDelay(base, now, now - askedAt);
+    cluster.recordDelay(baseUrl, now, now - askedAt);
     const master = headers.get('Rlog-Master')?.replace(/\/+$/, '');
-    if (master !== undefined || (ok && method === 'POST')) cluster.recordRole(base, master ? 'secondary' : 'master');
+    if (master !== undefined || (ok && method === 'POST')) cluster.recordRole(baseUrl, master ? 'secondary' : 'master');
     if (master !== undefined) cluster.recordForwarded(master, askedAt);
-    else if (ok && headers.has('Rlog-Epoch')) cluster.record(base, stateIn(headers), askedAt);
+    else if (ok && headers.has('Rlog-Epoch')) cluster.record(baseUrl, stateIn(headers), askedAt);
   }
 
   /** No token goes from an encrypted connection to one that is not. */
@@ -360,7 +368,7 @@ export class Nodes {
   }
 
   private async fetchFrom(
-    base: string,
+    baseUrl: string,
     spec: RequestSpec,
     redirect: 'manual' | 'follow',
     attempt: Attempt,
@@ -373,23 +381,23 @@ export class Nodes {
       ...(typeof token === 'string' && { Authorization: `Bearer ${token}` }),
     };
     try {
-      return await fetch(`${base}${path}`, {
+      return await fetch(`${baseUrl}${path}`, {
         method,
         headers,
         redirect,
         body,
         signal,
-        isFresh: this.cluster.takeSuspicion(base) || spec.isFresh === true,
+        isFresh: this.cluster.takeSuspicion(baseUrl) || spec.isFresh === true,
       });
     } catch (error) {
-      if (!signal.aborted) this.cluster.recordUnproven(base);
-      throw signal.reason instanceof RlogError ? signal.reason : lostError(base, error);
+      if (!signal.aborted) this.cluster.recordUnproven(baseUrl);
+      throw signal.reason instanceof RlogError ? signal.reason : lostError(baseUrl, error);
     }
   }
 }
 
 function needsOf(spec: RequestSpec): Waiting['needs'] {
-  if (spec.base !== undefined || effectOf(spec) === 'once') return null;
+  if (spec.baseUrl !== undefined || effectOf(spec) === 'once') return null;
   return spec.isForMaster ? 'master' : 'any';
 }
 
@@ -400,8 +408,8 @@ function isWaitCutShort(error: RlogError, call: Call, { wait }: RequestOptions):
 }
 
 /** The address of the node in a URL that ends with `path`; null when it does not. */
-function baseOf(url: string | null, path: string): string | null {
-  const base = url?.endsWith(path) ? url.slice(0, -path.length) : '';
+function baseUrlOf(url: string | null, path: string): string | null {
+  const baseUrl = url?.endsWith(path) ? url.slice(0, -path.length) : '';
   // The URL of a sign-in page can end with the path too, in its query.
-  return /^https?:[^?#]*$/.test(base) ? urlOf(base) : null;
+  return /^https?:[^?#]*$/.test(baseUrl) ? urlOf(baseUrl) : null;
 }

@@ -16,12 +16,13 @@ export interface Times {
 
 /** The slower the answers and the longer the silence, the rarer the probes. A fixed rate would sustain an overload. */
 export function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaitedAt, newestAt }: Times): ProbeOrder[] {
-  const { base, since, needs } = request;
+  const { baseUrl, since, needs } = request;
   const doubted = doubtedSince(cluster, request, now);
   const ownMs = needs === 'master' ? PROMPT_MS : CALM_MS;
   const othersMs = needs === 'master' && doubted !== null && now - doubted < SILENT_MS ? DOUBT_MS : ownMs;
-  const isAtSecondary = needs === 'master' && cluster.stateOf(base, 'life', since)?.role === 'secondary';
-  const urls = doubted !== null || needs === 'any' || isAtSecondary ? [base, ...cluster.besides(base)] : [base];
+  const isAtSecondary = needs === 'master' && cluster.stateOf(baseUrl, 'life', since)?.role === 'secondary';
+  const urls =
+    doubted !== null || needs === 'any' || isAtSecondary ? [baseUrl, ...cluster.besides(baseUrl)] : [baseUrl];
   // A call must not fail for a few probes that a balancer has given to a frozen node.
   const isLastChance = failsAt(cluster, request, now) - now <= SILENT_MS;
   const restMsOf = (url: string): number => {
@@ -29,13 +30,15 @@ export function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaite
     if (silentMs > 0) return Math.max(cluster.delayOf(url), isLastChance ? 0 : silentMs / 2);
     if (isLastChance && cluster.unprobedMs(url, now) > now - since) return 0;
     // Behind a balancer, the prompt answers of secondaries hide that every third probe burdens the master.
-    const unservedMs = needs === 'master' && url === base ? now - Math.max(masterAwaitedAt, servedAt(cluster, url)) : 0;
+    const unservedMs =
+      needs === 'master' && url === baseUrl ? now - Math.max(masterAwaitedAt, servedAt(cluster, url)) : 0;
     return Math.max(USUAL_TIMES * cluster.delayOf(url), unservedMs / 4);
   };
   return urls
     .filter((url) => cluster.unprobedMs(url, now) >= Math.min(restMsOf(url), REST_MS_MAX))
     .map((url) => {
-      if (url !== base) return { url, subject: 'life', since, everyMs: Math.max(othersMs, cluster.delayOf(base) / 2) };
+      if (url !== baseUrl)
+        return { url, subject: 'life', since, everyMs: Math.max(othersMs, cluster.delayOf(baseUrl) / 2) };
       // A busy node serves its open connections before new ones. A probe on one would overtake a queued request.
       const isAlone =
         (cluster.timingOf(url, needs === 'master' ? 'master' : 'any')?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;

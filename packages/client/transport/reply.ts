@@ -15,7 +15,7 @@ const SILENT_MS_MAX = 10_000;
 export class Reply {
   constructor(
     /** Address of the node. */
-    readonly base: string,
+    readonly baseUrl: string,
     private readonly response: TransportResponse,
     private readonly watch: Watch = () => () => undefined,
     private readonly clock: Clock = new Clock(),
@@ -43,7 +43,7 @@ export class Reply {
         yield value;
       }
     } catch (error) {
-      throw error instanceof RlogError ? error : cutOffError(this.base, error);
+      throw error instanceof RlogError ? error : cutOffError(this.baseUrl, error);
     } finally {
       // The connection may be gone already.
       void reader.cancel().catch(() => undefined);
@@ -106,7 +106,7 @@ export class Reply {
     try {
       return JSON.parse(text) as Value;
     } catch {
-      throw cutOffError(this.base, new Error('the answer is not complete JSON'));
+      throw cutOffError(this.baseUrl, new Error('the answer is not complete JSON'));
     }
   }
 

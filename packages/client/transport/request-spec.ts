@@ -13,7 +13,7 @@ export interface RequestSpec {
   /** It may be sent twice. The default is true for PUT. */
   readonly isIdempotent?: boolean;
   /** Address of the node to ask. Left out: the cluster picks it. */
-  readonly base?: string;
+  readonly baseUrl?: string;
   /** It is a copy to the original's address, and so needs a new connection. */
   readonly isFresh?: boolean;
   /** A status that counts as an answer, as 2xx does. */

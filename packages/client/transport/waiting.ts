@@ -5,7 +5,7 @@ import { PROMPT_MS } from './prober';
 
 /** A request whose answer, or its next bytes, are awaited. */
 export interface Waiting {
-  readonly base: string;
+  readonly baseUrl: string;
   /** When it was sent, or last got bytes. */
   readonly since: number;
   /** The other nodes that could serve it; null: none. */
@@ -26,12 +26,12 @@ export const CALM_MS = 1_000;
 export const SILENT_MS: number = CALM_MS + PROBE_MS_MAX;
 
 /** Since when the node has been silent, slow or stale; null: the request has no reason to leave it. */
-export function doubtedSince(cluster: Cluster, { base, since, needs }: Waiting, now: number): number | null {
-  const silentMs = cluster.silentMs(base, now);
+export function doubtedSince(cluster: Cluster, { baseUrl, since, needs }: Waiting, now: number): number | null {
+  const silentMs = cluster.silentMs(baseUrl, now);
   if (needs === 'master' && silentMs >= cluster.doubtMs) return Math.max(since, now - silentMs);
   // A slow address is rarely probed, so its silence would show late.
-  if (needs === 'master' && cluster.delayOf(base) > PROMPT_MS) return since;
-  return isUnfit(cluster.stateOf(base, 'life', since)?.stale, needs) ? since : null;
+  if (needs === 'master' && cluster.delayOf(baseUrl) > PROMPT_MS) return since;
+  return isUnfit(cluster.stateOf(baseUrl, 'life', since)?.stale, needs) ? since : null;
 }
 
 /** A lagging node still forwards. */
@@ -43,8 +43,8 @@ export function isUnfit(stale: string | null | undefined, needs: Waiting['needs'
  * Returns the time from which the request's budget counts, while neither it nor a probe is answered
  * (silence.ts). That is up to `CALM_MS` before the first probe, which is sent late.
  */
-export function silentSinceOf(cluster: Cluster, { base, since }: Waiting, now: number): number {
-  return Math.max(since, now - (cluster.silenceAt(base)?.currentPartMs(now) ?? 0) - CALM_MS);
+export function silentSinceOf(cluster: Cluster, { baseUrl, since }: Waiting, now: number): number {
+  return Math.max(since, now - (cluster.silenceAt(baseUrl)?.currentPartMs(now) ?? 0) - CALM_MS);
 }
 
 /** When the request fails, if its address stays silent. */

@@ -24,11 +24,11 @@ declare const SwaggerUIBundle: (options: object) => Viewer;
 /** As in live/live-source.ts. */
 const TOKEN = 'rlog.token';
 
-const base = new URL('..', (document.currentScript as HTMLScriptElement).src).href;
+const baseUrl = new URL('..', (document.currentScript as HTMLScriptElement).src).href;
 let paths: Document['paths'] = {};
 
 const node: Node = {
-  base,
+  baseUrl,
   serves: (method, path) =>
     Object.entries(paths).some(
       ([template, methods]) =>
@@ -47,13 +47,13 @@ async function load(): Promise<Document> {
   const token = sessionStorage.getItem(TOKEN);
   try {
     const headers = token === null ? {} : { Authorization: `Bearer ${token}` };
-    const response = await fetch(`${base}openapi.json`, { headers });
+    const response = await fetch(`${baseUrl}openapi.json`, { headers });
     if (response.status === 401)
       return notice(`${token === null ? 'This node needs a token' : 'The token was refused'}: click **Authorize**.`);
     if (!response.ok) return notice(`\`openapi.json\` returned ${response.status}. Reload the page to retry.`);
     const served = (await response.json()) as Document;
     // The document may name another origin, such as PUBLIC_URL, which the page may not call.
-    const loaded = { ...served, servers: [{ url: base.slice(0, -1) }] };
+    const loaded = { ...served, servers: [{ url: baseUrl.slice(0, -1) }] };
     paths = loaded.paths;
     return loaded;
   } catch {

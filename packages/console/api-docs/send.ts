@@ -13,7 +13,7 @@ const EVENT_STREAM_LENGTH_MAX = 200_000;
 
 export interface Node {
   /** With a trailing slash. */
-  readonly base: string;
+  readonly baseUrl: string;
   /** Whether the node has an operation for this method and path. */
   serves(method: string, path: string): boolean;
 }
@@ -25,8 +25,8 @@ interface State {
 
 /** As `fetch`, for a URL below `node.base`. */
 export async function send(node: Node, url: string, init: RequestInit): Promise<Response> {
-  const ask = (path: string) => fetch(node.base + path, { ...init, redirect: 'manual' });
-  const path = url.slice(node.base.length);
+  const ask = (path: string) => fetch(node.baseUrl + path, { ...init, redirect: 'manual' });
+  const path = url.slice(node.baseUrl.length);
   let response = await ask(path);
   // A node redirects `/nodes/<its own id>/…` to itself.
   const own = path.replace(/^nodes\/[^/]+\//, '');
@@ -46,8 +46,8 @@ function isRedirect({ type }: Response): boolean {
   return type === 'opaqueredirect';
 }
 
-async function masterOf({ base }: Node, authorization: string | null): Promise<State['nodes'][string]['leader']> {
-  const response = await fetch(`${base}state`, { headers: authorization === null ? {} : { authorization } });
+async function masterOf({ baseUrl }: Node, authorization: string | null): Promise<State['nodes'][string]['leader']> {
+  const response = await fetch(`${baseUrl}state`, { headers: authorization === null ? {} : { authorization } });
   if (!response.ok) return null;
   const { from, nodes } = (await response.json()) as State;
   return nodes[from]?.leader ?? null;

@@ -32,7 +32,7 @@ type Listener = Parameters<ClusterSource['subscribe']>[0];
 
 export interface LiveSourceOptions {
   /** URL of the folder of the page, which ends with a slash. */
-  readonly base: string;
+  readonly baseUrl: string;
   /** As `StateLink` takes it. */
   readonly connect: (failed: () => void) => MessagePort | null;
   /** Keeps the token of this tab. */
@@ -63,15 +63,15 @@ export class LiveSource implements ClusterSource {
   private aging: ReturnType<typeof setInterval> | null = null;
 
   constructor(private readonly options: LiveSourceOptions) {
-    const { base, connect, tokens } = options;
-    this.requests = new NodeRequests(base);
+    const { baseUrl, connect, tokens } = options;
+    this.requests = new NodeRequests(baseUrl);
     this.requests.token = tokens.getItem(TOKEN);
     this.appender = new Appender(this.requests, () => this.view?.master ?? null);
     this.operator = new LiveOperator(this.requests, () => this.view?.master ?? null);
     const rest = () => {
       this.state = null;
     };
-    this.link = new StateLink({ base, connect, tell: (told) => this.take(told), rest });
+    this.link = new StateLink({ baseUrl, connect, tell: (told) => this.take(told), rest });
   }
 
   subscribe(listener: Listener): () => void {

@@ -47,7 +47,7 @@ export class NodeRequests {
   self: string | null = null;
 
   /** @param base URL of the folder of the page, which ends with a slash */
-  constructor(private readonly base: string) {}
+  constructor(private readonly baseUrl: string) {}
 
   /**
    * Rejects with a `Refusal` of the kind `token` when the node asks for one, of the kind `unreachable`
@@ -69,7 +69,7 @@ export class NodeRequests {
       redirect: 'manual',
     };
     if (body !== undefined) init.body = JSON.stringify(body);
-    return fetch(`${this.base}${place.slice(1)}`, init).catch(unanswered(signal));
+    return fetch(`${this.baseUrl}${place.slice(1)}`, init).catch(unanswered(signal));
   }
 
   /** As `ask`; rejects with a `Refusal` for every problem. */

@@ -4,5 +4,5 @@ import { connectWorker } from './connect-worker';
 import { LiveSource } from './live-source';
 
 export function createLiveSource(): ClusterSource {
-  return new LiveSource({ base: new URL('.', location.href).href, connect: connectWorker, tokens: sessionStorage });
+  return new LiveSource({ baseUrl: new URL('.', location.href).href, connect: connectWorker, tokens: sessionStorage });
 }

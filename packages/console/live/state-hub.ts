@@ -9,7 +9,7 @@
 import { StateStream, type Told } from './state-stream';
 
 /** From a tab. Null: it rests. */
-export type Asked = { readonly base: string; readonly token: string | null } | null;
+export type Asked = { readonly baseUrl: string; readonly token: string | null } | null;
 
 /** A `MessagePort`, as far as it is used. */
 export interface Port {
@@ -34,8 +34,8 @@ export class StateHub {
     };
   }
 
-  private join(port: Port, { base, token }: NonNullable<Asked>): void {
-    const key = JSON.stringify([base, token]);
+  private join(port: Port, { baseUrl, token }: NonNullable<Asked>): void {
+    const key = JSON.stringify([baseUrl, token]);
     const known = this.shared.get(key);
     if (known !== undefined) {
       known.ports.add(port);
@@ -49,7 +49,7 @@ export class StateHub {
       // A stream that was refused is over: who asks again begins another one.
       if (told.refusal?.kind === 'token') this.shared.delete(key);
     };
-    const shared: Shared = { ports, last: null, stream: new StateStream({ base, token, tell }) };
+    const shared: Shared = { ports, last: null, stream: new StateStream({ baseUrl, token, tell }) };
     this.shared.set(key, shared);
   }
 

@@ -6,7 +6,7 @@ import { type Port, StateHub } from './state-hub';
 import type { Told } from './state-stream';
 
 interface LinkOptions {
-  readonly base: string;
+  readonly baseUrl: string;
   /** A port to the worker; null: there is none. `failed` is called if it does not start. */
   readonly connect: (failed: () => void) => MessagePort | null;
   readonly tell: (told: Told) => void;
@@ -39,9 +39,9 @@ export class StateLink {
   }
 
   private readonly ask = (event?: Event): void => {
-    const { base } = this.options;
+    const { baseUrl } = this.options;
     const isSeen = document.visibilityState === 'visible' && event?.type !== 'pagehide';
-    this.port.postMessage(isSeen ? { base, token: this.token } : null);
+    this.port.postMessage(isSeen ? { baseUrl, token: this.token } : null);
     if (!isSeen) this.options.rest();
   };
 

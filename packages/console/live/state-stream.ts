@@ -19,7 +19,7 @@ export interface Told {
 
 interface StreamOptions {
   /** URL of the folder of the page, which ends with a slash. */
-  readonly base: string;
+  readonly baseUrl: string;
   /** Null: none is known. */
   readonly token: string | null;
   readonly tell: (told: Told) => void;
@@ -59,7 +59,7 @@ export class StateStream {
 
   /** One connection. Resolves with null where the node has ended it: it may change its role. */
   private async follow(): Promise<Pick<Told, 'refusal'>> {
-    const { base, token } = this.options;
+    const { baseUrl, token } = this.options;
     const silence = new AbortController();
     let timer: ReturnType<typeof setTimeout>;
     const onEnd = () => {
@@ -71,7 +71,7 @@ export class StateStream {
     try {
       const authorization = token === null ? {} : { Authorization: `Bearer ${token}` };
       const headers = { Accept: 'text/event-stream', ...authorization };
-      const response = await fetch(`${base}state`, { headers, signal: silence.signal, cache: 'no-store' });
+      const response = await fetch(`${baseUrl}state`, { headers, signal: silence.signal, cache: 'no-store' });
       if (!response.ok || response.body === null) return { refusal: await refusalOf(response) };
       let count = 0;
       for await (const event of eventsOf(response.body)) {

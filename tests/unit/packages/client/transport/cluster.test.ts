@@ -72,16 +72,16 @@ test('the response to an earlier request does not replace a later one', () =>
   }));
 
 test('a lagging node is left only for a listed one whose last word is recent and not stale', () =>
-  after((cluster, now, events, base) => {
+  after((cluster, now, events, baseUrl) => {
     const since = now - 100;
     const lastOf = (node) =>
       events.findLast(
         ({ does, url }, at) => url === node && 10 * at >= since && ['record', 'recordFailure'].includes(does),
       );
     const current = URLS.filter(
-      (node) => node !== base && lastOf(node)?.does === 'record' && lastOf(node).state?.stale === null,
+      (node) => node !== baseUrl && lastOf(node)?.does === 'record' && lastOf(node).state?.stale === null,
     );
-    const picked = cluster.pick(currentNode(cluster, { base, stale: 'lagging' }, since), now);
+    const picked = cluster.pick(currentNode(cluster, { baseUrl, stale: 'lagging' }, since), now);
     expect(current.length === 0 ? [null] : current).toContain(picked);
   }));
 

@@ -116,7 +116,14 @@ test('a dead pool of connections is replaced by the second probe', async () => {
 
 test('probes take a connection of their own until one shows that the request has left the accept queue', () => {
   const cluster = new Cluster(['a']);
-  const request = { base: 'a', since: 0, needs: 'master', remedy: null, silenceMsMax: 1_000, attempt: new Attempt() };
+  const request = {
+    baseUrl: 'a',
+    since: 0,
+    needs: 'master',
+    remedy: null,
+    silenceMsMax: 1_000,
+    attempt: new Attempt(),
+  };
   const probeAt = (now) => decide(cluster, [request], { now, connectionsMax: Infinity })[0].probes[0];
   expect(probeAt(300).isAlone).toBe(true);
   cluster.recordTiming('a', 'master', { askedAt: 300, answeredAt: 302 });
@@ -194,7 +201,7 @@ describe('at a frozen first URL', () => {
 test('a request that names its node fails there after 3 s, so that the next attempt can pick another', async () => {
   const fetch = (_, { signal }) => new Promise((_, reject) => signal.addEventListener('abort', reject));
   const nodes = new Nodes({ urls: ['http://a', 'http://b'], token: null, retryMs: 30_000, fetch });
-  const exchange = nodes.exchange({ path: '/messages', base: 'http://b' }, new Attempt(0, nodes.newRetries()));
+  const exchange = nodes.exchange({ path: '/messages', baseUrl: 'http://b' }, new Attempt(0, nodes.newRetries()));
   expect(await endWithin(3_100, exchange)).toMatchObject({ name: 'UnreachableError' });
 });
 

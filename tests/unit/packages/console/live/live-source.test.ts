@@ -5,7 +5,7 @@ import type { ClusterView } from '#console/model/view';
 import { knownState } from './reports';
 
 const APPEND: AppendRequest = { message: 'm', w: 'all', timeoutMs: null, id: 'a', expectedSeq: null };
-const BASE = 'http://node/console/';
+const BASE_URL = 'http://node/console/';
 
 type Answered = readonly [status: number, body: unknown];
 
@@ -29,11 +29,11 @@ class Page {
       setItem: (key: string, value: string) => void this.stored.set(key, value),
     };
     const connect = () => this.port as unknown as MessagePort;
-    this.source = new LiveSource({ base: BASE, connect, tokens });
+    this.source = new LiveSource({ baseUrl: BASE_URL, connect, tokens });
     jest.spyOn(globalThis, 'fetch').mockImplementation(async (url, init = {}) => {
       this.asked.push({ url: String(url), init });
       init.signal?.throwIfAborted();
-      const [status, body] = await this.answers(String(url).slice(BASE.length - 1));
+      const [status, body] = await this.answers(String(url).slice(BASE_URL.length - 1));
       return Response.json(body, { status });
     });
   }
@@ -66,7 +66,7 @@ afterEach(() => {
 });
 
 test('the state is asked for while somebody looks at the page', () => {
-  const asks = { base: BASE, token: null };
+  const asks = { baseUrl: BASE_URL, token: null };
   expect(page.posted).toEqual([asks]);
   seen.visibilityState = 'hidden';
   seen.dispatchEvent(new Event('visibilitychange'));
@@ -102,7 +102,7 @@ test('a token that the user gives is kept for the tab, and sent with everything'
   page.tell({ refusal: { kind: 'token', message: 'send a token' } });
   expect([page.views.at(-1), page.refusals.at(-1)?.kind]).toEqual([null, 'token']);
   page.source.useToken('secret');
-  expect(page.posted.at(-1)).toEqual({ base: BASE, token: 'secret' });
+  expect(page.posted.at(-1)).toEqual({ baseUrl: BASE_URL, token: 'secret' });
   expect([...page.stored.values()]).toEqual(['secret']);
   page.answers = () => [200, []];
   await page.source.entries('secondary-2', 1, 10);
@@ -118,7 +118,7 @@ test('what is for another node goes through the one that serves the page', async
   await page.source.whatIf(['master', 'secondary-1']);
   await page.source.setFaults('secondary-2', { paused: true });
   await page.source.stop('secondary-2');
-  expect(page.asked.map(({ url, init }) => `${init.method} ${url.slice(BASE.length)}`)).toEqual([
+  expect(page.asked.map(({ url, init }) => `${init.method} ${url.slice(BASE_URL.length)}`)).toEqual([
     'GET messages?from=1&limit=10',
     'GET nodes/secondary-2/messages?from=5&limit=10',
     'GET nodes/master/members/what-if?lose=master,secondary-1',
@@ -154,7 +154,7 @@ describe('an append', () => {
     expect(await append({ timeoutMs: 100 })).toMatchObject(outcome);
     const { url, init } = page.asked[0] ?? {};
     expect([url, JSON.parse(String(init?.body))]).toEqual([
-      `${BASE}nodes/master/messages`,
+      `${BASE_URL}nodes/master/messages`,
       { message: 'm', w: 'all', timeoutMs: 100, id: 'a' },
     ]);
   });
@@ -185,7 +185,7 @@ describe('an append', () => {
     await jest.advanceTimersByTimeAsync(3_000);
     expect(await third).toMatchObject({ status: 'acknowledged', seq: 7 });
     expect(taken).toHaveBeenLastCalledWith(expect.objectContaining({ seq: 7, w: 3, acks: ['master'] }));
-    const own = page.asked.slice(2).map(({ url }) => url.slice(BASE.length));
+    const own = page.asked.slice(2).map(({ url }) => url.slice(BASE_URL.length));
     const poll = 'nodes/master/messages/7/replication?w=all&timeoutMs=0';
     expect(own).toEqual(['nodes/master/messages', poll, poll]);
     blocked.abort();

@@ -3,7 +3,7 @@ import type { Told } from '#console/live/state-stream';
 import { eventually } from '#tests/support/eventually';
 import { secondaryReport } from './reports';
 
-const BASE = 'http://node/';
+const BASE_URL = 'http://node/';
 
 /** A tab of the browser. */
 class Tab implements Port {
@@ -68,21 +68,21 @@ const event = (applied: number) =>
 const appliedIn = ({ told }: Tab) => told.map(({ state }) => state?.nodes.a?.report.applied);
 
 test('tabs with one token share a stream, and a later one is told at once', async () => {
-  tabs[0]?.ask({ base: BASE, token: 'x' });
-  tabs[1]?.ask({ base: BASE, token: 'x' });
+  tabs[0]?.ask({ baseUrl: BASE_URL, token: 'x' });
+  tabs[1]?.ask({ baseUrl: BASE_URL, token: 'x' });
   await eventually('a stream', () => expect(streams).toHaveLength(1));
   // An event may come in pieces.
   const text = event(1);
   streams[0]?.send(text.slice(0, 30));
   streams[0]?.send(`${text.slice(30)}:\n\n`);
   await eventually('both are told', () => expect(tabs.slice(0, 2).map(appliedIn)).toEqual([[1], [1]]));
-  tabs[2]?.ask({ base: BASE, token: 'x' });
+  tabs[2]?.ask({ baseUrl: BASE_URL, token: 'x' });
   expect(tabs.map(appliedIn)).toEqual([[1], [1], [1]]);
   expect(streams.map(({ token }) => token)).toEqual(['Bearer x']);
 });
 
 test('the stream ends with the last tab that asks for it', async () => {
-  for (const tab of tabs) tab.ask({ base: BASE, token: null });
+  for (const tab of tabs) tab.ask({ baseUrl: BASE_URL, token: null });
   await eventually('a stream', () => expect(streams).toHaveLength(1));
   for (const tab of tabs.slice(1)) tab.ask(null);
   expect(streams[0]?.signal?.aborted).toBe(false);
@@ -91,7 +91,7 @@ test('the stream ends with the last tab that asks for it', async () => {
 });
 
 test('a node that ends a stream in order is asked again before anybody is told', async () => {
-  tabs[0]?.ask({ base: BASE, token: null });
+  tabs[0]?.ask({ baseUrl: BASE_URL, token: null });
   await eventually('a stream', () => expect(streams).toHaveLength(1));
   streams[0]?.send(event(1));
   await eventually('told', () => expect(tabs[0]?.told).toHaveLength(1));
@@ -103,11 +103,11 @@ test('a node that ends a stream in order is asked again before anybody is told',
 
 test('a node that asks for a token is not asked again without another one', async () => {
   answer = () => Response.json({ detail: 'send a token' }, { status: 401 });
-  tabs[0]?.ask({ base: BASE, token: null });
+  tabs[0]?.ask({ baseUrl: BASE_URL, token: null });
   const refusal = { kind: 'token', message: 'send a token' };
   await eventually('refused', () => expect(tabs[0]?.told).toEqual([{ state: null, refusal }]));
   answer = ({ body }) => new Response(body);
-  tabs[0]?.ask({ base: BASE, token: 'x' });
+  tabs[0]?.ask({ baseUrl: BASE_URL, token: 'x' });
   await eventually('a stream', () => expect(streams.map(({ token }) => token)).toEqual([undefined, 'Bearer x']));
 });
 
@@ -115,7 +115,7 @@ test('a node that is gone is tried again', async () => {
   answer = () => {
     throw new TypeError('failed to fetch');
   };
-  tabs[0]?.ask({ base: BASE, token: null });
+  tabs[0]?.ask({ baseUrl: BASE_URL, token: null });
   await eventually('told', () => expect(tabs[0]?.told[0]?.refusal?.kind).toBe('unreachable'));
   answer = ({ body }) => new Response(body);
   await eventually('another try', () => expect(streams.length).toBeGreaterThan(1));
