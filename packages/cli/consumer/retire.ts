@@ -1,7 +1,7 @@
 /** Takes an inactive consumer off the list, by a fence that leaves its position as it is. */
 import { randomName } from '#client/append/appender';
 import type { RlogClient } from '#client/client';
-import { CLAIM_MS } from '#client/consume/lease';
+import { CLAIM_INTERVAL_MS } from '#client/consume/lease';
 import { ConflictError, RlogError } from '#client/errors';
 import { pause } from '#client/transport/retries';
 import { FENCE_TYPE, RETIRED } from '#protocol/bookkeeping';
@@ -24,7 +24,7 @@ export async function retire(log: RlogClient, name: string): Promise<number> {
     claims += 1
   ) {
     if (claims === CLAIMS_MAX) throw active;
-    await pause(CLAIM_MS);
+    await pause(CLAIM_INTERVAL_MS);
   }
   try {
     await log.append(RETIRED, { stream: name, type: FENCE_TYPE, expectedVersion: version, w: 'majority' });
@@ -33,6 +33,8 @@ export async function retire(log: RlogClient, name: string): Promise<number> {
     throw error instanceof ConflictError ? active : error;
   } finally {
     // Otherwise it expires.
-    await log.call('DELETE', `${path}?holder=${holder}`, undefined, { timeoutMs: CLAIM_MS }).catch(() => undefined);
+    await log
+      .call('DELETE', `${path}?holder=${holder}`, undefined, { timeoutMs: CLAIM_INTERVAL_MS })
+      .catch(() => undefined);
   }
 }

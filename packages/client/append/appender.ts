@@ -26,10 +26,10 @@ import {
 import type { Position } from '../position';
 import { Attempt } from '../transport/attempt';
 import type { Timer } from '../transport/clock';
-import { isMasterPrompt, SLOW_TIMES } from '../transport/evidence';
+import { isMasterPrompt, SLOW_LINK_FACTOR } from '../transport/evidence';
 import { nextTurn } from '../transport/next-turn';
 import type { Nodes } from '../transport/nodes';
-import { PROMPT_MS } from '../transport/prober';
+import { PROMPT_RESPONSE_MS_MAX } from '../transport/prober';
 import { isNodeSpecific } from '../transport/retries';
 import { AppendRequest, type OrderHeaders } from './append-request';
 import { entryFault, membersFault } from './arguments';
@@ -46,14 +46,14 @@ import {
 } from './pending-append';
 
 /** Longer than an append to a busy log takes, shorter than a person notices. */
-const HOLD_MS = 100;
+const APPEND_HOLD_MS = 100;
 /** Between requests whose calls have been held already, so that they usually arrive in order. */
-const GAP_MS = 2;
+const REQUEST_GAP_MS_MIN = 2;
 /** Units of a body that a usual link (8 Mbit/s) and a very slow one (160 kbit/s) carry in a ms. */
-const USUAL_RATE = 1_000;
-const SLOW_RATE = 20;
+const USUAL_LINK_UNITS_PER_MS = 1_000;
+const SLOW_LINK_UNITS_PER_MS = 20;
 /** Time after which a request that the master does not know counts as lost, its upload aside. */
-const OVERDUE_MS = 1_000;
+const LOST_AFTER_MS = 1_000;
 
 export class Appender {
   /** Names the producer, and makes its generated ids unique. */
@@ -202,7 +202,7 @@ export class Appender {
     for (let [next] = this.queue; next !== undefined; [next] = this.queue) {
       const waitMs = this.dueAt(next) - this.nodes.clock.now();
       if (waitMs > 0) {
-        this.timer = this.nodes.clock.setTimer(() => this.advance(), Math.min(waitMs, HOLD_MS));
+        this.timer = this.nodes.clock.setTimer(() => this.advance(), Math.min(waitMs, APPEND_HOLD_MS));
         return;
       }
       const { order } = next;
@@ -230,31 +230,31 @@ export class Appender {
     if (last === undefined) return this.pausedUntil;
     if (this.isFailStop) return Number.POSITIVE_INFINITY;
     // A request to a stalled master could overtake the one before it, and would cost the master a refusal.
-    if (this.isMasterSilent) return this.nodes.clock.now() + HOLD_MS;
+    if (this.isMasterSilent) return this.nodes.clock.now() + APPEND_HOLD_MS;
     // Later requests are about to fail too, and their answers tell more than a recall.
-    if (last.first.order > next.order) return Math.max(this.pausedUntil, this.failedAt + HOLD_MS);
+    if (last.first.order > next.order) return Math.max(this.pausedUntil, this.failedAt + APPEND_HOLD_MS);
     if (this.mayOverlap(last)) return this.pausedUntil;
     // Calls with the same `w` could not be acknowledged sooner, so they do not compete for the link.
     const hasSameW = this.latestW.since <= last.first.order;
-    const rate = hasSameW ? SLOW_RATE : USUAL_RATE;
+    const rate = hasSameW ? SLOW_LINK_UNITS_PER_MS : USUAL_LINK_UNITS_PER_MS;
     const overdueMs = this.overdueMs(last);
-    const awaitsEvidence = hasSameW && last.wasOvertaken && overdueMs > OVERDUE_MS;
+    const awaitsEvidence = hasSameW && last.wasOvertaken && overdueMs > LOST_AFTER_MS;
     const backedOff = this.failedAt + (awaitsEvidence ? overdueMs : Math.min(this.failedAt - last.sentAt, overdueMs));
     return Math.max(this.pausedUntil, this.heldUntil(last, next) + last.length / rate, backedOff);
   }
 
   private get isMasterSilent(): boolean {
     const [{ cluster }, now] = [this.nodes, this.nodes.clock.now()];
-    return cluster.silentMs(cluster.pick('master', now), now) >= PROMPT_MS;
+    return cluster.silentMs(cluster.pick('master', now), now) >= PROMPT_RESPONSE_MS_MAX;
   }
 
   /** A call is held once, not once for each blocked request before it, unless requests may overtake. */
   private heldUntil(last: AppendRequest, next: PendingAppend): number {
     const [oldest = last] = this.inFlight;
-    const mayOvertake = last.sentAt - this.failedAt < HOLD_MS || this.gathering.window <= 1;
+    const mayOvertake = last.sentAt - this.failedAt < APPEND_HOLD_MS || this.gathering.window <= 1;
     const calledAt = this.nodes.clock.readingAt(next.calledAt);
     const since = mayOvertake ? last.sentAt : Math.min(last.sentAt, Math.max(oldest.sentAt, calledAt));
-    return Math.max(since + HOLD_MS, last.sentAt + GAP_MS);
+    return Math.max(since + APPEND_HOLD_MS, last.sentAt + REQUEST_GAP_MS_MIN);
   }
 
   /** Whether requests may overlap before the hold has passed. */
@@ -303,7 +303,7 @@ export class Appender {
   private retire(request: AppendRequest): void {
     this.inFlight = this.inFlight.filter((other) => other !== request);
     const next = this.oldestLike(request);
-    if (next !== undefined && next.number > request.number) next.excusedUntil = this.nodes.clock.now() + OVERDUE_MS;
+    if (next !== undefined && next.number > request.number) next.excusedUntil = this.nodes.clock.now() + LOST_AFTER_MS;
     const open = request.appends.filter(({ isSettled }) => !isSettled);
     if (open.length > 0) this.queue = [...open, ...this.queue].sort((a, b) => a.order - b.order);
   }
@@ -428,13 +428,15 @@ export class Appender {
 
   /** Without evidence, the request is probably queued at an overloaded master, and would be again (evidence.ts). */
   private overdueMs({ sentAt }: AppendRequest): number {
-    return isMasterPrompt(this.nodes.cluster, sentAt, this.nodes.clock.now()) ? OVERDUE_MS : SLOW_TIMES * OVERDUE_MS;
+    return isMasterPrompt(this.nodes.cluster, sentAt, this.nodes.clock.now())
+      ? LOST_AFTER_MS
+      : SLOW_LINK_FACTOR * LOST_AFTER_MS;
   }
 
   /** The master does not know `request`: it is still on its way, was lost, or waits at a former master. */
   private recallOverdue(request: AppendRequest): void {
     request.wasOvertaken = true;
-    const silenceMsMax = (this.overdueMs(request) + request.length / SLOW_RATE) * 2 ** this.counts.overdue;
+    const silenceMsMax = (this.overdueMs(request) + request.length / SLOW_LINK_UNITS_PER_MS) * 2 ** this.counts.overdue;
     if (!this.inFlight.includes(request) || this.failedAt - request.sentAt < silenceMsMax) return;
     this.counts.overdue += 1;
     this.recall(({ number }) => number <= request.number);

@@ -26,13 +26,13 @@ const OVERLAPPED_CALLS_MAX = 3;
 /** Of a new client, in requests. */
 const INITIAL_WINDOW = 6;
 /** Requests in flight beyond which the next one is held. */
-const OVERLAPPING_MAX = 64;
+const OVERLAPPING_REQUESTS_MAX = 64;
 /** An overlapping request, or a unit, has at most 1/16 of the size limit. A larger one would be overtaken. */
-const OVERLAPPING_MIN = 16;
+const OVERLAP_SIZE_DIVISOR = 16;
 /** After a forwarded request, so many must reach the master directly before requests overlap again. */
-const DIRECT_MIN = 16;
+const DIRECT_REQUESTS_MIN = 16;
 /** An upgrade of the master is noticed after this time. */
-const OLD_MASTER_MS = 10_000;
+const UPGRADE_CHECK_INTERVAL_MS = 10_000;
 
 export class Gathering {
   readonly size: RequestSize = new RequestSize();
@@ -53,7 +53,7 @@ export class Gathering {
     const first = queue[0] as PendingAppend;
     const { takesLines } = this;
     if (!this.isLine(first, takesLines)) return 1;
-    const lengthMax = this.size.lengthMax / (isEager ? OVERLAPPING_MIN : 1);
+    const lengthMax = this.size.lengthMax / (isEager ? OVERLAP_SIZE_DIVISOR : 1);
     if (!first.fitInto(lengthMax, LINES_MAX)) return 1;
     let [length, lines] = [0, 0];
     const holds = new Holds();
@@ -79,15 +79,16 @@ export class Gathering {
   mayOverlap(queue: readonly PendingAppend[], inFlight: readonly AppendRequest[], last: AppendRequest): boolean {
     if (inFlight.length >= this.window) return false;
     const next = queue[0] as PendingAppend;
-    const count = Math.max(OVERLAPPING_MIN, inFlight.length + 1);
-    if (count > OVERLAPPING_MAX || last.length * count > this.size.lengthMax || !this.isLine(next, true)) return false;
+    const count = Math.max(OVERLAP_SIZE_DIVISOR, inFlight.length + 1);
+    if (count > OVERLAPPING_REQUESTS_MAX || last.length * count > this.size.lengthMax || !this.isLine(next, true))
+      return false;
     const sent = inFlight.reduce((sum, { appends }) => sum + appends.length, 0);
     return sent <= OVERLAPPED_CALLS_MAX || !next.canShareWith(last.first) || this.countOf(queue, true) < queue.length;
   }
 
   /** Forwarded requests take different paths and overtake each other, which resends all later ones. */
   recordWay(isForwarded: boolean, isOvertaken: boolean): void {
-    if (isForwarded) this.window = -DIRECT_MIN;
+    if (isForwarded) this.window = -DIRECT_REQUESTS_MIN;
     else this.window = isOvertaken ? Math.min(this.window, 1) : this.window + 1;
   }
 
@@ -95,7 +96,8 @@ export class Gathering {
   learnFrom(failure: RlogError | null, request: AppendRequest): boolean {
     if (!(failure instanceof RefusedError)) return false;
     if (failure.status === 413 && request.canShrink) this.size.recordRefused(request.length);
-    else if (request.form === 'lines' && isOfForm(failure)) this.oldMasterUntil = performance.now() + OLD_MASTER_MS;
+    else if (request.form === 'lines' && isOfForm(failure))
+      this.oldMasterUntil = performance.now() + UPGRADE_CHECK_INTERVAL_MS;
     else return false;
     return true;
   }
@@ -103,7 +105,9 @@ export class Gathering {
   private isLine({ content }: PendingAppend, takesLines: boolean): boolean {
     if (!content.isBulk) return true;
     return (
-      takesLines && content.count <= LINE_ENTRIES_MAX && content.body.length * OVERLAPPING_MIN <= this.size.lengthMax
+      takesLines &&
+      content.count <= LINE_ENTRIES_MAX &&
+      content.body.length * OVERLAP_SIZE_DIVISOR <= this.size.lengthMax
     );
   }
 }

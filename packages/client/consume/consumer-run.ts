@@ -59,7 +59,7 @@ export interface Sink {
 
 /** An output stream for each entry still fits the 1,000 streams of a unit. */
 const BATCH_SIZE = 500;
-const SAVE_MS = 1_000;
+const SAVE_INTERVAL_MS = 1_000;
 /** What Docker allows between SIGTERM and SIGKILL. */
 export const STOP_TIMEOUT_MS = 10_000;
 
@@ -193,7 +193,7 @@ export class ConsumerRun {
   private async saveIfDue(sink: Sink): Promise<void> {
     clearTimeout(this.saveTimer);
     if (!this.isUnsaved || this.last === null) return;
-    const dueInMs = this.savedAt + SAVE_MS - performance.now();
+    const dueInMs = this.savedAt + SAVE_INTERVAL_MS - performance.now();
     if (dueInMs <= 0 || this.job.isAwaited(this.last.seq)) await this.save(sink);
     else this.saveTimer = setTimeout(() => this.buffer.nudge(), dueInMs);
   }

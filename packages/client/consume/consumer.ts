@@ -17,7 +17,7 @@ import { FailureWarnings } from './failure-warnings';
 import { checkRetry, type Handler, Handling, type RetryOptions } from './handling';
 import { type Input, inputIn } from './input';
 import { Job } from './job';
-import { CLAIM_MS, type Lease } from './lease';
+import { CLAIM_INTERVAL_MS, type Lease } from './lease';
 import { checkRunOptions, RUN, warn } from './run-options';
 import { observe, standBy } from './standby';
 import type { StartOptions } from './start';
@@ -143,7 +143,7 @@ export class Consumer {
       this.checkpoint = this.newCheckpoint();
       job.reach(-1);
       job.tracker.enter('standby');
-      await pause(CLAIM_MS + (fruitlessTurns > 1 ? 2 * wastedMs : 0), job.stopping);
+      await pause(CLAIM_INTERVAL_MS + (fruitlessTurns > 1 ? 2 * wastedMs : 0), job.stopping);
     }
   }
 

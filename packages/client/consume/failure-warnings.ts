@@ -1,7 +1,7 @@
 /** Warns of the failures of a handler that `done` does not report, at a bounded rate. */
 import type { Entry } from '../answers';
 
-const INTERVAL_MS = 10_000;
+const WARNING_INTERVAL_MS = 10_000;
 const ERROR_LENGTH_MAX = 500;
 
 export interface Failure {
@@ -20,13 +20,13 @@ export class FailureWarnings {
   constructor(private readonly warn: (text: string) => void) {}
 
   record(failure: Failure): void {
-    const dueInMs = this.warnedAt + INTERVAL_MS - performance.now();
+    const dueInMs = this.warnedAt + WARNING_INTERVAL_MS - performance.now();
     this.defer(failure, dueInMs);
     if (dueInMs <= 0) this.flush();
   }
 
   /** For a failure that `park` gets, or that a more precise one is likely to follow. */
-  defer(failure: Failure, ms: number = INTERVAL_MS): void {
+  defer(failure: Failure, ms: number = WARNING_INTERVAL_MS): void {
     this.unreported = { latest: failure, count: (this.unreported?.count ?? 0) + 1 };
     this.timer ??= setTimeout(() => this.flushQuietly(), Math.max(0, ms));
   }

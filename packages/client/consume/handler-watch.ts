@@ -4,7 +4,7 @@ import { TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
 import { type RunOptions, warn } from './run-options';
 
-const SLOW_MS = 60_000;
+const SLOW_HANDLER_WARNING_MS = 60_000;
 
 /** One call of a handler: its consumer, the seq of its first entry, and the signal of a failure. */
 interface HandlerCall {
@@ -38,7 +38,8 @@ export async function watched<Result>(
       own.abort(error);
     };
     if (isLimited) timer = setTimeout(expire, limitMs);
-    else if (limitMs === undefined) timer = setTimeout(() => warn(name, options, late(SLOW_MS)), SLOW_MS);
+    else if (limitMs === undefined)
+      timer = setTimeout(() => warn(name, options, late(SLOW_HANDLER_WARNING_MS)), SLOW_HANDLER_WARNING_MS);
   });
   const unwatch = whenAborted(failed, () => {
     clearTimeout(timer);

@@ -9,11 +9,11 @@ import type { Nodes } from '../transport/nodes';
 import { pause } from '../transport/retries';
 
 /** A lease lasts 3.5 s, so it survives two missed renewals. */
-const RENEW_MS = 1_000;
+const RENEW_INTERVAL_MS = 1_000;
 /** With the time of a lease, a standby has taken over 4 s after a death. */
-export const CLAIM_MS = 500;
+export const CLAIM_INTERVAL_MS = 500;
 /** A master of an earlier release is asked again only to notice its upgrade. */
-const UNKNOWN_MS = 10_000;
+const UPGRADE_CHECK_INTERVAL_MS = 10_000;
 
 export class Lease {
   private readonly holder = randomName();
@@ -42,19 +42,21 @@ export class Lease {
 
   /** Takes the lease from any holder. Never rejects: a consumer works without it. */
   async take(signal: AbortSignal): Promise<void> {
-    await this.ask('take', signal, RENEW_MS).catch(ignoreRlogError);
+    await this.ask('take', signal, RENEW_INTERVAL_MS).catch(ignoreRlogError);
   }
 
   /** Renews the lease until the signal aborts, then releases it. Never rejects. */
   async keep(signal: AbortSignal): Promise<void> {
-    let waitMs = RENEW_MS;
+    let waitMs = RENEW_INTERVAL_MS;
     for (await pause(waitMs, signal); !signal.aborted; await pause(waitMs, signal)) {
       const beganAt = performance.now();
       const outcome = await this.ask('renew', signal).catch(ignoreRlogError);
-      waitMs = isRefusal(outcome, 'not-found') ? UNKNOWN_MS : Math.max(0, beganAt + RENEW_MS - performance.now());
+      waitMs = isRefusal(outcome, 'not-found')
+        ? UPGRADE_CHECK_INTERVAL_MS
+        : Math.max(0, beganAt + RENEW_INTERVAL_MS - performance.now());
     }
     const spec = { method: 'DELETE', path: this.path, query: { holder: this.holder }, isForMaster: true } as const;
-    await this.nodes.json({ ...spec, isIdempotent: true }, { timeoutMs: CLAIM_MS }).catch(ignoreRlogError);
+    await this.nodes.json({ ...spec, isIdempotent: true }, { timeoutMs: CLAIM_INTERVAL_MS }).catch(ignoreRlogError);
   }
 
   private async ask(mode: 'claim' | 'renew' | 'take', signal: AbortSignal, timeoutMs?: number): Promise<boolean> {

@@ -5,11 +5,11 @@ import { isRetriable, pause } from '../transport/retries';
 import type { Checkpoint } from './checkpoint';
 import type { Input } from './input';
 import type { Job } from './job';
-import { CLAIM_MS, type Lease } from './lease';
+import { CLAIM_INTERVAL_MS, type Lease } from './lease';
 import type { Stored } from './start';
 
 /** A standby notices a restore that drops a position older than this. */
-const OBSERVE_MS = 5_000;
+const OBSERVE_INTERVAL_MS = 5_000;
 
 export interface Waiting {
   readonly log: StreamLog;
@@ -38,14 +38,14 @@ export async function standBy(waiting: Waiting, lease: Lease, { info }: Stored):
     try {
       if (await lease.claim(hasNeverRun, signal)) return void (await observe(waiting));
       job.tracker.enter('standby');
-      if (job.isAwaited(Number.MAX_SAFE_INTEGER) || performance.now() - observedAt > OBSERVE_MS) {
+      if (job.isAwaited(Number.MAX_SAFE_INTEGER) || performance.now() - observedAt > OBSERVE_INTERVAL_MS) {
         await answerWaiters(waiting, await observe(waiting));
         observedAt = performance.now();
       }
     } catch (error) {
       if (!(error instanceof TimeoutError || (error instanceof RlogError && isRetriable(error)))) throw error;
     }
-    await pause(CLAIM_MS, signal);
+    await pause(CLAIM_INTERVAL_MS, signal);
   }
 }
 

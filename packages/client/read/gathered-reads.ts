@@ -22,13 +22,13 @@ import { type PageParams, PagesRequest, type StreamPage, type StreamStart } from
  * After so long each caller of a shared request also asks alone, and takes the first answer. Once the shared
  * answer has begun, that would only download its entries twice. As any copy, it needs evidence (evidence.ts).
  */
-const HEDGE_MS = 1_000;
+const HEDGE_AFTER_MS = 1_000;
 /** The default deadline of an update's read is `retryMs` too. At that deadline it would begin anew. */
-const EARLY_MS = 100;
+const DEADLINE_MARGIN_MS = 100;
 /** The statuses of an earlier release, or of a proxy that lists its routes. */
 const NO_ROUTE = [403, 404, 405, 414];
 /** For so long a missing route is not asked for, and no request is shared after a slow one. */
-const REMEMBERED_MS = 10_000;
+const SHARING_PAUSE_MS = 10_000;
 
 export interface Pages {
   readonly headers: ResponseHeaders;
@@ -144,7 +144,7 @@ export class GatheredReads {
     const { nodes } = this.router;
     const { request, callers } = shared;
     const retries = nodes.newRetries();
-    const attempt = new Attempt(0, { spentAt: (silentSince) => retries.spentAt(silentSince) - EARLY_MS });
+    const attempt = new Attempt(0, { spentAt: (silentSince) => retries.spentAt(silentSince) - DEADLINE_MARGIN_MS });
     shared.attempt = attempt;
     let hasBegun = false;
     const hedge = (): void => {
@@ -152,7 +152,7 @@ export class GatheredReads {
       clearInterval(timer);
       this.hedge(shared, hasBegun);
     };
-    const timer = callers.size > 1 ? setInterval(hedge, HEDGE_MS) : undefined;
+    const timer = callers.size > 1 ? setInterval(hedge, HEDGE_AFTER_MS) : undefined;
     try {
       const exchange = this.router.routeRead(
         (spec, attempt) => nodes.exchange(spec, attempt),
@@ -165,7 +165,7 @@ export class GatheredReads {
       tellAll(shared, reply.headers.has('Rlog-Commit') ? { headers: reply.headers, pages } : null);
     } catch (error) {
       if (error instanceof RefusedError && NO_ROUTE.includes(error.status) && error.kind !== 'not-permitted')
-        this.noRouteUntil = performance.now() + REMEMBERED_MS;
+        this.noRouteUntil = performance.now() + SHARING_PAUSE_MS;
       else if (callers.size > 0 && error instanceof RlogError && isNodeSpecific(error)) nodes.recordFailure(attempt);
       if (error instanceof SilenceError) for (const { tell } of callers.keys()) tell(error);
       tellAll(shared, null);
@@ -175,7 +175,7 @@ export class GatheredReads {
   }
 
   private hedge({ request, callers }: Shared, hasBegun: boolean): void {
-    this.aloneUntil = performance.now() + REMEMBERED_MS;
+    this.aloneUntil = performance.now() + SHARING_PAUSE_MS;
     if (hasBegun) return;
     for (const caller of callers.keys()) void this.send(join(newShared(request.params), caller));
   }

@@ -4,9 +4,16 @@
  * may lead to one, behind a load balancer. Otherwise a stale node serves what it holds.
  */
 import { isRefusal, RefusedError, TimeoutError } from '../errors';
-import { type Cluster, DOUBT_MS, type NodeState, PROBE_MS_MAX, type Search, stateIn } from '../transport/cluster';
+import {
+  type Cluster,
+  type NodeState,
+  PROBE_MS_MAX,
+  type Search,
+  SUSPECT_AFTER_MS_MIN,
+  stateIn,
+} from '../transport/cluster';
 import type { Exchange, Nodes } from '../transport/nodes';
-import { PROMPT_MS } from '../transport/prober';
+import { PROMPT_RESPONSE_MS_MAX } from '../transport/prober';
 import type { Reply } from '../transport/reply';
 import { pause } from '../transport/retries';
 import { readOwnWrites } from './own-writes';
@@ -14,7 +21,7 @@ import { readOwnWrites } from './own-writes';
 /** Between the attempts of a read that waits while no node follows a master. */
 const OUTAGE_PAUSE_MS = 200;
 /** For so long, a node that has left a probe unanswered holds up a read only briefly. */
-const FAILED_MS = 30_000;
+const FAILED_PROBE_EXPIRY_MS = 30_000;
 
 /** A balancer may pick the stale node again. After so many connections in vain, the next ones wait. */
 const RECONNECTS = { count: 3, pauseMs: 900, withinMs: 500 };
@@ -77,10 +84,11 @@ export class ReadRouter {
     const { clock, cluster, liveness } = this.nodes;
     const since = clock.now();
     const search = currentNode(cluster, { baseUrl, stale, served }, since);
-    const hasFailed = (url: string): boolean => cluster.stateOf(url, 'positions', since - FAILED_MS) === null;
+    const hasFailed = (url: string): boolean =>
+      cluster.stateOf(url, 'positions', since - FAILED_PROBE_EXPIRY_MS) === null;
     const unheard = (): string[] =>
       search.among.filter((url) => cluster.stateOf(url, 'positions', since) === undefined);
-    const waitMs = (): number => (unheard().every(hasFailed) ? Math.min(DOUBT_MS, withinMs) : withinMs);
+    const waitMs = (): number => (unheard().every(hasFailed) ? Math.min(SUSPECT_AFTER_MS_MIN, withinMs) : withinMs);
     const endsAt = (): number => (unheard().length === 0 ? since : since + waitMs());
     const better = await liveness.seek({ ...search, endsAt }, signal);
     if (clock.now() >= endsAt()) for (const url of unheard()) if (!hasFailed(url)) cluster.record(url, null, since);
@@ -99,7 +107,7 @@ export class ReadRouter {
   async headOf(baseUrl: string, signal: AbortSignal | undefined): Promise<number | undefined> {
     const { clock, cluster, liveness } = this.nodes;
     const now = clock.now();
-    const since = now - PROMPT_MS;
+    const since = now - PROMPT_RESPONSE_MS_MAX;
     const state = (): NodeState | null | undefined => cluster.stateOf(baseUrl, 'positions', since);
     const endsAt = (): number => (state() === undefined ? now + PROBE_MS_MAX : now);
     await liveness.seek({ among: [baseUrl], since, rank: () => null, endsAt }, signal);

@@ -1,13 +1,13 @@
 /** Reports the connection of a consumer's tail as an outage while it is silent, or its node receives no entries. */
 import { UnreachableError } from '../errors';
-import { type Contact, UNANSWERED_MS } from '../transport/outages';
+import { type Contact, OUTAGE_AFTER_MS } from '../transport/outages';
 import type { Reply } from '../transport/reply';
 
 /**
  * A stale node sends a `stale` comment every second. A keep-alive ends the outage only this long after the
  * last.
  */
-const STALE_MS = 1_500;
+const STALE_COMMENT_GAP_MS_MAX = 1_500;
 
 /** Asks the node of a tail for its head. Resolves with undefined if the node does not tell. */
 export type HeadOf = () => Promise<number | undefined>;
@@ -50,7 +50,7 @@ export class TailContact {
     const now = this.contact.clock.now();
     this.stale = hasEvents ? undefined : stale;
     if (this.stale !== undefined) this.recordStale(this.stale, now);
-    else if (hasEvents || now - this.staleAt > STALE_MS) {
+    else if (hasEvents || now - this.staleAt > STALE_COMMENT_GAP_MS_MAX) {
       this.stuckSince = null;
       this.contact.recordAnswer();
     }
@@ -65,12 +65,12 @@ export class TailContact {
   }
 
   /**
-   * A lagging node may still receive entries, only late. So it is an outage only after `UNANSWERED_MS`
+   * A lagging node may still receive entries, only late. So it is an outage only after `OUTAGE_AFTER_MS`
    * without one.
    */
   private recordStale(stale: string, now: number): void {
     this.stuckSince ??= now;
-    if (stale === 'lagging' && now - this.stuckSince < UNANSWERED_MS) this.contact.recordAnswer();
+    if (stale === 'lagging' && now - this.stuckSince < OUTAGE_AFTER_MS) this.contact.recordAnswer();
     else this.contact.recordFailure(new UnreachableError(`${this.reply.baseUrl} receives no entries: ${stale}`, false));
   }
 }

@@ -9,7 +9,7 @@ import type { CallOptions } from '../transport/call';
 import type { StreamLog } from './stream-log';
 
 /** A failover may have dropped the entry that conflicts, so it is not awaited for long. */
-const SHOWN_MS_MAX = 1_000;
+const CONFLICT_WAIT_MS_MAX = 1_000;
 
 export class OwnConflicts {
   private last: { readonly error: ConflictError; readonly conditions: string } | null = null;
@@ -24,7 +24,7 @@ export class OwnConflicts {
       await this.log.streamInfo(stream, {
         minSeq,
         signal,
-        timeoutMs: Math.min(timeoutMs ?? SHOWN_MS_MAX, SHOWN_MS_MAX),
+        timeoutMs: Math.min(timeoutMs ?? CONFLICT_WAIT_MS_MAX, CONFLICT_WAIT_MS_MAX),
       });
       this.last = { error, conditions: conditionsOn(stream, lines) };
     } catch (failure) {

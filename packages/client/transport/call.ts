@@ -45,7 +45,7 @@ export interface CallKind {
 }
 
 /** Time for a node's own timeout answer to arrive; it says more than a local timeout can. */
-const GRACE_MS = 1_000;
+const NODE_TIMEOUT_GRACE_MS = 1_000;
 /** Less time than this is not worth another attempt. */
 export const ATTEMPT_MS_MIN = 20;
 
@@ -89,7 +89,7 @@ export class Call {
     const expire = (): void => end(new TimeoutError('no answer came in time', fate(), null));
     const onDeadline = (): void => {
       if (this.isInFlight && this.kind.isTimedByNode)
-        this.cancelTimer = startTimer(expire, GRACE_MS, this.deadlineClock);
+        this.cancelTimer = startTimer(expire, NODE_TIMEOUT_GRACE_MS, this.deadlineClock);
       else expire();
     };
     if (signal?.aborted) return interrupt(abortedError(signal, false));
@@ -97,7 +97,7 @@ export class Call {
     this.unwatch = signal && whenAborted(signal, () => end(abortedError(signal, fate())));
     if (timeoutMs === undefined || timeoutMs >= TIMER_MS_MAX) return;
     // A very short timeout asks the node not to wait; the request still needs time to leave.
-    const ms = this.kind.isTimedByNode ? Math.max(timeoutMs, GRACE_MS / 4) : timeoutMs;
+    const ms = this.kind.isTimedByNode ? Math.max(timeoutMs, NODE_TIMEOUT_GRACE_MS / 4) : timeoutMs;
     this.cancelTimer = startTimer(onDeadline, ms, this.deadlineClock);
   }
 

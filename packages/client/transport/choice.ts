@@ -9,7 +9,7 @@ import { nodeTransport } from './node-transport';
 import type { Transport, TransportRequest } from './transport';
 
 /** Longer than a call needs to probe and to try again. */
-const DRAINING_MS = 2_000;
+const CONNECTION_DRAIN_MS = 2_000;
 
 /** The last global `fetch` that was examined. */
 let seen: { readonly fetch?: typeof fetch; readonly isNodes: boolean } = { isNodes: false };
@@ -46,7 +46,7 @@ function drainer(): (url: string, request: TransportRequest) => TransportRequest
   return (url, { isFresh, isAlone: _, ...request }) => {
     if (!isFresh && ends.size === 0) return request;
     const [host, now] = [url.split('/', 3).join(), performance.now()];
-    if (isFresh) ends.set(host, now + DRAINING_MS);
+    if (isFresh) ends.set(host, now + CONNECTION_DRAIN_MS);
     for (const [each, end] of ends) if (end <= now) ends.delete(each);
     return ends.has(host) ? { ...request, headers: { ...request.headers, Connection: 'close' } } : request;
   };

@@ -14,11 +14,11 @@
  * A timer that is later than this may have overtaken answers, because Node runs timers before it reads
  * sockets.
  */
-const LATE_MS = 50;
+const TIMER_LATENESS_MS_MAX = 50;
 /**
  * An application whose turns are shorter than this is only busy. A probe still ends within its time limit.
  */
-const PAUSE_MS = 250;
+const EVENT_LOOP_LAG_MS_MAX = 250;
 
 export interface Timer {
   /** After a pause, the timer gets a new wake-up for the time that it has left. */
@@ -92,8 +92,8 @@ export class Clock {
   private wakeUpIn(ms: number, onWakeUp: (wasDelayed: boolean) => void): WakeUp {
     const { pausedMs } = this;
     const fire = (): void => {
-      this.remove(wakeUp, PAUSE_MS);
-      onWakeUp(this.pausedMs > pausedMs || performance.now() > wakeUp.dueAt + LATE_MS);
+      this.remove(wakeUp, EVENT_LOOP_LAG_MS_MAX);
+      onWakeUp(this.pausedMs > pausedMs || performance.now() > wakeUp.dueAt + TIMER_LATENESS_MS_MAX);
     };
     const wakeUp = this.add({ dueAt: performance.now() + ms, handle: setTimeout(fire, Math.ceil(ms)) });
     return wakeUp;
@@ -118,9 +118,13 @@ export class Clock {
 
   /** Returns the real time at which the clock stops. If that is before `real`, the clock stands still. */
   private stopsAt(real: number): number {
-    if (this.earliest !== null && real > this.earliest.dueAt + PAUSE_MS && !this.pending.has(this.earliest))
+    if (
+      this.earliest !== null &&
+      real > this.earliest.dueAt + EVENT_LOOP_LAG_MS_MAX &&
+      !this.pending.has(this.earliest)
+    )
       this.earliest = earliestOf(this.pending);
-    return Math.max((this.earliest?.dueAt ?? Number.POSITIVE_INFINITY) + PAUSE_MS, this.runsUntil);
+    return Math.max((this.earliest?.dueAt ?? Number.POSITIVE_INFINITY) + EVENT_LOOP_LAG_MS_MAX, this.runsUntil);
   }
 }
 

@@ -44,13 +44,13 @@ export interface ProbeTiming {
 }
 
 /** An idle node nearby answers a probe sooner. */
-export const DOUBT_MS = 50;
+export const SUSPECT_AFTER_MS_MIN = 50;
 /** Longer than a busy node or a garbage collection takes. */
 export const PROBE_MS_MAX = 2_000;
 /** Silence means nothing until so many usual response times have passed. */
-export const USUAL_TIMES = 3;
+export const RESPONSE_TIME_FACTOR = 3;
 /** After so long without traffic, the delays say nothing any more. */
-const DELAYS_MS = 10_000;
+const DELAY_EXPIRY_MS = 10_000;
 const UNTOLD = Number.POSITIVE_INFINITY;
 const NAMED: NodeState = { role: 'master', stale: null, epoch: UNTOLD, head: UNTOLD, commit: UNTOLD };
 
@@ -81,7 +81,7 @@ export class Cluster {
   private readonly delays = new Map<string, number>();
   private delaysAt = 0;
   /** A shorter silence is normal. It follows the quickest address, so one frozen node does not raise it. */
-  doubtMs: number = DOUBT_MS;
+  doubtMs: number = SUSPECT_AFTER_MS_MIN;
   /** The addresses whose open connections may lead to a bad node. */
   private readonly suspect = new Set<string>();
   /** The addresses that have answered nothing since a caller gave up on them. */
@@ -140,7 +140,7 @@ export class Cluster {
 
   /** A caller has given up. @param isOverdue the node had no reason to take so long */
   recordUnanswered(url: string, now: number, isOverdue: boolean): void {
-    if (isOverdue || this.silentMs(url, now) >= DOUBT_MS) this.recordFailure(url);
+    if (isOverdue || this.silentMs(url, now) >= SUSPECT_AFTER_MS_MIN) this.recordFailure(url);
     else this.owing.add(url);
   }
 
@@ -198,13 +198,16 @@ export class Cluster {
     this.delaysAt = now;
     if (ms === this.delayOf(url) || !this.line.includes(url)) return;
     this.delays.set(url, ms);
-    this.doubtMs = Math.max(DOUBT_MS, USUAL_TIMES * Math.min(...this.urls.map((each) => this.delayOf(each))));
+    this.doubtMs = Math.max(
+      SUSPECT_AFTER_MS_MIN,
+      RESPONSE_TIME_FACTOR * Math.min(...this.urls.map((each) => this.delayOf(each))),
+    );
   }
 
   expireDelays(now: number): void {
-    if (now - this.delaysAt < DELAYS_MS) return;
+    if (now - this.delaysAt < DELAY_EXPIRY_MS) return;
     this.delays.clear();
-    this.doubtMs = DOUBT_MS;
+    this.doubtMs = SUSPECT_AFTER_MS_MIN;
   }
 
   /** No answer to an earlier probe is awaited any more. */

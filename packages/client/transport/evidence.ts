@@ -7,15 +7,15 @@
  */
 
 import type { Cluster, ProbeTiming } from './cluster';
-import { PROMPT_MS } from './prober';
+import { PROMPT_RESPONSE_MS_MAX } from './prober';
 import { WAIT_RANK } from './request-spec';
-import { CALM_MS, SILENT_MS, type Waiting } from './waiting';
+import { ROUTINE_PROBE_INTERVAL_MS, UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
 
 /** On a slow link no answer is prompt. It is evidence once the request has been silent so many times as long. */
-export const SLOW_TIMES = 10;
+export const SLOW_LINK_FACTOR = 10;
 /** The silence before a copy without evidence. Most stalls end sooner. */
-const GUESS_MS = SILENT_MS + CALM_MS;
-const GUESS_EVERY_MS = 15_000;
+const BLIND_COPY_AFTER_MS = UNRESPONSIVE_AFTER_MS + ROUTINE_PROBE_INTERVAL_MS;
+const BLIND_COPY_INTERVAL_MS = 15_000;
 
 /** The addresses that have evidence for a copy, given by the master or by any node. Its own comes last. */
 export function serving(
@@ -33,7 +33,7 @@ export function targetsOf(cluster: Cluster, request: Waiting, now: number): stri
   const { baseUrl, needs } = request;
   if (needs !== 'master') return serving(cluster, request, 'any', now);
   // The master is not to blame if a secondary does not even answer probes.
-  if (cluster.wasSecondary(baseUrl) && cluster.silentMs(baseUrl, now) >= PROMPT_MS)
+  if (cluster.wasSecondary(baseUrl) && cluster.silentMs(baseUrl, now) >= PROMPT_RESPONSE_MS_MAX)
     return serving(cluster, request, 'any', now).filter((url) => url !== baseUrl);
   const urls = serving(cluster, request, 'master', now);
   return urls.includes(baseUrl) ? [baseUrl] : urls;
@@ -45,8 +45,9 @@ export function isMasterPrompt(cluster: Cluster, since: number, now: number): bo
 }
 
 function isEvidence(timing: ProbeTiming | undefined, since: number, now: number): boolean {
-  if (timing === undefined || timing.askedAt < since || now - timing.answeredAt > CALM_MS) return false;
-  return timing.answeredAt - timing.askedAt <= Math.max(PROMPT_MS, (now - since) / SLOW_TIMES);
+  if (timing === undefined || timing.askedAt < since || now - timing.answeredAt > ROUTINE_PROBE_INTERVAL_MS)
+    return false;
+  return timing.answeredAt - timing.askedAt <= Math.max(PROMPT_RESPONSE_MS_MAX, (now - since) / SLOW_LINK_FACTOR);
 }
 
 export function lastSentAt({ since, copies }: Waiting): number {
@@ -55,19 +56,23 @@ export function lastSentAt({ since, copies }: Waiting): number {
 
 /**
  * Where only secondaries answer probes, a frozen one looks like an overloaded master. So the client has a retry
- * budget of one copy without evidence in `GUESS_EVERY_MS`. A copy that wins refunds it.
+ * budget of one copy without evidence in `BLIND_COPY_INTERVAL_MS`. A copy that wins refunds it.
  *
  * The copy goes to the request that has the least reason to wait, and is kept for it until it is due.
  * Otherwise each call that waits for an absent member would delay a lost append by another round. Of equal
  * requests, the one that has been silent longest gets it.
  */
 export function requestToGuessFor(cluster: Cluster, forMaster: readonly Waiting[], now: number): Waiting | null {
-  if (now - cluster.guessedAt < GUESS_EVERY_MS) return null;
+  if (now - cluster.guessedAt < BLIND_COPY_INTERVAL_MS) return null;
   let next: Waiting | null = null;
   for (const each of forMaster)
-    if (now - lastSentAt(each) >= PROMPT_MS && (next === null || goesBefore(each, next)) && each.remedy === 'hedge')
+    if (
+      now - lastSentAt(each) >= PROMPT_RESPONSE_MS_MAX &&
+      (next === null || goesBefore(each, next)) &&
+      each.remedy === 'hedge'
+    )
       next = each;
-  return next !== null && now - lastSentAt(next) >= GUESS_MS ? next : null;
+  return next !== null && now - lastSentAt(next) >= BLIND_COPY_AFTER_MS ? next : null;
 }
 
 function goesBefore(request: Waiting, other: Waiting): boolean {

@@ -8,11 +8,19 @@
  * retry budget. Its probes are paced by probe-pace.ts, and its copies need evidence (evidence.ts).
  */
 import { MovedError, type RlogError, SilenceError, UnreachableError } from '../errors';
-import { type Cluster, DOUBT_MS, PROBE_MS_MAX, type Search } from './cluster';
+import { type Cluster, PROBE_MS_MAX, type Search, SUSPECT_AFTER_MS_MIN } from './cluster';
 import { lastSentAt, requestToGuessFor, serving, targetsOf } from './evidence';
 import { probesOf, type Times } from './probe-pace';
-import { PROMPT_MS, type ProbeOrder } from './prober';
-import { CALM_MS, doubtedSince, failsAt, isUnfit, SILENT_MS, silentSinceOf, type Waiting } from './waiting';
+import { PROMPT_RESPONSE_MS_MAX, type ProbeOrder } from './prober';
+import {
+  doubtedSince,
+  failsAt,
+  isUnfit,
+  ROUTINE_PROBE_INTERVAL_MS,
+  silentSinceOf,
+  UNRESPONSIVE_AFTER_MS,
+  type Waiting,
+} from './waiting';
 
 /** A read that waits for a node of infinite rank, until `endsAt`. */
 export interface Seeking extends Search {
@@ -53,7 +61,10 @@ export function decide(
     const { baseUrl, since, needs, remedy, silenceMsMax } = each;
     const move = needs === 'master' ? formerMasters.get(baseUrl) : undefined;
     if (move !== undefined) return { end: move };
-    const probeMs = Math.min(Math.max(needs === 'master' ? PROMPT_MS : silenceMsMax, cluster.doubtMs), CALM_MS);
+    const probeMs = Math.min(
+      Math.max(needs === 'master' ? PROMPT_RESPONSE_MS_MAX : silenceMsMax, cluster.doubtMs),
+      ROUTINE_PROBE_INTERVAL_MS,
+    );
     const overdueAt = since + (remedy === 'resume' ? silenceMsMax : probeMs);
     if (now < overdueAt) return { nextAt: overdueAt };
     if (remedy === 'resume' && serving(cluster, each, 'any', now).length > 0)
@@ -63,7 +74,7 @@ export function decide(
     if (end !== null) return { end };
     const mayCopy = remedy === 'hedge' && 2 * waiting.length < connectionsMax;
     const copy = mayCopy ? hedgeOf(cluster, each, { now, mayGuess: each === guessed }) : {};
-    return { probes: probesOf(cluster, each, times), nextAt: now + DOUBT_MS / 2, ...copy };
+    return { probes: probesOf(cluster, each, times), nextAt: now + SUSPECT_AFTER_MS_MIN / 2, ...copy };
   });
 }
 
@@ -81,7 +92,7 @@ function seek(cluster: Cluster, search: Seeking, now: number): Decision {
 function silenceOf(cluster: Cluster, request: Waiting, now: number): RlogError | null {
   const { baseUrl, needs, attempt } = request;
   const silentSince = silentSinceOf(cluster, request, now);
-  const mayLeave = needs === 'any' && now - silentSince >= SILENT_MS * 2 ** attempt.moves;
+  const mayLeave = needs === 'any' && now - silentSince >= UNRESPONSIVE_AFTER_MS * 2 ** attempt.moves;
   const other = mayLeave
     ? cluster.besides(baseUrl).find((url) => cluster.stateOf(url, 'life', silentSince))
     : undefined;
@@ -103,7 +114,7 @@ function moveOf(cluster: Cluster, request: Waiting, now: number): RlogError | nu
     return needs === 'any' || (other.role === 'master' && !isSame);
   });
   if (better !== undefined) return new MovedError(`${baseUrl} has not answered, and ${better} is current`, better);
-  if (now - since < CALM_MS || !cluster.isReplaced(baseUrl, since)) return null;
+  if (now - since < ROUTINE_PROBE_INTERVAL_MS || !cluster.isReplaced(baseUrl, since)) return null;
   const cause = `${baseUrl} is cut off, and another master was elected`;
   return needs === null ? new UnreachableError(cause, 'unknown') : new MovedError(cause);
 }
@@ -123,7 +134,8 @@ function hedgeOf(
   // A new master has never seen the request, so any node that knows of it gives evidence.
   const isOutdated = needs === 'master' && cluster.electedAt > sentAt;
   // Copies may have taken the last connections of a bounded pool, which the probes need.
-  const otherwise = Math.min(cluster.silentMs(baseUrl, now), now - sentAt) >= CALM_MS ? { hedge: null } : {};
+  const otherwise =
+    Math.min(cluster.silentMs(baseUrl, now), now - sentAt) >= ROUTINE_PROBE_INTERVAL_MS ? { hedge: null } : {};
   if (now < sentAt + uploadMs + (isOutdated ? 0 : backoffMs)) return otherwise;
   const proven = isOutdated ? serving(cluster, request, 'any', now) : targetsOf(cluster, request, now);
   const isGuess = mayGuess && proven.length === 0;

@@ -18,7 +18,7 @@ export const GRACE_MS = {
   long: 2_000,
 } as const;
 /** Bytes per millisecond. A proxy may hold a request back until all of it has arrived. */
-const UPLOAD_RATE = 100;
+const UPLOAD_BYTES_PER_MS = 100;
 
 /** The final answer to a copy. */
 export interface CopyAnswer<Result> {
@@ -70,7 +70,7 @@ export class Hedge<Result> implements Waiting {
     private readonly clock: Clock,
   ) {
     const { spec, attempt, sender } = request;
-    this.copies = { count: 0, lastAt: 0, uploadMs: (spec.body?.length ?? 0) / UPLOAD_RATE };
+    this.copies = { count: 0, lastAt: 0, uploadMs: (spec.body?.length ?? 0) / UPLOAD_BYTES_PER_MS };
     this.original = attempt.branch();
     attempt.current = this.original;
     this.result = new Promise((resolve, reject) => {

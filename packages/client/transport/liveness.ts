@@ -7,8 +7,8 @@ import { builtin } from './builtin';
 import type { Clock, Timer } from './clock';
 import type { Cluster } from './cluster';
 import { decide, type Seeking } from './failover';
-import { PROMPT_MS, type Prober } from './prober';
-import { CALM_MS, type Waiting } from './waiting';
+import { PROMPT_RESPONSE_MS_MAX, type Prober } from './prober';
+import { ROUTINE_PROBE_INTERVAL_MS, type Waiting } from './waiting';
 
 /** A polyfill can give a page Node's globals, such as `setImmediate`, but not its modules. */
 const IS_SERVER = builtin('timers') !== undefined || 'EdgeRuntime' in globalThis;
@@ -30,10 +30,10 @@ export class Liveness {
   /** Calls `end` at most once. @returns a function that ends the watch */
   watch(watched: Watched): () => void {
     this.cluster.expireDelays(watched.since);
-    if (this.watched.add(watched).size === 1) this.schedule(PROMPT_MS);
+    if (this.watched.add(watched).size === 1) this.schedule(PROMPT_RESPONSE_MS_MAX);
     // Callers with deadlines shorter than the policy's patience would otherwise never leave a frozen node.
     if ('baseUrl' in watched && this.cluster.owesAnswer(watched.baseUrl))
-      this.prober.ask({ url: watched.baseUrl, subject: 'life', since: watched.since, everyMs: PROMPT_MS });
+      this.prober.ask({ url: watched.baseUrl, subject: 'life', since: watched.since, everyMs: PROMPT_RESPONSE_MS_MAX });
     if ('needs' in watched && watched.needs === 'master') this.probeBypassedMaster(watched.since);
     return () => this.forget(watched);
   }
@@ -60,8 +60,8 @@ export class Liveness {
    */
   private probeBypassedMaster(now: number): void {
     const url = this.cluster.bypassedMaster;
-    if (url !== null && this.cluster.unprobedMs(url, now) >= CALM_MS)
-      this.prober.ask({ url, subject: 'life', since: now, everyMs: CALM_MS, outlivesCalls: true });
+    if (url !== null && this.cluster.unprobedMs(url, now) >= ROUTINE_PROBE_INTERVAL_MS)
+      this.prober.ask({ url, subject: 'life', since: now, everyMs: ROUTINE_PROBE_INTERVAL_MS, outlivesCalls: true });
   }
 
   private forget(watched: Watched): void {
@@ -79,7 +79,7 @@ export class Liveness {
     const [all, now] = [[...this.watched], this.clock.now()];
     this.cluster.countSilences(now, all.length < CONNECTIONS_MAX);
     const decisions = decide(this.cluster, all, { now, connectionsMax: CONNECTIONS_MAX });
-    let waitMs = PROMPT_MS;
+    let waitMs = PROMPT_RESPONSE_MS_MAX;
     for (const [at, watched] of all.entries()) {
       const { hedge, isGuess, probes = [], end, nextAt = now + waitMs } = decisions[at] ?? {};
       if (hedge !== undefined) watched.hedge?.(hedge);

@@ -18,19 +18,19 @@ import { urlOf } from './address';
 import { Attempt } from './attempt';
 import { Call, type CallKind, type CallOptions } from './call';
 import { Clock } from './clock';
-import { Cluster, DOUBT_MS, type NodeState, type Subject, stateIn, USUAL_TIMES } from './cluster';
+import { Cluster, type NodeState, RESPONSE_TIME_FACTOR, SUSPECT_AFTER_MS_MIN, type Subject, stateIn } from './cluster';
 import { checkFilters } from './filter-count';
 import { type CopyAnswer, GRACE_MS, Hedge, paramsOf, refusedCopy, type Sender } from './hedge';
 import { LastWrite } from './last-write';
 import { Liveness } from './liveness';
 import type { Contact } from './outages';
-import { type Connection, PROMPT_MS, Prober } from './prober';
+import { type Connection, PROMPT_RESPONSE_MS_MAX, Prober } from './prober';
 import { Reply, type Watch } from './reply';
 import { effectOf, mayWait, queryOf, type RequestSpec, withTimeout } from './request-spec';
 import { isNodeSpecific, pause, Retries, type TokenFacts } from './retries';
 import { reauthorizing, type TokenSource, tokenFrom } from './token';
 import type { ResponseHeaders, Transport, TransportRequest, TransportResponse } from './transport';
-import { SILENT_MS, type Waiting } from './waiting';
+import { UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
 
 const REDIRECTS_MAX = 5;
 /** A read without entries, for its headers. */
@@ -196,7 +196,8 @@ export class Nodes {
           const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
           // A tail that has outlived its patience got keep-alives, which are progress too.
-          if (tailingSince !== null && this.clock.now() - tailingSince > 2 * SILENT_MS * 2 ** moves) moves = 0;
+          if (tailingSince !== null && this.clock.now() - tailingSince > 2 * UNRESPONSIVE_AFTER_MS * 2 ** moves)
+            moves = 0;
           else moves += Number(error instanceof MovedError);
           attempt = new Attempt(moves, retries);
           await pause(pauseMs, attempt.signal, this.clock);
@@ -223,8 +224,8 @@ export class Nodes {
     const spec = this.token?.mayRotate ? await this.authorized(given, attempt) : given;
     const sender = spec === given ? plain : reauthorizing(plain, (copy) => this.authorized(given, copy));
     const [kind, wasAborted] = [mayWait(spec) ? 'waiting' : 'prompt', attempt.signal.aborted] as const;
-    const leastMs = effectOf(spec) === 'read' ? PROMPT_MS : WRITE_SILENCE_MS_MAX;
-    const silenceMsMax = Math.max(leastMs, USUAL_TIMES * usualMs[kind]) * 2 ** attempt.moves;
+    const leastMs = effectOf(spec) === 'read' ? PROMPT_RESPONSE_MS_MAX : WRITE_SILENCE_MS_MAX;
+    const silenceMsMax = Math.max(leastMs, RESPONSE_TIME_FACTOR * usualMs[kind]) * 2 ** attempt.moves;
     const hedge = new Hedge({ spec, attempt: attempt, sender }, needsOf(spec), silenceMsMax, this.clock);
     const [sentAt, unwatch] = [hedge.since, this.liveness.watch(hedge)];
     try {
@@ -237,7 +238,7 @@ export class Nodes {
     } catch (error) {
       const now = this.clock.now();
       if (attempt.signal.aborted && !wasAborted && spec.baseUrl === undefined)
-        cluster.recordUnanswered(hedge.baseUrl, now, kind === 'prompt' && now - sentAt >= DOUBT_MS);
+        cluster.recordUnanswered(hedge.baseUrl, now, kind === 'prompt' && now - sentAt >= SUSPECT_AFTER_MS_MIN);
       throw error;
     } finally {
       unwatch();
@@ -276,7 +277,7 @@ export class Nodes {
       attempt.heardAt = since;
       // Answers with entries can be resumed. Those of 0.3.0, whose idle tails are silent, lack the header.
       const remedy = effectOf(spec) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
-      const silenceMsMax = remedy === null ? WRITE_SILENCE_MS_MAX : SILENT_MS * 2 ** attempt.moves;
+      const silenceMsMax = remedy === null ? WRITE_SILENCE_MS_MAX : UNRESPONSIVE_AFTER_MS * 2 ** attempt.moves;
       const needs = effectOf(spec) === 'read' && spec.baseUrl === undefined ? 'any' : null;
       return this.liveness.watch({
         baseUrl,

@@ -7,7 +7,7 @@ import type { Clock, Timer } from './clock';
 import { isNodeSpecific } from './retries';
 
 /** More than two keep-alives of a tail. A frozen node causes no error until the retry budget is spent. */
-export const UNANSWERED_MS = 5_000;
+export const OUTAGE_AFTER_MS = 5_000;
 
 const BY_SIGNAL = new WeakMap<AbortSignal, Outages>();
 
@@ -74,7 +74,7 @@ export class Contact {
   expectAnswer(): void {
     this.clock.clearTimer(this.timer);
     if (this.hasEnded || this.outages.isFailing(this)) return;
-    this.timer = this.clock.setTimer(() => this.recordSilence(), UNANSWERED_MS);
+    this.timer = this.clock.setTimer(() => this.recordSilence(), OUTAGE_AFTER_MS);
   }
 
   recordAnswer(): void {
@@ -96,7 +96,7 @@ export class Contact {
 
   private recordSilence(): void {
     const address = this.addressOf() ?? 'the log';
-    this.record(new UnreachableError(`no answer has come from ${address} for ${UNANSWERED_MS / 1_000} s`, false));
+    this.record(new UnreachableError(`no answer has come from ${address} for ${OUTAGE_AFTER_MS / 1_000} s`, false));
   }
 
   private record(error: RlogError | undefined): void {

@@ -1,10 +1,10 @@
 /** Decides which addresses a waiting request probes, and how often. */
-import { type Cluster, DOUBT_MS, PROBE_MS_MAX, USUAL_TIMES } from './cluster';
-import { PROMPT_MS, type ProbeOrder } from './prober';
-import { CALM_MS, doubtedSince, failsAt, SILENT_MS, type Waiting } from './waiting';
+import { type Cluster, PROBE_MS_MAX, RESPONSE_TIME_FACTOR, SUSPECT_AFTER_MS_MIN } from './cluster';
+import { PROMPT_RESPONSE_MS_MAX, type ProbeOrder } from './prober';
+import { doubtedSince, failsAt, ROUTINE_PROBE_INTERVAL_MS, UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
 
 /** Between the probes of a silent or slow address. */
-const REST_MS_MAX = USUAL_TIMES * PROBE_MS_MAX;
+const REST_MS_MAX = RESPONSE_TIME_FACTOR * PROBE_MS_MAX;
 
 export interface Times {
   readonly now: number;
@@ -18,13 +18,14 @@ export interface Times {
 export function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaitedAt, newestAt }: Times): ProbeOrder[] {
   const { baseUrl, since, needs } = request;
   const doubted = doubtedSince(cluster, request, now);
-  const ownMs = needs === 'master' ? PROMPT_MS : CALM_MS;
-  const othersMs = needs === 'master' && doubted !== null && now - doubted < SILENT_MS ? DOUBT_MS : ownMs;
+  const ownMs = needs === 'master' ? PROMPT_RESPONSE_MS_MAX : ROUTINE_PROBE_INTERVAL_MS;
+  const othersMs =
+    needs === 'master' && doubted !== null && now - doubted < UNRESPONSIVE_AFTER_MS ? SUSPECT_AFTER_MS_MIN : ownMs;
   const isAtSecondary = needs === 'master' && cluster.stateOf(baseUrl, 'life', since)?.role === 'secondary';
   const urls =
     doubted !== null || needs === 'any' || isAtSecondary ? [baseUrl, ...cluster.besides(baseUrl)] : [baseUrl];
   // A call must not fail for a few probes that a balancer has given to a frozen node.
-  const isLastChance = failsAt(cluster, request, now) - now <= SILENT_MS;
+  const isLastChance = failsAt(cluster, request, now) - now <= UNRESPONSIVE_AFTER_MS;
   const restMsOf = (url: string): number => {
     const silentMs = cluster.silentMs(url, now);
     if (silentMs > 0) return Math.max(cluster.delayOf(url), isLastChance ? 0 : silentMs / 2);
@@ -32,7 +33,7 @@ export function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaite
     // Behind a balancer, the prompt answers of secondaries hide that every third probe burdens the master.
     const unservedMs =
       needs === 'master' && url === baseUrl ? now - Math.max(masterAwaitedAt, servedAt(cluster, url)) : 0;
-    return Math.max(USUAL_TIMES * cluster.delayOf(url), unservedMs / 4);
+    return Math.max(RESPONSE_TIME_FACTOR * cluster.delayOf(url), unservedMs / 4);
   };
   return urls
     .filter((url) => cluster.unprobedMs(url, now) >= Math.min(restMsOf(url), REST_MS_MAX))
@@ -43,7 +44,8 @@ export function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaite
       const isAlone =
         (cluster.timingOf(url, needs === 'master' ? 'master' : 'any')?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
       // A balancer may have given the last probe to a frozen node, so it is repeated when a copy would be due.
-      const repeatMs = isAtSecondary || isLastChance ? PROMPT_MS : Math.min(request.silenceMsMax, PROBE_MS_MAX);
+      const repeatMs =
+        isAtSecondary || isLastChance ? PROMPT_RESPONSE_MS_MAX : Math.min(request.silenceMsMax, PROBE_MS_MAX);
       return { url, subject: 'life', since, everyMs: ownMs, repeatMs, isAlone };
     });
 }
@@ -51,5 +53,5 @@ export function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaite
 /** When the master last answered promptly at this address. */
 function servedAt(cluster: Cluster, url: string): number {
   const timing = cluster.timingOf(url, 'master');
-  return timing !== undefined && timing.answeredAt - timing.askedAt <= PROMPT_MS ? timing.answeredAt : 0;
+  return timing !== undefined && timing.answeredAt - timing.askedAt <= PROMPT_RESPONSE_MS_MAX ? timing.answeredAt : 0;
 }

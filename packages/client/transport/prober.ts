@@ -6,7 +6,7 @@ import { networkFailureOf } from './network-failure';
 import type { TransportRequest } from './transport';
 
 /** Most requests are answered sooner, and cost neither a probe nor a copy. */
-export const PROMPT_MS = 300;
+export const PROMPT_RESPONSE_MS_MAX = 300;
 
 export type Connection = Pick<TransportRequest, 'isFresh' | 'isAlone'>;
 

@@ -9,9 +9,9 @@ const BACKOFF_MS = { base: 100, max: 2_000 };
 /** So long, a failure may be a failover: all nodes are asked in rounds, with this pause between them. */
 const FAILOVER = { lastsMs: 3_000, pauseMs: 60 };
 /** Failures further apart are no series. */
-const APART_MS = 60_000;
+const FAILURE_GAP_MS_MAX = 60_000;
 /** A connection that lasted so long was sound: a tail or a long wait may lose many of them. */
-const SOUND_MS = 6_000;
+const STABLE_CONNECTION_MS_MIN = 6_000;
 /** A tail or a wait that a node has kept open so long was a success. Less for a short budget, down to `min`. */
 const SERVED_MS = { min: 250, max: 1_000 };
 
@@ -97,7 +97,10 @@ export class Retries {
     this.denial = null;
     const wasConnected = (error instanceof UnreachableError && error.stored !== false) || isProxyTimeout(error);
     const failedAt = error instanceof SilenceError ? Math.max(error.silentSince, this.calledAt) : now;
-    if (failedAt - this.lastAt > (wasConnected ? SOUND_MS : Math.max(APART_MS, this.budgetMs))) {
+    if (
+      failedAt - this.lastAt >
+      (wasConnected ? STABLE_CONNECTION_MS_MIN : Math.max(FAILURE_GAP_MS_MAX, this.budgetMs))
+    ) {
       this.failures = 0;
       this.lateFailures = 0;
       this.beganAt = failedAt;
@@ -124,7 +127,7 @@ export class Retries {
   /** When a silence that began at this time has spent the budget. A token that was refused waits for none. */
   spentAt(silentSince: number): number {
     if (this.denial !== null && !this.token?.wasAccepted) return silentSince;
-    return (silentSince - this.lastAt > SOUND_MS ? silentSince : this.beganAt) + this.budgetMs;
+    return (silentSince - this.lastAt > STABLE_CONNECTION_MS_MIN ? silentSince : this.beganAt) + this.budgetMs;
   }
 
   private afterDenial(error: RlogError, now: number): number | null {

@@ -1,7 +1,7 @@
 /** Describes a request that waits, and what the silence of its address means for it. */
 import type { Attempt } from './attempt';
 import { type Cluster, PROBE_MS_MAX } from './cluster';
-import { PROMPT_MS } from './prober';
+import { PROMPT_RESPONSE_MS_MAX } from './prober';
 
 /** A request whose answer, or its next bytes, are awaited. */
 export interface Waiting {
@@ -21,16 +21,16 @@ export interface Waiting {
 }
 
 /** Between probes that are not urgent. */
-export const CALM_MS = 1_000;
+export const ROUTINE_PROBE_INTERVAL_MS = 1_000;
 /** Longer than a failover takes, and than the keep-alive interval of an idle tail. */
-export const SILENT_MS: number = CALM_MS + PROBE_MS_MAX;
+export const UNRESPONSIVE_AFTER_MS: number = ROUTINE_PROBE_INTERVAL_MS + PROBE_MS_MAX;
 
 /** Since when the node has been silent, slow or stale; null: the request has no reason to leave it. */
 export function doubtedSince(cluster: Cluster, { baseUrl, since, needs }: Waiting, now: number): number | null {
   const silentMs = cluster.silentMs(baseUrl, now);
   if (needs === 'master' && silentMs >= cluster.doubtMs) return Math.max(since, now - silentMs);
   // A slow address is rarely probed, so its silence would show late.
-  if (needs === 'master' && cluster.delayOf(baseUrl) > PROMPT_MS) return since;
+  if (needs === 'master' && cluster.delayOf(baseUrl) > PROMPT_RESPONSE_MS_MAX) return since;
   return isUnfit(cluster.stateOf(baseUrl, 'life', since)?.stale, needs) ? since : null;
 }
 
@@ -44,11 +44,11 @@ export function isUnfit(stale: string | null | undefined, needs: Waiting['needs'
  * (silence.ts). That is up to `CALM_MS` before the first probe, which is sent late.
  */
 export function silentSinceOf(cluster: Cluster, { baseUrl, since }: Waiting, now: number): number {
-  return Math.max(since, now - (cluster.silenceAt(baseUrl)?.currentPartMs(now) ?? 0) - CALM_MS);
+  return Math.max(since, now - (cluster.silenceAt(baseUrl)?.currentPartMs(now) ?? 0) - ROUTINE_PROBE_INTERVAL_MS);
 }
 
 /** When the request fails, if its address stays silent. */
 export function failsAt(cluster: Cluster, request: Waiting, now: number): number {
   const silentSince = silentSinceOf(cluster, request, now);
-  return Math.max(silentSince + SILENT_MS, request.attempt.retries?.spentAt(silentSince) ?? 0);
+  return Math.max(silentSince + UNRESPONSIVE_AFTER_MS, request.attempt.retries?.spentAt(silentSince) ?? 0);
 }
