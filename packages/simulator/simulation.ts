@@ -411,7 +411,10 @@ export class Simulation {
     return this.members.every((node) => {
       const process = this.world.secondaryOf(node);
       if (process === null || process.machine.status !== 'ok') return false;
-      return process.disk.platter.length === disk.platter.length && process.machine.commit === machine.view.commit;
+      return (
+        process.disk.durableRecords.length === disk.durableRecords.length &&
+        process.machine.commit === machine.view.commit
+      );
     });
   }
 
@@ -434,7 +437,7 @@ export class Simulation {
   private judge(): void {
     const holder = this.holder();
     if (holder === null) throw new Violation('L1', 'no master reigns in the end');
-    const log = holder.disk.platter;
+    const log = holder.disk.durableRecords;
     this.checker.checkComplete(holder, log);
     for (const node of this.members) this.checkEqual(node, log);
     for (const process of this.world.processes.values()) this.checker.checkShown(process);
@@ -460,12 +463,13 @@ export class Simulation {
   }
 
   private checkEqual(node: string, log: readonly LogRecord[]): void {
-    const { platter } = this.world.diskOf(node);
+    const { durableRecords } = this.world.diskOf(node);
     const at = log.findIndex((record, index) => {
-      const own = platter[index];
+      const own = durableRecords[index];
       return own === undefined || !isSame(own, record);
     });
-    if (at >= 0 || platter.length !== log.length) throw new Violation('L1', `${node} differs at index ${at + 1}`);
+    if (at >= 0 || durableRecords.length !== log.length)
+      throw new Violation('L1', `${node} differs at index ${at + 1}`);
   }
 
   private appeared(record: LogRecord, format: LogFormat): void {

@@ -121,7 +121,10 @@ describe('full disks', () => {
     for (let at = 0; at < 30; at += 1) expect(append(cluster, 2)).toMatchObject({ outcome: 'acknowledged' });
     expect(entriesOn(cluster, 'secondary-2')).toBe(10);
     expect(trim(cluster, 38)).toEqual({ outcome: 'done', first: 38 });
-    cluster.runUntil('it holds what is kept', () => cluster.world.diskOf('secondary-2').platter.at(-1)?.seq === 40);
+    cluster.runUntil(
+      'it holds what is kept',
+      () => cluster.world.diskOf('secondary-2').durableRecords.at(-1)?.seq === 40,
+    );
     resumes(cluster);
     expect(entriesOn(cluster, 'master')).toBe(4);
   });

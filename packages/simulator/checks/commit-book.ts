@@ -62,7 +62,7 @@ export class CommitBook {
     const from = formerSeq === 0 ? 1 : (outline.indexOf(formerSeq) ?? 0);
     const to = outline.indexOf(commit) ?? 0;
     for (let index = from; index <= to; index += 1) {
-      const record = disk.platter[index - 1];
+      const record = disk.durableRecords[index - 1];
       if (record === undefined) throw new Violation('S6', `${node} commits what it does not have`);
       const other = records[index];
       if (other === undefined) records[index] = record;

@@ -70,16 +70,16 @@ export function logsOf(world: World): ReadonlySet<string> {
 
 /** Id of the log that the node's disk belongs to; null: blank. */
 export function logAt(world: World, node: string): string | null {
-  const { platter, hardState } = world.diskOf(node);
-  const [first] = platter;
+  const { durableRecords, hardState } = world.diskOf(node);
+  const [first] = durableRecords;
   if (first?.control?.control === 'epoch') return first.control.reign;
   return hardState.identity === null ? null : logIdOf(hardState.identity);
 }
 
 /** Does it hold no list, and belong to no log? */
 function isBlank(world: World, node: string): boolean {
-  const { platter, hardState } = world.diskOf(node);
-  return hardState.identity === null && !platter.some(({ control }) => control?.control === 'members');
+  const { durableRecords, hardState } = world.diskOf(node);
+  return hardState.identity === null && !durableRecords.some(({ control }) => control?.control === 'members');
 }
 
 /**
@@ -105,8 +105,9 @@ function isLost(world: World, { node, store }: Voter): boolean {
 /** Of every log the newest two lists: the newest may be cut again. */
 function configurationsInForce(world: World): MembersControl[] {
   const configurations: MembersControl[] = [];
-  for (const { view, platter } of world.disks.values()) {
-    for (const log of view === platter ? [platter] : [view, platter]) configurations.push(...newestConfigurations(log));
+  for (const { view, durableRecords } of world.disks.values()) {
+    for (const log of view === durableRecords ? [durableRecords] : [view, durableRecords])
+      configurations.push(...newestConfigurations(log));
   }
   return configurations;
 }

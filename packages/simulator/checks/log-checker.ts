@@ -108,7 +108,7 @@ export class LogChecker implements Watcher {
   lost(disk: DiskModel): void {
     this.traced.delete(disk);
     const { holder, outline } = this.tracedOf(disk);
-    for (const record of disk.platter) {
+    for (const record of disk.durableRecords) {
       const reign = outline.reignAt(record.index);
       const known = this.known.get(reign)?.get(record.index);
       if (known !== undefined) known.holders.push(holder);
@@ -154,7 +154,7 @@ export class LogChecker implements Watcher {
   }
 
   stored(disk: DiskModel, record: LogRecord): void {
-    const before = disk.platter[record.index - 2];
+    const before = disk.durableRecords[record.index - 2];
     this.checkPosition(disk, record, before);
     const traced = this.tracedOf(disk);
     const { outline, holder } = traced;
@@ -220,8 +220,8 @@ export class LogChecker implements Watcher {
     if (event.type === 'trim') this.trims.record(event as TrimLog, process.shown, effects as readonly MasterEffect[]);
     if ('message' in event) this.checkTruncation(process, event.message as WireMessage, effects);
     const durable = process.shown.durableIndex;
-    if (durable > disk.platter.length)
-      throw new Violation('S2', `${node} shows ${durable} records and has ${disk.platter.length}`);
+    if (durable > disk.durableRecords.length)
+      throw new Violation('S2', `${node} shows ${durable} records and has ${disk.durableRecords.length}`);
     this.committed.look(process, this.ledger.remembers);
     this.checkBeginning(process);
     if (this.ledger.remembers) {
@@ -251,7 +251,7 @@ export class LogChecker implements Watcher {
     if (first <= this.pointOf(disk) && first > traced.outline.firstSeqAt(traced.savedCommit)) return;
     // The first one after a snapshot; what is dropped is checked when it is.
     const isBase = disk.base > 0 && first === traced.outline.seqAt(disk.base) + 1;
-    const trim = disk.platter.find(({ control }) => control?.control === 'trim' && control.first === first);
+    const trim = disk.durableRecords.find(({ control }) => control?.control === 'trim' && control.first === first);
     if (!isBase && (trim === undefined || trim.index > traced.savedCommit))
       throw new Violation('S2', `${node} begins at ${first}, and its disk knows of no committed trim that says so`);
     traced.first = first;
@@ -259,8 +259,8 @@ export class LogChecker implements Watcher {
 
   /** Once nothing is under way: a reader of the node sees all that its disk holds. */
   checkShown({ node, shown, disk }: SimProcess): void {
-    if (shown.durableIndex !== disk.platter.length)
-      throw new Violation('S8', `${node} shows ${shown.durableIndex} records and holds ${disk.platter.length}`);
+    if (shown.durableIndex !== disk.durableRecords.length)
+      throw new Violation('S8', `${node} shows ${shown.durableIndex} records and holds ${disk.durableRecords.length}`);
   }
 
   /**
@@ -354,7 +354,7 @@ export class LogChecker implements Watcher {
       else if (effect.do === 'trace' && effect.event === 'leader.elected') {
         this.leaderships += 1;
         if (machine.view.removed.includes(node)) throw new Violation('removal', `${node} leads, and was removed`);
-        this.checkComplete(process, disk.platter, machine.view.epoch.epoch);
+        this.checkComplete(process, disk.durableRecords, machine.view.epoch.epoch);
       } else if (effect.do === 'trace' && effect.event === 'member.differs' && this.ledger.isGuaranteed)
         throw new Violation('S1', `${node} takes a log for another: ${JSON.stringify(effect.facts)}`);
     }
@@ -386,7 +386,7 @@ export class LogChecker implements Watcher {
     { seq, w, acks }: { seq: number; w: number; acks: readonly string[] },
   ): void {
     const index = machine.view.outline.indexOf(seq) ?? 0;
-    if (disk.platter[index - 1] === undefined)
+    if (disk.durableRecords[index - 1] === undefined)
       throw new Violation('S3', `${disk.node} acknowledges ${seq} and has not stored it`);
     const held = this.known.get(machine.view.outline.reignAt(index))?.get(index)?.holders ?? [];
     const stores = this.heard.get(machine);
@@ -407,16 +407,19 @@ export class LogChecker implements Watcher {
       throw new Violation('transfer', `${to} takes over, and never held record ${index}`);
   }
 
-  private checkStored({ node, platter }: DiskModel, answer: Extract<AppendAnswer, { outcome: 'unresolved' }>): void {
+  private checkStored(
+    { node, durableRecords }: DiskModel,
+    answer: Extract<AppendAnswer, { outcome: 'unresolved' }>,
+  ): void {
     const { seq, id, stored } = answer;
-    if (stored === true && !platter.some((record) => record.id === id && record.seq === seq))
+    if (stored === true && !durableRecords.some((record) => record.id === id && record.seq === seq))
       throw new Violation('S3', `${node} says that ${id} is stored as ${seq}, and does not have it`);
   }
 
   private tracedOf(disk: DiskModel): Traced {
     const known = this.traced.get(disk);
     if (known !== undefined) return known;
-    const ids = new Map(disk.platter.flatMap((each) => (each.id === null ? [] : [[each.id, each] as const])));
+    const ids = new Map(disk.durableRecords.flatMap((each) => (each.id === null ? [] : [[each.id, each] as const])));
     const { node, store, outline, hardState } = disk;
     const traced = { holder: `${node}/${store}`, outline, ids, savedCommit: hardState.commit, first: 1 };
     this.traced.set(disk, traced);

@@ -93,7 +93,7 @@ export class Readers {
 
   private compare({ node, shown: view, disk }: SimProcess, { seq, text, log }: Expected): void {
     if (view.outline.identity !== log) return;
-    const record = disk.platter[(view.outline.indexOf(seq) ?? 0) - 1];
+    const record = disk.durableRecords[(view.outline.indexOf(seq) ?? 0) - 1];
     const shown = record === undefined ? null : entryOf(record.bytes).message;
     this.reads += 1;
     if (shown !== text && this.history.isCurrent(text))
@@ -111,7 +111,7 @@ export class Readers {
     this.commits.set(log, read);
     // Asked for at least what was read before: a node that does not know as much says so.
     if (shown.commit < read.length) return;
-    for (const [at, record] of entriesOf(disk.platter, shown.commit).entries()) {
+    for (const [at, record] of entriesOf(disk.durableRecords, shown.commit).entries()) {
       const former = read[at];
       if (former === undefined) read.push(record);
       else if (!isSame(former, record))
@@ -137,8 +137,8 @@ class Tail {
       if (verdict.verdict === 'reset') this.reset(process, this.token, { ...verdict, log: here.log });
     }
     // It never sees what was trimmed before it came; that stands in its copy for the count.
-    this.copy.push(...entriesOf(disk.platter, here.first - 1).slice(this.copy.length));
-    const shown = entriesOf(disk.platter, here.head);
+    this.copy.push(...entriesOf(disk.durableRecords, here.first - 1).slice(this.copy.length));
+    const shown = entriesOf(disk.durableRecords, here.head);
     this.copy.push(...shown.slice(this.copy.length, this.copy.length + limit));
     for (const [at, record] of this.copy.entries()) {
       const own = shown[at];

@@ -42,7 +42,7 @@ export function checkRejection(
       const index = shown.outline.indexOf(answer.seq) ?? 0;
       if (index > shown.durableIndex) return;
       const earlier = lines.slice(0, answer.line - 1).filter((line) => line.stream === stream).length;
-      return check('V2', answer.version === (disk.platter[index - 1]?.version ?? 0) + earlier);
+      return check('V2', answer.version === (disk.durableRecords[index - 1]?.version ?? 0) + earlier);
     }
   }
 }

@@ -49,7 +49,7 @@ export function checkPage(process: SimProcess, stream: string, request: PageRequ
 }
 
 export function scanStream({ disk }: SimProcess, stream: string, end: number): LogRecord[] {
-  return disk.platter.filter((record) => record.stream === stream && record.seq <= end);
+  return disk.durableRecords.filter((record) => record.stream === stream && record.seq <= end);
 }
 
 function describePage(seqs: readonly number[], hasNext: boolean): string {

@@ -16,9 +16,9 @@ import type { SimProcess } from '../model/sim-process';
 import { Violation } from './violation';
 
 /** Checks a record on the first disk that stores it. S1 extends the result to its copies. */
-export function checkNewRecord({ node, platter, base }: DiskModel, record: LogRecord, format: LogFormat): void {
+export function checkNewRecord({ node, durableRecords, base }: DiskModel, record: LogRecord, format: LogFormat): void {
   const { index, part, stream, version, control } = record;
-  const before = platter[index - 2];
+  const before = durableRecords[index - 2];
   if (format === 2 && (part !== undefined || stream !== undefined))
     throw new Violation('F1', `${node} stores ${lineOf(record)} in a log of format 2`);
   if (control?.control === 'epoch') {
@@ -29,16 +29,16 @@ export function checkNewRecord({ node, platter, base }: DiskModel, record: LogRe
       );
   } else if (!continues(before, record))
     throw new Violation('U1', `${node} stores ${lineOf(record)} after part ${before?.part?.join(' of ') ?? 'none'}`);
-  if (stream !== undefined && version !== versionAt(platter, stream, index - 1) + 1)
+  if (stream !== undefined && version !== versionAt(durableRecords, stream, index - 1) + 1)
     throw new Violation(
       'V1',
-      `${node} stores ${lineOf(record)} after version ${versionAt(platter, stream, index - 1)}`,
+      `${node} stores ${lineOf(record)} after version ${versionAt(durableRecords, stream, index - 1)}`,
     );
 }
 
 export function checkBoundary({ node, shown, disk }: SimProcess, what: 'head' | 'commit', seq: number): void {
   const index = shown.outline.indexOf(seq) ?? 0;
-  const record = disk.platter[index - 1];
+  const record = disk.durableRecords[index - 1];
   if (index > disk.base && isInsideUnit(record))
     throw new Violation('U2', `the ${what} of ${node} is seq ${seq}, part ${record?.part?.join(' of ')}`);
 }

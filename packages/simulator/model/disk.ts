@@ -38,7 +38,7 @@ type Task = Write | { readonly after: number };
 export interface DiskSnapshot {
   readonly base: number;
   readonly store: string;
-  readonly platter: readonly LogRecord[];
+  readonly durableRecords: readonly LogRecord[];
   readonly hardState: HardState;
 }
 
@@ -75,7 +75,7 @@ export class DiskModel {
    * What is durable. Another array after a loss. Of the first `base` records the process has no more
    * than the outline and the ids; they stay here for those who check the run.
    */
-  platter: LogRecord[] = [];
+  durableRecords: LogRecord[] = [];
   base = 0;
   /** Committed records on the platter that cannot be read. They stay in the stream and id indexes. */
   readonly damaged = new Set<number>();
@@ -111,13 +111,13 @@ export class DiskModel {
 
   get outline(): LogOutline {
     const outline = new LogOutline();
-    for (const record of this.platter) outline.append(record);
+    for (const record of this.durableRecords) outline.append(record);
     return outline;
   }
 
   /** Number of the entries that take room. */
   get entries(): number {
-    return (this.platter.at(-1)?.seq ?? 0) - (this.platter[this.base - 1]?.seq ?? 0);
+    return (this.durableRecords.at(-1)?.seq ?? 0) - (this.durableRecords[this.base - 1]?.seq ?? 0);
   }
 
   get hasSpace(): boolean {
@@ -145,7 +145,7 @@ export class DiskModel {
   }
 
   get checksum(): number {
-    return this.checksumAt(this.platter.length);
+    return this.checksumAt(this.durableRecords.length);
   }
 
   /** Seq of the entry with this id among all that was handed over, unless its id is forgotten. */
@@ -195,7 +195,7 @@ export class DiskModel {
   /** What is on the platter, less what a truncation that still waits will take away. */
   get kept(): readonly LogRecord[] {
     const ends = this.queue.map((task) => ('after' in task ? task.after : Number.POSITIVE_INFINITY));
-    return this.platter.slice(0, Math.min(this.platter.length, ...ends));
+    return this.durableRecords.slice(0, Math.min(this.durableRecords.length, ...ends));
   }
 
   /** Begins with the snapshot of these records; the process must be down. */
@@ -203,7 +203,7 @@ export class DiskModel {
     const { store, hardState } = this;
     const commit = Math.max(hardState.commit, records.length);
     const isLost = this.lostStores.has(store);
-    this.restore({ base: records.length, store, platter: records, hardState: { ...hardState, commit } });
+    this.restore({ base: records.length, store, durableRecords: records, hardState: { ...hardState, commit } });
     if (isLost) this.lostStores.add(store);
   }
 
@@ -247,7 +247,7 @@ export class DiskModel {
       if ('after' in task) this.truncated(task.after);
       else if (this.full || !this.land(task.records, random.below(task.records.length + 1))) break;
     }
-    this.view = [...this.platter];
+    this.view = [...this.durableRecords];
     this.generation += 1;
     this.indexOfId.clear();
     for (const { id, index } of this.view) if (id !== null) this.indexOfId.set(id, index);
@@ -264,7 +264,7 @@ export class DiskModel {
 
   /** What is found damaged at the next start: a good prefix is kept, as another store. */
   damage(): void {
-    const good = this.parts.random.below(this.platter.length + 1);
+    const good = this.parts.random.below(this.durableRecords.length + 1);
     // Of a log that has lost its beginning nothing can be kept without the base.
     this.lose(good < this.base ? 0 : good);
     this.keepHardState();
@@ -272,7 +272,7 @@ export class DiskModel {
 
   /** It becomes another store, with all that it holds: it lacks what it has acknowledged. */
   renew(): void {
-    this.lose(this.platter.length);
+    this.lose(this.durableRecords.length);
     this.keepHardState();
   }
 
@@ -281,22 +281,22 @@ export class DiskModel {
    * committed was rolled back.
    */
   checkAtStart(): void {
-    if (this.hardState.commit > this.platter.length) this.renew();
+    if (this.hardState.commit > this.durableRecords.length) this.renew();
   }
 
   private keepHardState(): void {
     const { commit } = this.hardState;
-    const whole = Math.max(wholeIndexAt(this.platter.at(-1) ?? { index: 0 }), this.base);
+    const whole = Math.max(wholeIndexAt(this.durableRecords.at(-1) ?? { index: 0 }), this.base);
     this.hardState = { ...this.hardState, commit: Math.min(commit, whole) };
   }
 
   /** Puts another record in the place of one, as no checksum of its own would notice. */
   tamper(record: LogRecord): void {
-    this.platter[record.index - 1] = record;
-    this.view = [...this.platter];
+    this.durableRecords[record.index - 1] = record;
+    this.view = [...this.durableRecords];
     let running = this.checksumAt(record.index - 1);
     this.running.length = record.index - 1;
-    for (const { bytes } of this.platter.slice(record.index - 1)) {
+    for (const { bytes } of this.durableRecords.slice(record.index - 1)) {
       running = crc32(bytes, running);
       this.running.push(running);
     }
@@ -307,20 +307,20 @@ export class DiskModel {
    * down.
    */
   snapshot(): DiskSnapshot {
-    const { base, store, platter, hardState } = this;
-    return { base, store, platter: [...platter], hardState };
+    const { base, store, durableRecords, hardState } = this;
+    return { base, store, durableRecords: [...durableRecords], hardState };
   }
 
   /** Puts a snapshot in the place of what is there; the process must be down. */
-  restore({ base, store, platter, hardState }: DiskSnapshot): void {
+  restore({ base, store, durableRecords, hardState }: DiskSnapshot): void {
     this.lose(0);
     this.base = base;
     this.store = store;
     this.lostStores.delete(store);
     this.hardState = hardState;
-    for (const record of platter) {
+    for (const record of durableRecords) {
       this.running.push(crc32(record.bytes, this.checksum));
-      this.platter.push(record);
+      this.durableRecords.push(record);
     }
     this.crash();
   }
@@ -332,7 +332,7 @@ export class DiskModel {
 
   private lose(keep: number): void {
     this.crash();
-    this.platter = this.platter.slice(0, keep);
+    this.durableRecords = this.durableRecords.slice(0, keep);
     if (keep < this.base) this.base = 0;
     this.running.length = keep;
     this.lostStores.add(this.store);
@@ -420,7 +420,7 @@ export class DiskModel {
     const refused = this.queue.filter((task): task is Write => !('after' in task));
     this.queue = this.queue.filter((task) => 'after' in task);
     const ends = this.queue.map((task) => ('after' in task ? task.after : 0));
-    this.takeBack(Math.min(this.platter.length, ...ends));
+    this.takeBack(Math.min(this.durableRecords.length, ...ends));
     for (const { done } of refused) done({ fatal: false, what: 'no space left' });
   }
 
@@ -435,17 +435,17 @@ export class DiskModel {
       const record = records[at];
       if (record === undefined) break;
       this.running.push(crc32(record.bytes, this.checksum));
-      this.platter.push(record);
+      this.durableRecords.push(record);
       this.parts.watcher?.stored(this, record);
     }
     return count === records.length;
   }
 
   private truncated(after: number): void {
-    if (after >= this.platter.length) return;
+    if (after >= this.durableRecords.length) return;
     if (after < this.base)
       throw new BrokenInvariant(`${this.node} is cut after ${after}, and begins after ${this.base}`);
-    const truncated = this.platter.splice(after);
+    const truncated = this.durableRecords.splice(after);
     this.running.length = after;
     for (const record of truncated) this.parts.watcher?.truncated(this, record);
   }

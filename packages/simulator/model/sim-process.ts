@@ -314,7 +314,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
       if (owner === null || this.outbox === null || !hosts.areLinked(owner.host, this.outbox.host)) return;
       const source = this.world.processes.get(owner.node);
       if (source === undefined || source.disk.base !== baseIndex) return;
-      this.snapshot = source.disk.platter.slice(0, baseIndex);
+      this.snapshot = source.disk.durableRecords.slice(0, baseIndex);
       if (this.isOlder && hasFormatRecord(this.snapshot)) return;
       const outline = new LogOutline();
       for (const record of this.snapshot) outline.append(record);

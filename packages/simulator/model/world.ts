@@ -215,7 +215,7 @@ export class World {
       hardState: disk.hardState,
       checksum: disk.checksum,
       baseIndex: disk.base,
-      lastPart: disk.platter.length > disk.base ? disk.platter.at(-1)?.part : undefined,
+      lastPart: disk.durableRecords.length > disk.base ? disk.durableRecords.at(-1)?.part : undefined,
       headOf: (stream: string) => disk.streams.streamAt(stream, disk.view.length),
       ...ids,
     };
@@ -336,8 +336,8 @@ export class World {
       ({ node, machine, isUp }) => `${node} ${isUp ? '' : '(cut) '}${machine}`,
     );
     const disks = [...this.disks.values()].map(
-      ({ node, store, platter, hardState }) =>
-        `${node}/${store} has ${platter.at(-1)?.index ?? 0}@${platter.at(-1)?.epoch ?? 0}, promised ${hardState.epoch} ${hardState.reign} ${hardState.votedFor ?? ''}, lists ${configurationsOf(platter)}`,
+      ({ node, store, durableRecords, hardState }) =>
+        `${node}/${store} has ${durableRecords.at(-1)?.index ?? 0}@${durableRecords.at(-1)?.epoch ?? 0}, promised ${hardState.epoch} ${hardState.reign} ${hardState.votedFor ?? ''}, lists ${configurationsOf(durableRecords)}`,
     );
     return [`t=${this.now} lock ${this.broker.holder ?? 'free'}`, ...nodes, ...disks].join('\n');
   }

@@ -75,7 +75,7 @@ export class StrangeDisks {
 
   /** What a node loses may come back. */
   keep(snapshot: DiskSnapshot): void {
-    if (snapshot.platter.length > 0) this.former.push(snapshot);
+    if (snapshot.durableRecords.length > 0) this.former.push(snapshot);
   }
 
   private get world() {
@@ -97,7 +97,8 @@ export class StrangeDisks {
     const { nemesis, world } = this;
     const isStrange = what === 'another log';
     if (isStrange && logsOf(world).size === 0) return;
-    if (!this.allows([node], { strangeDisk: isStrange, arriving: snapshot.platter }, `${what} at ${node}`)) return;
+    if (!this.allows([node], { strangeDisk: isStrange, arriving: snapshot.durableRecords }, `${what} at ${node}`))
+      return;
     nemesis.note(what, node);
     if (isStrange) this.logs.add(snapshot.hardState.identity ?? '');
     nemesis.end(node);
@@ -220,16 +221,18 @@ function strangeLog(
   const others = nodes
     .filter((each) => each !== node && random.chance(0.5))
     .map((each) => ({ node: each, store: random.hex(8) }));
-  const platter: LogRecord[] = [];
+  const durableRecords: LogRecord[] = [];
   const identity = random.hex(8);
   let [epoch, reign] = [1, identity];
   for (let leaderships = random.chance(0.5) ? 1 : random.between(2, 4); leaderships > 0; leaderships -= 1) {
-    const seq = platter.at(-1)?.seq ?? 0;
-    platter.push(controlRecord({ index: platter.length + 1, epoch, seq }, { control: 'epoch', reign, ...self }));
-    if (platter.length === 1) {
+    const seq = durableRecords.at(-1)?.seq ?? 0;
+    durableRecords.push(
+      controlRecord({ index: durableRecords.length + 1, epoch, seq }, { control: 'epoch', reign, ...self }),
+    );
+    if (durableRecords.length === 1) {
       const members = nodes.filter((each) => each !== node);
       const configuration = { control: 'members', voters: [self, ...others], members } as const;
-      platter.push(
+      durableRecords.push(
         controlRecord({ index: 2, epoch, seq: 0 }, areNamed ? withNodes(configuration, node) : configuration),
       );
     }
@@ -237,11 +240,11 @@ function strangeLog(
       const message = `strange-${reign}-${at}`;
       return { seq: seq + at + 1, epoch, id: `${reign}-${at}`, ts: 't0', message };
     });
-    platter.push(...entryRecords(platter.length + 1, entries));
+    durableRecords.push(...entryRecords(durableRecords.length + 1, entries));
     [epoch, reign] = [epoch + random.between(1, 3), random.hex(8)];
   }
-  const commit = random.chance(0.5) ? 0 : random.below(platter.length + 1);
-  const last = { epoch: platter.at(-1)?.epoch ?? 0, reign };
+  const commit = random.chance(0.5) ? 0 : random.below(durableRecords.length + 1);
+  const last = { epoch: durableRecords.at(-1)?.epoch ?? 0, reign };
   const hardState = { ...last, votedFor: null, log: identity, identity, commit };
-  return { base: 0, store, platter, hardState };
+  return { base: 0, store, durableRecords, hardState };
 }

@@ -101,8 +101,8 @@ export class Trimmer {
   /** A disk that was replaced or rolled back since its node confirmed the purge is no concern of the master. */
   private checkPurged({ node: master, machine }: MasterProcess, before: number): void {
     for (const node of [master, ...machine.view.members]) {
-      const { platter, base, lostStores } = this.world.diskOf(node);
-      const left = platter.slice(base).find(({ control, seq }) => control === null && seq < before);
+      const { durableRecords, base, lostStores } = this.world.diskOf(node);
+      const left = durableRecords.slice(base).find(({ control, seq }) => control === null && seq < before);
       if (left !== undefined && lostStores.size === 0)
         throw new Violation('trim', `the purge to ${before} is confirmed, and ${node} holds entry ${left.seq}`);
     }

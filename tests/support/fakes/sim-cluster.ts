@@ -177,7 +177,7 @@ export class SimCluster {
    */
   tamper(node: string, index: number): void {
     const disk = this.world.diskOf(node);
-    const record = disk.platter[index - 1];
+    const record = disk.durableRecords[index - 1];
     if (record === undefined || this.isUp(node)) throw new Error(`${node} has no record ${index}, or is up`);
     const text = Buffer.from(record.bytes).toString().replace('"message":"', '"message":"!');
     disk.tamper({ ...record, bytes: Buffer.from(text) });
@@ -230,7 +230,7 @@ export class SimCluster {
 
   /** What is on the node's disk, also while it is down. */
   recordsOf(node: string): readonly LogRecord[] {
-    return this.world.diskOf(node).platter;
+    return this.world.diskOf(node).durableRecords;
   }
 
   /** What the node shows; null while it is down. */

@@ -4,10 +4,10 @@ import type { Entry } from '#console/model/source';
 import { entryOf, type LogRecord } from '#protocol/record';
 
 /** Entries from a seq on, at most `limit`. */
-export function entriesFrom(platter: readonly LogRecord[], from: number, limit: number): readonly Entry[] {
+export function entriesFrom(durableRecords: readonly LogRecord[], from: number, limit: number): readonly Entry[] {
   const entries: Entry[] = [];
-  for (let at = firstAt(platter, from); at < platter.length && entries.length < limit; at += 1) {
-    const record = platter[at];
+  for (let at = firstAt(durableRecords, from); at < durableRecords.length && entries.length < limit; at += 1) {
+    const record = durableRecords[at];
     if (record !== undefined && record.control === null) entries.push(shown(record));
   }
   return entries;
@@ -24,12 +24,12 @@ function shown(record: LogRecord): Entry {
 }
 
 /** Place of the first record with at least this seq. Seqs never fall. */
-function firstAt(platter: readonly LogRecord[], seq: number): number {
+function firstAt(durableRecords: readonly LogRecord[], seq: number): number {
   let low = 0;
-  let high = platter.length;
+  let high = durableRecords.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if ((platter[middle]?.seq ?? 0) < seq) low = middle + 1;
+    if ((durableRecords[middle]?.seq ?? 0) < seq) low = middle + 1;
     else high = middle;
   }
   return low;

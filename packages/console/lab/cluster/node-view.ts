@@ -44,16 +44,16 @@ type Own = Pick<
 
 export function nodeView(id: string, context: NodeContext): NodeView {
   const { world, master, voters } = context;
-  const { store, platter } = diskAt(id, world);
+  const { store, durableRecords } = diskAt(id, world);
   const isMember = master !== null && master.node !== id && master.machine.view.members.includes(id);
   const own = ownView(id, context);
   const faults = context.faultsOf(id);
   return {
     id,
     ...own,
-    differsAt: context.isUnguarded ? firstDifference(platter, master) : own.differsAt,
+    differsAt: context.isUnguarded ? firstDifference(durableRecords, master) : own.differsAt,
     injected: injectedFault(id, world, faults),
-    emptyEpoch: emptyEpochOf(platter),
+    emptyEpoch: emptyEpochOf(durableRecords),
     holdsLock: world.broker.holder === id,
     isVoter: voters.some((voter) => voter.node === id && voter.store === store),
     queue: queueOf(id, world),
@@ -67,17 +67,17 @@ export function nodeView(id: string, context: NodeContext): NodeView {
 }
 
 /** Seq of the first entry on a disk that the master does not have in that place; null: none, or no node leads. */
-function firstDifference(platter: Disk['platter'], master: MasterProcess | null): number | null {
+function firstDifference(durableRecords: Disk['durableRecords'], master: MasterProcess | null): number | null {
   if (master?.machine.view.phaseName !== 'reigning') return null;
   const theirs = master.disk.view;
   const differs = (record: LogRecord, their: LogRecord | undefined): boolean =>
     record.control === null && (their === undefined || !isSame(record, their));
-  return platter.find((record, at) => differs(record, theirs[at]))?.seq ?? null;
+  return durableRecords.find((record, at) => differs(record, theirs[at]))?.seq ?? null;
 }
 
-function emptyEpochOf(platter: Disk['platter']): number | null {
-  for (let at = platter.length - 1; at >= 0; at -= 1) {
-    const record = platter[at];
+function emptyEpochOf(durableRecords: Disk['durableRecords']): number | null {
+  for (let at = durableRecords.length - 1; at >= 0; at -= 1) {
+    const record = durableRecords[at];
     if (record === undefined || record.control === null) break;
     if (record.control.control === 'epoch') return record.epoch;
   }
@@ -147,20 +147,20 @@ function secondaryView({ machine, node }: SecondaryProcess, { master, world }: N
 
 /** What is on the disk of a node without a process. */
 function stoppedView(id: string, world: World): Own {
-  const { platter, hardState } = diskAt(id, world);
+  const { durableRecords, hardState } = diskAt(id, world);
   return {
     ...NOTHING,
     role: world.options.isPromotable !== true && world.options.masters.includes(id) ? 'master' : 'secondary',
     state: 'stopped',
     epoch: hardState.epoch,
-    applied: platter.at(-1)?.seq ?? 0,
-    commit: platter[hardState.commit - 1]?.seq ?? 0,
+    applied: durableRecords.at(-1)?.seq ?? 0,
+    commit: durableRecords[hardState.commit - 1]?.seq ?? 0,
   };
 }
 
-type Disk = Pick<DiskModel, 'store' | 'platter' | 'hardState' | 'full' | 'extraMs'>;
+type Disk = Pick<DiskModel, 'store' | 'durableRecords' | 'hardState' | 'full' | 'extraMs'>;
 
-const NO_DISK: Disk = { store: '', platter: [], hardState: NO_HARD_STATE, full: false, extraMs: 0 };
+const NO_DISK: Disk = { store: '', durableRecords: [], hardState: NO_HARD_STATE, full: false, extraMs: 0 };
 
 /** The world makes a disk when a node first starts; looking at the node must not make it. */
 function diskAt(id: string, world: World): Disk {

@@ -96,7 +96,7 @@ export class LabHost {
     },
     scenes: () => SCENES.map(({ id, title }) => ({ id, title })),
     entries: (node, from, limit) => {
-      return entriesFrom(this.session.stage.world.disks.get(node)?.platter ?? [], from, limit);
+      return entriesFrom(this.session.stage.world.disks.get(node)?.durableRecords ?? [], from, limit);
     },
     history: (seq) => {
       const master = foremostMaster(this.session.stage.world);

@@ -83,12 +83,12 @@ export class Seen {
 
   /** Epoch of the last record on the node's disk; 0: it has none. */
   lastEpochOf(id: string): number {
-    return this.cluster.world.diskOf(id).platter.at(-1)?.epoch ?? 0;
+    return this.cluster.world.diskOf(id).durableRecords.at(-1)?.epoch ?? 0;
   }
 
   /** What a reader of this node sees. */
   messagesOf(id: string): readonly string[] {
-    return entriesFrom(this.cluster.world.diskOf(id).platter, 1, ENTRIES_SEEN).map(({ message }) => message);
+    return entriesFrom(this.cluster.world.diskOf(id).durableRecords, 1, ENTRIES_SEEN).map(({ message }) => message);
   }
 }
 

@@ -54,7 +54,7 @@ test('back in time and forth again, everything happens as before', () => {
   const hash = hashOf(session);
 
   goTo(session, 1_000);
-  expect(session.stage.world.disks.get('master')?.platter.at(-1)?.seq).toBe(0);
+  expect(session.stage.world.disks.get('master')?.durableRecords.at(-1)?.seq).toBe(0);
   goTo(session, 8_000);
   expect(hashOf(session)).toBe(hash);
 
@@ -80,7 +80,7 @@ test('an act in the past makes another future, and whoever waits for an append o
   expect(outcomes.get('waits')).toMatchObject({ status: 'unknown', stored: false });
   expect(session.furthestMs).toBe(3_050);
   goTo(session, 6_000);
-  expect(session.stage.world.disks.get('master')?.platter.at(-1)?.seq).toBe(0);
+  expect(session.stage.world.disks.get('master')?.durableRecords.at(-1)?.seq).toBe(0);
 });
 
 test('a step is one event that does something, and a step back undoes it', () => {
