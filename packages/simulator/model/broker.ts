@@ -19,7 +19,7 @@ type PublishEnd = 'confirmed' | 'nacked' | 'lost' | 'returned';
 
 interface Publishing {
   readonly connection: Connection;
-  readonly parcel: Envelope;
+  readonly envelope: Envelope;
   readonly mandatory: boolean;
   readonly done: (end: PublishEnd) => void;
 }
@@ -229,7 +229,7 @@ export class BrokerModel {
     this.held = this.held.filter((each) => each.connection !== connection);
   }
 
-  private route({ connection, parcel, mandatory, done }: Publishing): void {
+  private route({ connection, envelope, mandatory, done }: Publishing): void {
     const { faults, random, timeline, boot } = this;
     const bound = [...this.queues].filter(([, queue]) => queue.isBound);
     if (bound.length === 0 && mandatory) return connection.down(() => done('returned'));
@@ -242,7 +242,7 @@ export class BrokerModel {
       connection.queueAt.set(node, at);
       last = Math.max(last, at);
       timeline.at(at, () => {
-        if (boot === this.boot) this.enqueue(node, parcel);
+        if (boot === this.boot) this.enqueue(node, envelope);
       });
     }
     const confirmAt = last + this.late(faults.confirmMs);
@@ -253,11 +253,11 @@ export class BrokerModel {
     });
   }
 
-  private enqueue(node: string, parcel: Envelope): void {
+  private enqueue(node: string, envelope: Envelope): void {
     const queue = this.queues.get(node);
     if (queue === undefined) return;
     const times = this.random.chance(this.faults.duplicateRate) ? 2 : 1;
-    for (let time = 0; time < times; time += 1) queue.put(parcel, this.faults.queueBytesMax);
+    for (let time = 0; time < times; time += 1) queue.put(envelope, this.faults.queueBytesMax);
     queue.pump(this.faults.prefetch);
   }
 

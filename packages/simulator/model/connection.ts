@@ -13,7 +13,7 @@ import { type Faults, msFor } from './faults';
 
 /** A wire message on a connection, as opposed to an AMQP method such as a confirm. */
 interface Cargo {
-  readonly parcel: Envelope;
+  readonly envelope: Envelope;
   readonly via: 'entries' | 'replies' | 'control';
   /** Keeps AMQP's accounting intact if a carrier drops the message. */
   readonly onDropped?: () => void;
@@ -96,6 +96,6 @@ export class Connection {
   }
 
   private transferMs(cargo: Cargo | undefined): number {
-    return msFor(cargo?.parcel.bytes ?? 0, this.parts.faults.linkMsPerMb);
+    return msFor(cargo?.envelope.bytes ?? 0, this.parts.faults.linkMsPerMb);
   }
 }

@@ -33,7 +33,7 @@ export interface ControlUser {
   enter(run: () => void): void;
   controlChanged(state: 'up' | 'down' | 'locked'): void;
   controlBlocked(isBlocked: boolean): void;
-  receiveControl(parcel: Envelope): void;
+  receiveControl(envelope: Envelope): void;
 }
 
 export class ControlSession {
@@ -150,16 +150,16 @@ export class ControlSession {
     const isPromotable = options.isPromotable === true;
     broker.hasControl ||= isPromotable;
     if (!broker.hasControl) return false;
-    const receive = (parcel: Envelope, isReply: boolean): void =>
+    const receive = (envelope: Envelope, isReply: boolean): void =>
       this.enter(() => {
-        if (this.up === connection && (!isReply || this.user?.leads === true)) this.user?.receiveControl(parcel);
+        if (this.up === connection && (!isReply || this.user?.leads === true)) this.user?.receiveControl(envelope);
       });
     this.inbox = inbox;
-    exclusive.consume(connection, inbox, (parcel) => receive(parcel, false), true);
+    exclusive.consume(connection, inbox, (envelope) => receive(envelope, false), true);
     if (!isPromotable) return true;
     this.replyQueue = exclusive.newQueue(REPLIES);
     exclusive.declare(connection, this.replyQueue);
-    exclusive.consume(connection, this.replyQueue, (parcel) => receive(parcel, true));
+    exclusive.consume(connection, this.replyQueue, (envelope) => receive(envelope, true));
     return true;
   }
 

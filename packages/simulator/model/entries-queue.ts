@@ -6,7 +6,7 @@
 import type { Connection } from './connection';
 import type { Envelope } from './envelope';
 
-export type Deliver = (parcel: Envelope, tag: number) => void;
+export type Deliver = (envelope: Envelope, tag: number) => void;
 
 interface Consumer {
   readonly connection: Connection;
@@ -32,9 +32,9 @@ export class EntriesQueue {
   ) {}
 
   /** Drops the oldest beyond `bytesMax`; 0: no bound. */
-  put(parcel: Envelope, bytesMax: number): void {
-    this.ready.push(parcel);
-    this.bytes += parcel.bytes;
+  put(envelope: Envelope, bytesMax: number): void {
+    this.ready.push(envelope);
+    this.bytes += envelope.bytes;
     while (bytesMax > 0 && this.bytes > bytesMax) {
       const dropped = this.ready.shift();
       if (dropped === undefined) return;
@@ -47,23 +47,23 @@ export class EntriesQueue {
     const { consumer } = this;
     if (consumer === null || !this.isServed(consumer.connection)) return;
     while (this.unsettled.size < prefetch) {
-      const parcel = this.ready.shift();
-      if (parcel === undefined) return;
-      this.bytes -= parcel.bytes;
+      const envelope = this.ready.shift();
+      if (envelope === undefined) return;
+      this.bytes -= envelope.bytes;
       const tag = this.nextTag();
-      this.unsettled.set(tag, parcel);
+      this.unsettled.set(tag, envelope);
       const deliver = () => {
-        if (this.consumer === consumer) consumer.deliver(parcel, tag);
+        if (this.consumer === consumer) consumer.deliver(envelope, tag);
       };
       consumer.connection.down(deliver, {
-        parcel,
+        envelope,
         via: 'entries',
         onDropped: () => {
           this.settle(tag);
           this.pump(prefetch);
         },
         duplicate: () => {
-          this.put(parcel, 0);
+          this.put(envelope, 0);
           this.pump(prefetch);
         },
       });
@@ -75,12 +75,12 @@ export class EntriesQueue {
   }
 
   giveBack(tag: number, toBack: boolean): void {
-    const parcel = this.unsettled.get(tag);
-    if (parcel === undefined) return;
+    const envelope = this.unsettled.get(tag);
+    if (envelope === undefined) return;
     this.unsettled.delete(tag);
-    this.bytes += parcel.bytes;
-    if (toBack) this.ready.push(parcel);
-    else this.ready.unshift(parcel);
+    this.bytes += envelope.bytes;
+    if (toBack) this.ready.push(envelope);
+    else this.ready.unshift(envelope);
   }
 
   /** The consumer is gone. */

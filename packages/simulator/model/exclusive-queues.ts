@@ -11,7 +11,7 @@ import type { Envelope } from './envelope';
 import type { Faults } from './faults';
 import type { Hosts } from './hosts';
 
-export type Receiver = (parcel: Envelope) => void;
+export type Receiver = (envelope: Envelope) => void;
 
 /** The name of the lock, with which the names of all reply queues begin. */
 export const REPLIES = 'replies';
@@ -76,18 +76,18 @@ export class ExclusiveQueues {
       if (queue.connection === connection && (only ?? name) === name) this.queues.delete(name);
   }
 
-  broadcast(from: Connection, parcel: Envelope): void {
-    for (const [name, { isBound }] of this.queues) if (isBound) this.send(from, name, parcel);
+  broadcast(from: Connection, envelope: Envelope): void {
+    for (const [name, { isBound }] of this.queues) if (isBound) this.send(from, name, envelope);
   }
 
   /** To nobody when the queue is not there. */
-  send(from: Connection, name: string, parcel: Envelope): void {
+  send(from: Connection, name: string, envelope: Envelope): void {
     const { random, faults, hosts } = this.parts;
     const { connection: to, receiver = null } = this.queues.get(name) ?? {};
     if (to === undefined || receiver === null) return;
     if (!hosts.reaches(from.host, to.host)) return this.spendCredit(from);
     if (random.chance(faults.controlLossRate)) return;
-    to.down(() => receiver(parcel), { parcel, via: name.startsWith(REPLIES) ? 'replies' : 'control' });
+    to.down(() => receiver(envelope), { envelope, via: name.startsWith(REPLIES) ? 'replies' : 'control' });
   }
 
   /** Runs a declaration that has reached the broker, as soon as the cluster takes one. */

@@ -188,8 +188,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
     else this.dispatch({ type: state === 'down' ? 'controlDown' : 'locked' });
   }
 
-  receiveControl(parcel: Envelope): void {
-    this.receive(parcel, false);
+  receiveControl(envelope: Envelope): void {
+    this.receive(envelope, false);
   }
 
   protected get replyTo(): string {
@@ -229,8 +229,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
     const freshBroker = !broker.knowsLog;
     broker.hasControl = true;
     if (this.machine.view.holdsLog) this.declareLog(connection);
-    broker.exclusive.consume(connection, this.lock, (parcel) =>
-      enter(() => this.receive(parcel, this.control !== null)),
+    broker.exclusive.consume(connection, this.lock, (envelope) =>
+      enter(() => this.receive(envelope, this.control !== null)),
     );
     connection.down(() => enter(() => this.becomeUp(freshBroker)));
     if (broker.isBlocked) this.tellBlocked(true);
@@ -269,15 +269,15 @@ export class MasterProcess extends SimProcess<MasterHost> {
   private listenAsStandby(connection: Connection): void {
     const { exclusive, hasControl } = this.world.broker;
     if (!hasControl || !exclusive.declare(connection, this.node)) return;
-    exclusive.consume(connection, this.node, (parcel) => this.enter(() => this.receive(parcel, false)), true);
+    exclusive.consume(connection, this.node, (envelope) => this.enter(() => this.receive(envelope, false)), true);
   }
 
-  private receive(parcel: Envelope, mayBeOvertaken: boolean): void {
-    const message = unpack(parcel);
+  private receive(envelope: Envelope, mayBeOvertaken: boolean): void {
+    const message = unpack(envelope);
     const { world } = this;
     if (message?.type === 'heartbeat') this.clocks.record(message.node, world.clockOf(message.node), world.now);
-    if (message !== null && !this.takeRepairMessage(message, parcel.replyTo))
-      this.dispatch({ type: 'wire', message, replyTo: parcel.replyTo, mayBeOvertaken });
+    if (message !== null && !this.takeRepairMessage(message, envelope.replyTo))
+      this.dispatch({ type: 'wire', message, replyTo: envelope.replyTo, mayBeOvertaken });
   }
 
   private perform(effect: MasterEffect): void {
@@ -381,14 +381,14 @@ export class MasterProcess extends SimProcess<MasterHost> {
     const { id, records } = publish;
     if (connection === null || !this.isUp) return this.soon(() => this.refused(id));
     this.pending.add(id);
-    const parcel = pack({ ...header, records }, this.lock, world.options.asBytes);
+    const envelope = pack({ ...header, records }, this.lock, world.options.asBytes);
     const mandatory = this.machine.view.members.length > 0;
     const route = () => {
       // An exchange that is not there costs the session.
       if (!world.broker.knowsLog) return connection.down(() => this.enter(() => this.disconnect(0)));
       return world.broker.publish({
         connection,
-        parcel,
+        envelope,
         mandatory,
         done: (end) =>
           this.enter(() => {
@@ -399,7 +399,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
       });
     };
     const onDropped = () => connection.down(() => this.enter(() => this.returned(id, false)));
-    connection.up(route, { parcel, via: 'entries', onDropped });
+    connection.up(route, { envelope, via: 'entries', onDropped });
   }
 
   /** No queue took it: they are declared again before the machine hears of it. */

@@ -107,7 +107,7 @@ export class SecondaryProcess extends SimProcess {
     connection.up(() =>
       exclusive.whenDeclaring(connection, () => {
         exclusive.declare(connection, queue);
-        exclusive.consume(connection, queue, (parcel) => enter(() => this.receiveControl(parcel)));
+        exclusive.consume(connection, queue, (envelope) => enter(() => this.receiveControl(envelope)));
         connection.down(() => enter(() => Object.assign(this, { answerTo: queue })));
       }),
     );
@@ -123,17 +123,17 @@ export class SecondaryProcess extends SimProcess {
     this.dispatch({ type: 'blocked', blocked });
   }
 
-  private decode(parcel: Envelope): WireMessage | null {
-    const message = unpack(parcel);
+  private decode(envelope: Envelope): WireMessage | null {
+    const message = unpack(envelope);
     if (message === null || !this.isOlder) return message;
     return message.type === 'prevote' || (message.type === 'entries' && hasFormatRecord(message.records))
       ? null
       : message;
   }
 
-  receiveControl(parcel: Envelope): void {
-    const message = this.decode(parcel);
-    const { replyTo } = parcel;
+  receiveControl(envelope: Envelope): void {
+    const message = this.decode(envelope);
+    const { replyTo } = envelope;
     if (message === null || this.takeRepairMessage(message, replyTo)) return;
     this.take(message, {
       hand: (fail) => this.dispatch({ type: 'wire', message, replyTo, fail }),
@@ -141,8 +141,8 @@ export class SecondaryProcess extends SimProcess {
     });
   }
 
-  private receiveDelivery(parcel: Envelope, tag: number): void {
-    const message = this.decode(parcel);
+  private receiveDelivery(envelope: Envelope, tag: number): void {
+    const message = this.decode(envelope);
     if (message === null) return this.settleTag(tag);
     this.take(message, {
       hand: (fail) => this.dispatch({ type: 'delivery', message, tag, fail }),
@@ -181,9 +181,9 @@ export class SecondaryProcess extends SimProcess {
     this.isConsuming = true;
     const { channel } = this;
     connection.up(() => {
-      const isThere = world.broker.consume(connection, (parcel, tag) =>
+      const isThere = world.broker.consume(connection, (envelope, tag) =>
         this.enter(() => {
-          if (channel === this.channel) this.receiveDelivery(parcel, tag);
+          if (channel === this.channel) this.receiveDelivery(envelope, tag);
         }),
       );
       if (!isThere) connection.down(() => this.enter(() => this.missing(channel)));

@@ -135,7 +135,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   abstract readonly shown: Shown;
   protected abstract tick(): void;
   protected abstract tell(event: Dropped | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }): void;
-  abstract receiveControl(parcel: Envelope): void;
+  abstract receiveControl(envelope: Envelope): void;
   /** The role's connection stands, or has ended. */
   protected abstract settle(connection: Connection): void;
   protected abstract becomeDown(): void;
@@ -341,12 +341,12 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     this.closed(connection, pauseMs);
   }
 
-  private post(connection: Connection, to: string, parcel: Envelope): void {
+  private post(connection: Connection, to: string, envelope: Envelope): void {
     const route = () => {
-      if (to === 'control exchange') this.world.broker.exclusive.broadcast(connection, parcel);
-      else this.world.broker.exclusive.send(connection, to, parcel);
+      if (to === 'control exchange') this.world.broker.exclusive.broadcast(connection, envelope);
+      else this.world.broker.exclusive.send(connection, to, envelope);
     };
-    connection.up(route, { parcel, via: to.startsWith(REPLIES) ? 'replies' : 'control' });
+    connection.up(route, { envelope, via: to.startsWith(REPLIES) ? 'replies' : 'control' });
   }
 
   private closed(connection: Connection | null, pauseMs = this.retryMs): void {

@@ -51,14 +51,14 @@ export class Traffic {
     const { now, faults } = this.world;
     return [...this.flights.values()].some(
       ({ hop, arrivesAtMs }) =>
-        !hop.connection.isSevered && !isRoutine(hop.cargo.parcel.type) && arrivesAtMs - now <= faults.hopMs,
+        !hop.connection.isSevered && !isRoutine(hop.cargo.envelope.type) && arrivesAtMs - now <= faults.hopMs,
     );
   }
 
   get inFlight(): readonly MessageInFlight[] {
     const alive = [...this.flights].filter(([, { hop }]) => !hop.connection.isSevered);
     return alive.slice(0, SHOWN_MAX).flatMap(([id, { hop, ...times }]) => {
-      const message = unpack(hop.cargo.parcel);
+      const message = unpack(hop.cargo.envelope);
       if (message === null) return [];
       return {
         id,
@@ -66,7 +66,7 @@ export class Traffic {
         node: hop.connection.node,
         via: hop.cargo.via,
         isToBroker: hop.isToBroker,
-        hasWaited: times.sentAtMs > (this.publishedAtMs.get(hop.cargo.parcel) ?? times.sentAtMs),
+        hasWaited: times.sentAtMs > (this.publishedAtMs.get(hop.cargo.envelope) ?? times.sentAtMs),
         type: message.type,
         label: labelOf(message),
         description: describeMessage(message),
@@ -79,7 +79,7 @@ export class Traffic {
   /** Has no effect on a message that has arrived, and notes that in the journal. */
   tamper({ hop: id, how }: ActOf<'tamper'>): void {
     const flight = this.flights.get(id);
-    const message = flight === undefined ? null : unpack(flight.hop.cargo.parcel);
+    const message = flight === undefined ? null : unpack(flight.hop.cargo.envelope);
     if (flight === undefined || message === null) return this.journal.note(`There is no such message to ${how}.`);
     const { hop, arrivesAtMs } = flight;
     const direction = hop.isToBroker ? 'from' : 'to';
@@ -108,7 +108,7 @@ export class Traffic {
     this.world.timeline.at(flight.arrivesAtMs, () => {
       if (this.flights.get(id) !== flight) return;
       this.flights.delete(id);
-      if (flight.hop.isToBroker) this.publishedAtMs.set(flight.hop.cargo.parcel, this.world.now);
+      if (flight.hop.isToBroker) this.publishedAtMs.set(flight.hop.cargo.envelope, this.world.now);
       flight.hop.arrive();
     });
   }
