@@ -138,14 +138,14 @@ test('the tail that nobody else had gives way to the log of the one who took ove
   cluster.cut('master');
   awaitAnswer(cluster, cluster.append('tail', 1), 'acknowledged');
   cluster.kill('master');
-  const reigns = (node: string) => cluster.isUp(node) && cluster.masterOf(node).view.refusal(cluster.now) === null;
-  cluster.runUntil('the standby reigns', () => reigns('standby'), 20_000);
+  const leads = (node: string) => cluster.isUp(node) && cluster.masterOf(node).view.refusal(cluster.now) === null;
+  cluster.runUntil('the standby leads', () => leads('standby'), 20_000);
   const over = cluster.append('taken over', 2, null, 'standby');
   awaitAnswer(cluster, over, 'acknowledged');
   cluster.kill('standby');
   cluster.reconnect('master');
   cluster.start('master');
-  cluster.runUntil('the old master reigns again', () => reigns('master'), 120_000);
+  cluster.runUntil('the old master leads again', () => leads('master'), 120_000);
   expect(cluster.messages('master')).toEqual(['committed', 'taken over']);
 });
 

@@ -8,7 +8,7 @@ function voters(cluster: SimCluster, master = 'master'): readonly string[] {
   return cluster.isUp(master) ? cluster.masterOf(master).view.voters : [];
 }
 
-function reigns(cluster: SimCluster, node = 'master'): boolean {
+function leads(cluster: SimCluster, node = 'master'): boolean {
   return cluster.isUp(node) && cluster.masterOf(node).view.refusal(cluster.now) === null;
 }
 
@@ -42,9 +42,9 @@ test.each([1, 2, 3, 4, 5])(
     cluster.run(3_000);
     cluster.start('s1');
     cluster.run(30_000);
-    expect(reigns(cluster)).toBe(false);
+    expect(leads(cluster)).toBe(false);
     cluster.start('s2');
-    cluster.runUntil('three of five voters are heard, and vote', () => reigns(cluster), 60_000);
+    cluster.runUntil('three of five voters are heard, and vote', () => leads(cluster), 60_000);
     expect(cluster.messages('master')).toEqual(ABC);
   },
 );
@@ -52,11 +52,11 @@ test.each([1, 2, 3, 4, 5])(
 test('a force that came to nothing before another master reigned is void', () => {
   const cluster = settled();
   cluster.kill('secondary-1', 'secondary-2');
-  cluster.runUntil('no quorum', () => !reigns(cluster), 20_000);
+  cluster.runUntil('no quorum', () => !leads(cluster), 20_000);
   expect(cluster.force().state).toBe('ready');
   cluster.cut('master');
   cluster.start('secondary-1', 'secondary-2', 'standby');
-  cluster.runUntil('the standby reigns', () => reigns(cluster, 'standby'), 60_000);
+  cluster.runUntil('the standby leads', () => leads(cluster, 'standby'), 60_000);
   acknowledge(cluster, 'd', 3, 'standby');
   cluster.reconnect('master');
   cluster.run(5_000);
@@ -72,7 +72,7 @@ test('a force that came to nothing before another master reigned is void', () =>
 test('a force that was ordered before its master was stopped for long is void', () => {
   const cluster = settled({ secondaries: ['s1', 's2'] });
   cluster.kill('s1', 's2');
-  cluster.runUntil('no quorum', () => !reigns(cluster), 20_000);
+  cluster.runUntil('no quorum', () => !leads(cluster), 20_000);
   expect(cluster.force().state).toBe('ready');
   cluster.run(100);
   const process = cluster.world.processes.get('master');
@@ -80,21 +80,21 @@ test('a force that was ordered before its master was stopped for long is void', 
   Object.assign(cluster.faults, { nodeNoticesMs: 15_000, brokerNoticesMs: 10 });
   cluster.broker.severNode('master');
   cluster.start('s1', 's2', 'standby');
-  cluster.runUntil('the standby reigns', () => reigns(cluster, 'standby'), 60_000);
+  cluster.runUntil('the standby leads', () => leads(cluster, 'standby'), 60_000);
   acknowledge(cluster, 'd', 3, 'standby');
   // Its timers run before it reads that the connection has ended.
   cluster.tellMaster('master', { type: 'tick', reign: 'r', random: 0 });
   process?.thaw();
   cluster.run(20_000);
   cluster.kill('standby');
-  cluster.runUntil('it goes on with their log', () => reigns(cluster), 60_000);
+  cluster.runUntil('it goes on with their log', () => leads(cluster), 60_000);
   for (const node of ['master', 's1', 's2']) expect(cluster.messages(node)).toEqual([...ABC, 'd']);
 });
 
 test('a reign that was cut off listens again before it may be forced', () => {
   const cluster = settled();
   cluster.cut('master');
-  cluster.runUntil('no quorum', () => !reigns(cluster), 20_000);
+  cluster.runUntil('no quorum', () => !leads(cluster), 20_000);
   expect(cluster.force().state).toBe('listening');
   cluster.reconnect('master');
   cluster.runUntil('it is connected', () => cluster.masterMachine.view.link.connected, 20_000);
@@ -114,7 +114,7 @@ describe('while the broker blocks publishers, and so silences the nodes that are
     cluster.run(20_000);
     expect(cluster.force().state).toBe('listening');
     cluster.world.setBlocked(false);
-    cluster.runUntil('s1 is heard, and votes', () => reigns(cluster), 20_000);
+    cluster.runUntil('s1 is heard, and votes', () => leads(cluster), 20_000);
     for (const node of ['master', 's1']) expect(cluster.messages(node)).toEqual([...ABC, 'd']);
   });
 
@@ -166,7 +166,7 @@ describe('a master that is the only voter, with a disk that was set back, hears 
   ])('%s', (_what, seed, disturb) => {
     const cluster = new SimCluster({ seed, secondaries: ['s1', 's2'] });
     cluster.start('master', 's1');
-    cluster.runUntil('it reigns', () => reigns(cluster));
+    cluster.runUntil('it leads', () => leads(cluster));
     acknowledge(cluster, 'a', 2);
     const former = cluster.world.diskOf('master').snapshot();
     acknowledge(cluster, 'b', 2);
@@ -180,7 +180,7 @@ describe('a master that is the only voter, with a disk that was set back, hears 
     cluster.run(30_000);
     const isForced = () => cluster.isUp('master') && cluster.force().state === 'ready';
     cluster.runUntil('the log of s1 is forced', isForced, 20_000);
-    cluster.runUntil('it reigns again', () => reigns(cluster), 20_000);
+    cluster.runUntil('it leads again', () => leads(cluster), 20_000);
     for (const node of ['master', 's1']) expect(cluster.messages(node)).toEqual(['a', 'b']);
   });
 });
@@ -194,7 +194,7 @@ test('a master that is to begin a log, and was cut off without noticing, begins 
   cluster.runUntil('it has the lock', () => cluster.masterMachine.view.link.connected);
   Object.assign(cluster.faults, { nodeNoticesMs: 15_000, brokerNoticesMs: 15_000 });
   cluster.broker.severNode('master');
-  cluster.runUntil('it goes on with their log', () => reigns(cluster), 60_000);
+  cluster.runUntil('it goes on with their log', () => leads(cluster), 60_000);
   expect(cluster.messages('master')).toEqual(ABC);
 });
 
@@ -219,7 +219,7 @@ test('a wiped master finds the log at nodes that its settings do not name', () =
   cluster.kill('master', 's1');
   cluster.wipe('master');
   cluster.start('master');
-  cluster.runUntil('a majority of the voters elects it', () => reigns(cluster), 60_000);
+  cluster.runUntil('a majority of the voters elects it', () => leads(cluster), 60_000);
   expect(cluster.messages('master')).toEqual(ABC);
 });
 
@@ -240,7 +240,7 @@ test('a master that was away while all members changed is elected by those of th
   cluster.start('standby');
   cluster.run(1_000);
   cluster.kill('master');
-  cluster.runUntil('the standby reigns', () => reigns(cluster, 'standby'), 60_000);
+  cluster.runUntil('the standby leads', () => leads(cluster, 'standby'), 60_000);
   cluster.start('s3', 's4');
   for (const [type, node] of [
     ['admit', 's3'],
@@ -256,7 +256,7 @@ test('a master that was away while all members changed is elected by those of th
   acknowledge(cluster, 'd', 'all', 'standby');
   cluster.kill('standby', 's1', 's2');
   cluster.start('master');
-  cluster.runUntil('a majority of the voters elects it', () => reigns(cluster), 60_000);
+  cluster.runUntil('a majority of the voters elects it', () => leads(cluster), 60_000);
   expect(cluster.messages('master')).toEqual([...ABC, 'd']);
 });
 
@@ -292,7 +292,7 @@ describe('a master that was cut off while the log went on without it, and that c
     const cluster = settled({ secondaries: ['s1', 's2'] });
     cluster.cut('master');
     cluster.start('standby', 's3', 's4');
-    cluster.runUntil('the standby reigns', () => reigns(cluster, 'standby'), 60_000);
+    cluster.runUntil('the standby leads', () => leads(cluster, 'standby'), 60_000);
     for (const node of ['s3', 's4']) change(cluster, 'admit', node);
     for (const node of ['s1', 's2']) change(cluster, 'remove', node);
     cluster.runUntil('they have votes', () => voters(cluster, 'standby').join() === 'standby,s3,s4', 20_000);
@@ -302,21 +302,21 @@ describe('a master that was cut off while the log went on without it, and that c
   test('is elected by the voters of the branch that was forced meanwhile', () => {
     const cluster = inBranch();
     comeBack(cluster);
-    cluster.runUntil('it leads', () => reigns(cluster), 60_000);
+    cluster.runUntil('it leads', () => leads(cluster), 60_000);
     expect(cluster.messages('master')).toEqual([...ABC, 'd']);
   });
 
   test('is elected by members that it never had', () => {
     const cluster = withOtherMembers();
     comeBack(cluster, 's1', 's2');
-    cluster.runUntil('it leads', () => reigns(cluster), 60_000);
+    cluster.runUntil('it leads', () => leads(cluster), 60_000);
     expect(cluster.messages('master')).toEqual([...ABC, 'd']);
   });
 
   test('is elected by the voters of that branch, also when it was the only voter before', () => {
     const cluster = new SimCluster({ secondaries: ['s1', 's2'] });
     cluster.start('master', 's1');
-    cluster.runUntil('it reigns', () => reigns(cluster));
+    cluster.runUntil('it leads', () => leads(cluster));
     acknowledge(cluster, 'a', 2);
     expect(voters(cluster)).toEqual(['master']);
     cluster.cut('master');
@@ -324,14 +324,14 @@ describe('a master that was cut off while the log went on without it, and that c
     cluster.runUntil('it is forced', () => cluster.force('best', 'standby').state === 'ready', 60_000);
     cluster.runUntil('they have votes', () => voters(cluster, 'standby').join() === 'standby,s1,s2', 60_000);
     comeBack(cluster);
-    cluster.runUntil('it leads', () => reigns(cluster), 60_000);
+    cluster.runUntil('it leads', () => leads(cluster), 60_000);
     expect(cluster.messages('master')).toEqual(['a', 'd']);
   });
 
   test('forces the log of that branch when it was the only voter before, and that of the branch is lost', () => {
     const cluster = new SimCluster({ secondaries: ['s1', 's2'] });
     cluster.start('master', 's1');
-    cluster.runUntil('it reigns', () => reigns(cluster));
+    cluster.runUntil('it leads', () => leads(cluster));
     acknowledge(cluster, 'a', 2);
     cluster.cut('master');
     cluster.start('standby');
@@ -346,7 +346,7 @@ describe('a master that was cut off while the log went on without it, and that c
     cluster.reconnect('master');
     cluster.start('master');
     cluster.runUntil('it is forced', () => cluster.isUp('master') && cluster.force().state === 'ready', 60_000);
-    cluster.runUntil('it leads', () => reigns(cluster), 60_000);
+    cluster.runUntil('it leads', () => leads(cluster), 60_000);
     expect(cluster.messages('master')).toEqual(['a']);
   });
 
@@ -376,7 +376,7 @@ test('a master that needs no quorum can be forced, so that a majority can acknow
 test('a force that is asked of a master without the lock is sent to the one that has it', () => {
   const cluster = settled({ secondaries: ['s1', 's2'] });
   cluster.kill('s1', 's2');
-  cluster.runUntil('no quorum', () => !reigns(cluster), 20_000);
+  cluster.runUntil('no quorum', () => !leads(cluster), 20_000);
   cluster.kill('master');
   cluster.start('standby');
   cluster.run(5_000);
@@ -411,7 +411,7 @@ test('a broker that has lost its data is told of a log that its master had to fe
   cluster.run(50);
   cluster.startBroker();
   cluster.start('master');
-  cluster.runUntil('it reigns', () => reigns(cluster));
+  cluster.runUntil('it leads', () => leads(cluster));
   acknowledge(cluster, 'd');
   expect(cluster.broker.knowsLog).toBe(true);
 });
@@ -429,7 +429,7 @@ describe('a master with committed entries that a log which is ahead lacks waits 
       if (disk !== undefined) cluster.world.diskOf(node).restore(disk);
     }
     cluster.start('standby', 's1', 's2');
-    cluster.runUntil('the standby reigns', () => reigns(cluster, 'standby'), 60_000);
+    cluster.runUntil('the standby leads', () => leads(cluster, 'standby'), 60_000);
     cluster.run(2_000);
     cluster.kill('standby');
     cluster.start('master');
@@ -441,7 +441,7 @@ describe('a master with committed entries that a log which is ahead lacks waits 
   test('until another master leads', () => {
     const cluster = contradicted();
     cluster.start('standby');
-    cluster.runUntil('the standby leads', () => reigns(cluster, 'standby'), 60_000);
+    cluster.runUntil('the standby leads', () => leads(cluster, 'standby'), 60_000);
     const waits = () => cluster.masterMachine.view.waitingFor(cluster.now);
     cluster.runUntil('the master waits for the lock alone', () => waits() === 'the lock of this log', 60_000);
   });
@@ -455,7 +455,7 @@ describe('a master with committed entries that a log which is ahead lacks waits 
     cluster.wipe('s2');
     cluster.start('s1', 's2');
     cluster.runUntil('it is forced', () => cluster.force().state === 'ready', 60_000);
-    cluster.runUntil('it leads', () => reigns(cluster), 60_000);
+    cluster.runUntil('it leads', () => leads(cluster), 60_000);
     acknowledge(cluster, 'e');
     for (const node of ['master', 's1', 's2']) expect(cluster.messages(node)).toEqual([...ABC, 'd', 'e']);
   });
@@ -471,7 +471,7 @@ describe('a branch of which nobody is left to hold a record does not bury the lo
     cluster.kill(...['s1', 's2'].filter((node) => node !== longer));
     acknowledge(cluster, 'd', 2);
     cluster.kill(longer);
-    cluster.runUntil('no quorum', () => !reigns(cluster), 20_000);
+    cluster.runUntil('no quorum', () => !leads(cluster), 20_000);
     expect(cluster.force().state).toBe('ready');
     cluster.runUntil('a branch begins', () => cluster.masterMachine.view.forcedEpoch !== null, 20_000);
     cluster.run(2_000);
@@ -485,7 +485,7 @@ describe('a branch of which nobody is left to hold a record does not bury the lo
     cluster.start('master', 's1', 's2');
     const isForced = () => cluster.force().state === 'ready';
     cluster.runUntil('the log that it began from is forced', isForced, 60_000);
-    cluster.runUntil('it reigns', () => reigns(cluster), 20_000);
+    cluster.runUntil('it leads', () => leads(cluster), 20_000);
     acknowledge(cluster, 'e');
     for (const node of ['master', 's1', 's2']) expect(cluster.messages(node)).toEqual([...ABC, 'd', 'e']);
   });
@@ -509,14 +509,14 @@ test.each([
   cluster.kill('standby', 's2');
   expect(cluster.recordsOf('s2').some(({ epoch }) => epoch > 1)).toBe(false);
   cluster.start('master', 's1');
-  cluster.runUntil('the others go on', () => reigns(cluster), 60_000);
+  cluster.runUntil('the others go on', () => leads(cluster), 60_000);
   cluster.start('s2');
   cluster.run(5_000);
   acknowledge(cluster, 'd', 2);
   cluster.kill(each.restarted);
   cluster.run(each.forMs);
   cluster.start(each.restarted);
-  cluster.runUntil('they go on again', () => reigns(cluster), 60_000);
+  cluster.runUntil('they go on again', () => leads(cluster), 60_000);
   acknowledge(cluster, 'e', 2);
 });
 
@@ -526,18 +526,18 @@ test.each([
 ])('a master that was away while its branch was given up goes on once the folder of $emptied is emptied', (each) => {
   const cluster = settled({ secondaries: ['s1', 's2'] });
   cluster.kill('s1', 's2');
-  cluster.runUntil('no quorum', () => !reigns(cluster), 20_000);
+  cluster.runUntil('no quorum', () => !leads(cluster), 20_000);
   expect(cluster.force().state).toBe('ready');
   cluster.runUntil('a branch begins', () => cluster.masterMachine.view.forcedEpoch !== null, 20_000);
   cluster.start('s2');
-  cluster.runUntil('s2 is up', () => reigns(cluster), 20_000);
+  cluster.runUntil('s2 is up', () => leads(cluster), 20_000);
   acknowledge(cluster, 'd', 2);
   cluster.start('standby');
   cluster.run(3_000);
   cluster.kill('master', 's2');
   cluster.start('s1');
   cluster.runUntil('the branch is given up', () => cluster.force('best', 'standby').state === 'ready', 60_000);
-  cluster.runUntil('the standby leads', () => reigns(cluster, 'standby'), 60_000);
+  cluster.runUntil('the standby leads', () => leads(cluster, 'standby'), 60_000);
   acknowledge(cluster, 'e', 2, 'standby');
   cluster.kill('standby');
   cluster.start('master');
@@ -556,6 +556,6 @@ test.each([
   cluster.wipe(each.emptied);
   for (const node of ['master', 's1']) if (!cluster.isUp(node)) cluster.start(node);
   cluster.runUntil('it is forced', () => cluster.force().state === 'ready', 60_000);
-  cluster.runUntil('it leads', () => reigns(cluster), 60_000);
+  cluster.runUntil('it leads', () => leads(cluster), 60_000);
   expect(cluster.messages('master')).toEqual(each.left);
 });

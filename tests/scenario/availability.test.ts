@@ -38,7 +38,7 @@ test('a master alone that was restarted before its log began still begins it wit
   cluster.runUntil('it takes appends', () => refusal(cluster) === null, 3_000);
 });
 
-test('without quorum append a master reigns alone, again after a restart', () => {
+test('without quorum append a master leads alone, again after a restart', () => {
   const cluster = new SimCluster({ quorumAppend: false });
   cluster.start('master', 'secondary-1', 'secondary-2');
   cluster.runUntil(

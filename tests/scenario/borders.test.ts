@@ -13,7 +13,7 @@ function voters(cluster: SimCluster, master = 'master'): readonly string[] {
   return cluster.isUp(master) ? cluster.masterOf(master).view.voters : [];
 }
 
-function reigns(cluster: SimCluster, node = 'master'): boolean {
+function leads(cluster: SimCluster, node = 'master'): boolean {
   return cluster.isUp(node) && cluster.masterOf(node).view.refusal(cluster.now) === null;
 }
 
@@ -100,9 +100,9 @@ describe('the master loses its disk under open membership', () => {
     cluster.run(3_000);
     cluster.start('s1');
     expect(runSupervised(cluster, 10_000)).toEqual([]);
-    expect(reigns(cluster)).toBe(false);
+    expect(leads(cluster)).toBe(false);
     cluster.start('s2');
-    cluster.runUntil('three of five voters are heard, and vote', () => reigns(cluster), 30_000);
+    cluster.runUntil('three of five voters are heard, and vote', () => leads(cluster), 30_000);
     expect(cluster.messages('master')).toEqual(ABC);
   });
 });
@@ -117,7 +117,7 @@ test('two nodes that never held the log are heard first: a young log begins anew
   cluster.wipe('master');
   loseBrokerData(cluster);
   cluster.start('master', 's3', 's4');
-  cluster.runUntil('it begins', () => reigns(cluster));
+  cluster.runUntil('it begins', () => leads(cluster));
   acknowledge(cluster, 'new', 'majority');
   cluster.start('s1', 's2');
   expect(runSupervised(cluster, 20_000)).toEqual([]);
@@ -144,9 +144,9 @@ test('with the log id in the settings nothing begins beside it, whoever is heard
   loseBrokerData(cluster);
   cluster.start('master', 's3', 's4');
   cluster.run(20_000);
-  expect(reigns(cluster)).toBe(false);
+  expect(leads(cluster)).toBe(false);
   cluster.start('s1', 's2');
-  cluster.runUntil('the log is back', () => reigns(cluster), 30_000);
+  cluster.runUntil('the log is back', () => leads(cluster), 30_000);
   expect(cluster.messages('master')).toEqual(ABC);
 });
 
@@ -161,9 +161,9 @@ test('everything is lost but one folder: its entries are cut by nobody, and an o
   cluster.start('s2');
   expect(runSupervised(cluster, 20_000)).toEqual([]);
   expect(cluster.messages('s1')).toEqual(ABC);
-  expect(reigns(cluster)).toBe(false);
+  expect(leads(cluster)).toBe(false);
   cluster.runUntil('the best log is fetched', () => cluster.force().state === 'ready', 20_000);
-  cluster.runUntil('it reigns', () => reigns(cluster), 20_000);
+  cluster.runUntil('it leads', () => leads(cluster), 20_000);
   acknowledge(cluster, 'd');
   for (const node of ['master', 's1', 's2']) expect(cluster.messages(node)).toEqual([...ABC, 'd']);
 });
@@ -175,7 +175,7 @@ test('everything is lost but one folder that comes last: it is foreign to the lo
   cluster.wipe('s2');
   loseBrokerData(cluster);
   cluster.start('master', 's2');
-  cluster.runUntil('a log begins', () => reigns(cluster));
+  cluster.runUntil('a log begins', () => leads(cluster));
   acknowledge(cluster, 'new', 2);
   cluster.start('s1');
   expect(runSupervised(cluster, 20_000)).toEqual([]);
@@ -201,14 +201,14 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
       acknowledge(cluster, `old ${at}`);
       cluster.kill('master');
       cluster.start('master');
-      cluster.runUntil('it reigns', () => reigns(cluster), 20_000);
+      cluster.runUntil('it leads', () => leads(cluster), 20_000);
     }
     const former = cluster.messages('s4');
     cluster.kill('master', ...FIVE);
     for (const node of ['master', 's1', 's2', 's3']) cluster.wipe(node);
     loseBrokerData(cluster);
     cluster.start('master', 's1', 's2', 's3');
-    cluster.runUntil('a new life begins', () => reigns(cluster), 20_000);
+    cluster.runUntil('a new life begins', () => leads(cluster), 20_000);
     for (const text of ABC) acknowledge(cluster, text, 4);
     cluster.start('s4');
     expect(runSupervised(cluster, 20_000)).toEqual([]);
@@ -221,18 +221,18 @@ test('a master with the disk of a former life takes no append, cuts nothing, and
   const cluster = settled({ secondaries: FIVE });
   const other = new SimCluster({ seed: 7, secondaries: FIVE });
   other.start('master', 's1', 's2');
-  other.runUntil('it begins', () => reigns(other));
+  other.runUntil('it begins', () => leads(other));
   other.kill('master');
   cluster.kill('master');
   cluster.world.diskOf('master').replaceBy(other.world.diskOf('master'));
   cluster.start('master');
   expect(runSupervised(cluster, 30_000)).toEqual([]);
   for (const node of FIVE) expect(cluster.messages(node)).toEqual(ABC);
-  expect(reigns(cluster)).toBe(false);
+  expect(leads(cluster)).toBe(false);
   const { problem } = cluster.masterMachine.view.refusal(cluster.now) ?? {};
   expect(['another-log', 'recovering', 'no-quorum']).toContain(problem);
   cluster.start('standby');
-  cluster.runUntil('a standby of the right log reigns', () => reigns(cluster, 'standby'), 60_000);
+  cluster.runUntil('a standby of the right log leads', () => leads(cluster, 'standby'), 60_000);
   expect(cluster.messages('standby')).toEqual(ABC);
 });
 
@@ -240,7 +240,7 @@ test('what a member had acknowledged counts no more when it comes back with the 
   const cluster = settled({ secondaries: ['s1', 's2'] });
   const other = new SimCluster({ seed: 7, secondaries: ['s1', 's2'] });
   other.start('master', 's1', 's2');
-  other.runUntil('it begins', () => reigns(other));
+  other.runUntil('it begins', () => leads(other));
   other.runUntil('its member has it', () => other.recordsOf('s2').length > 1);
   other.kill('s2');
   cluster.cut('s1');
@@ -349,11 +349,11 @@ describe('force', () => {
     for (const node of ['master', 's1', 's2']) cluster.wipe(node);
     cluster.start('master', 's1', 's2');
     cluster.run(10_000);
-    expect(reigns(cluster)).toBe(false);
+    expect(leads(cluster)).toBe(false);
     expect(cluster.force()).toMatchObject({ state: 'refused', problem: 'nothing-to-force' });
     expect(cluster.force().detail).toContain('run rlog force --new, or send {"log": "new"}');
     cluster.runUntil('it may begin', () => cluster.force('new').state === 'ready', 20_000);
-    cluster.runUntil('it reigns', () => reigns(cluster), 20_000);
+    cluster.runUntil('it leads', () => leads(cluster), 20_000);
     acknowledge(cluster, 'new');
   });
 
@@ -372,7 +372,7 @@ describe('force', () => {
     cluster.wipe('s1');
     cluster.start('s1');
     cluster.runUntil('it may begin', () => cluster.force('new').state === 'ready', 20_000);
-    cluster.runUntil('it reigns', () => reigns(cluster), 20_000);
+    cluster.runUntil('it leads', () => leads(cluster), 20_000);
     acknowledge(cluster, 'new');
     expect(cluster.messages('master')).toEqual(['new']);
   });
@@ -389,8 +389,8 @@ describe('force', () => {
     cluster.run(8_000);
     cluster.runUntil('the standby begins with s3', () => cluster.force('best', 'standby').state === 'ready', 30_000);
     cluster.runUntil(
-      'it reigns',
-      () => reigns(cluster, 'standby') || cluster.masterOf('standby').view.phaseName === 'reigning',
+      'it leads',
+      () => leads(cluster, 'standby') || cluster.masterOf('standby').view.phaseName === 'reigning',
       20_000,
     );
     cluster.runUntil('s3 follows', () => isBranch(cluster.world.diskOf('s3').hardState.identity), 10_000);
@@ -418,7 +418,7 @@ describe('force', () => {
     for (const node of ['master', 's2']) cluster.wipe(node);
     loseBrokerData(cluster);
     cluster.start('master', 's2');
-    cluster.runUntil('a second log has begun', () => reigns(cluster));
+    cluster.runUntil('a second log has begun', () => leads(cluster));
     acknowledge(cluster, 'other', 2);
     cluster.start('s1');
     const detail = refusalOfBlankMaster(cluster);
@@ -438,7 +438,7 @@ describe('force', () => {
     cluster.runUntil('it refuses', () => cluster.force('best', 'standby').detail.includes(advice));
     cluster.runUntil('the master is forced', () => cluster.force().state === 'ready');
     cluster.start('s1', 's2');
-    cluster.runUntil('it reigns', () => reigns(cluster));
+    cluster.runUntil('it leads', () => leads(cluster));
     acknowledge(cluster, 'd');
   });
 
@@ -471,15 +471,15 @@ test('two masters that may both begin: who has lost the log still begins none be
   cluster.run(2_000);
   cluster.start('s1');
   cluster.run(5_000);
-  expect(reigns(cluster, 'standby')).toBe(false);
+  expect(leads(cluster, 'standby')).toBe(false);
   cluster.start('master');
-  cluster.runUntil('the log goes on', () => reigns(cluster) || reigns(cluster, 'standby'), 60_000);
+  cluster.runUntil('the log goes on', () => leads(cluster) || leads(cluster, 'standby'), 60_000);
   expect(runSupervised(cluster, 10_000)).toEqual([]);
   for (const node of ['master', 's1', 's2']) expect(cluster.messages(node)).toEqual(ABC);
 });
 
 test.each([true, false])(
-  'an append that is held when its reign ends is answered, and the master reigns again (held: %p)',
+  'an append that is held when its reign ends is answered, and the master leads again (held: %p)',
   (holds) => {
     const cluster = settled({ secondaries: ['s1', 's2'] });
     const { epoch } = cluster.masterMachine.view.epoch;
@@ -493,7 +493,7 @@ test.each([true, false])(
     cluster.tellMaster('master', { type: 'wire', message: decodeWire('join', encodeWire(join)), replyTo: null });
     cluster.tellMaster('master', { type: 'flush' });
     expect(cluster.answerOf(request)).toBe('deposed');
-    cluster.runUntil('it reigns again', () => reigns(cluster), 20_000);
+    cluster.runUntil('it leads again', () => leads(cluster), 20_000);
     acknowledge(cluster, 'next');
     expect(cluster.messages('s1')).toContain('held');
   },

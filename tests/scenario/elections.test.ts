@@ -26,7 +26,7 @@ function acknowledge(cluster: SimCluster, message: string, to = 'master'): void 
 }
 
 /** It has the lock, and takes appends. */
-function reigns(cluster: SimCluster, node: string): boolean {
+function leads(cluster: SimCluster, node: string): boolean {
   if (!cluster.isUp(node) || cluster.broker.holder !== node) return false;
   return cluster.masterOf(node).view.link.connected && cluster.masterOf(node).view.refusal(cluster.now) === null;
 }
@@ -36,9 +36,9 @@ test('a standby begins no log of its own beside that of a master who is away', (
   cluster.cut('master');
   cluster.start('standby');
   cluster.run(20_000);
-  expect(reigns(cluster, 'standby')).toBe(false);
+  expect(leads(cluster, 'standby')).toBe(false);
   cluster.reconnect('master');
-  cluster.runUntil('the master reigns again', () => reigns(cluster, 'master'), 30_000);
+  cluster.runUntil('the master leads again', () => leads(cluster, 'master'), 30_000);
   expect(cluster.messages('master')).toEqual(['kept']);
   acknowledge(cluster, 'next');
 });
@@ -51,7 +51,7 @@ test('a broker that has lost its data is no reason to begin anew while others ha
   cluster.run(1_000);
   cluster.startBroker();
   cluster.start('master');
-  cluster.runUntil('it reigns', () => reigns(cluster, 'master'), 10_000);
+  cluster.runUntil('it leads', () => leads(cluster, 'master'), 10_000);
   expect(cluster.messages('master')).toEqual(['kept']);
   acknowledge(cluster, 'next');
 });
@@ -62,7 +62,7 @@ test('a log is begun by as many nodes as an append needs', () => {
   cluster.run(20_000);
   expect(cluster.log('master')).toEqual([]);
   cluster.start('secondary-3');
-  cluster.runUntil('it reigns', () => reigns(cluster, 'master'), 10_000);
+  cluster.runUntil('it leads', () => leads(cluster, 'master'), 10_000);
 });
 
 test('a claimant who cannot win lets one try who can', () => {
@@ -75,8 +75,8 @@ test('a claimant who cannot win lets one try who can', () => {
   cluster.reconnect('master');
   cluster.start('secondary-1');
   // Of the voters only master and secondary-2 are left, and masters do not vote for each other.
-  const isNew = () => reigns(cluster, 'master') && cluster.masterMachine.view.epoch.epoch > 2;
-  cluster.runUntil('the voter reigns', isNew, 20_000);
+  const isNew = () => leads(cluster, 'master') && cluster.masterMachine.view.epoch.epoch > 2;
+  cluster.runUntil('the voter leads', isNew, 20_000);
   acknowledge(cluster, 'next');
 });
 
@@ -101,7 +101,7 @@ test('a claim names records that are durable, so a failed write cannot take from
   cluster.run(2_000);
   cluster.fullDisks.delete('master');
   cluster.slowStore('master', 0);
-  cluster.runUntil('it reigns', () => reigns(cluster, 'master'), 20_000);
+  cluster.runUntil('it leads', () => leads(cluster, 'master'), 20_000);
   expect(cluster.messages('master')).toEqual(['kept']);
 });
 
@@ -120,7 +120,7 @@ test('a first write that was torn behind its first record is no log yet', () => 
       cluster.runUntil('it writes again', () => cluster.masterMachine.view.outline.lastIndex === 2);
   }
   cluster.slowStore('master', 0);
-  cluster.runUntil('it reigns', () => reigns(cluster, 'master'), 10_000);
+  cluster.runUntil('it leads', () => leads(cluster, 'master'), 10_000);
   acknowledge(cluster, 'first');
 });
 
@@ -138,8 +138,8 @@ test('a reign that cannot commit lets one try who can', () => {
   cluster.start('secondary-1');
   cluster.reconnect('master');
   cluster.runUntil(
-    'the voter reigns',
-    () => reigns(cluster, 'master') && cluster.masterMachine.view.epoch.epoch > 2,
+    'the voter leads',
+    () => leads(cluster, 'master') && cluster.masterMachine.view.epoch.epoch > 2,
     40_000,
   );
   acknowledge(cluster, 'next');
@@ -161,7 +161,7 @@ test('a member is ready when it has reached the head of the epoch it follows, no
   cluster.kill('master');
   cluster.delay('secondary-1', 0);
   cluster.reconnect('secondary-2');
-  cluster.runUntil('the standby reigns', () => reigns(cluster, 'standby'), 20_000);
+  cluster.runUntil('the standby leads', () => leads(cluster, 'standby'), 20_000);
   cluster.runUntil('all are ready', () => cluster.members.every((node) => cluster.secondary(node).ready), 10_000);
 });
 
@@ -184,7 +184,7 @@ test('a source that loses what it had named is given up, and the next one is ask
   cluster.slowStore('secondary-1', 0);
   cluster.broker.purge('secondary-2');
   cluster.reconnect('secondary-2');
-  cluster.runUntil('the standby reigns', () => reigns(cluster, 'standby'), 20_000);
+  cluster.runUntil('the standby leads', () => leads(cluster, 'standby'), 20_000);
   expect(cluster.messages('standby')).toEqual(['kept', 'held by one']);
 });
 
@@ -212,7 +212,7 @@ test('a source that lost its store is not believed: what it lacks may be committ
   cluster.run(2_500);
   expect(cluster.messages('master')).toEqual(['kept', 'held by two']);
   cluster.reconnect('secondary-1');
-  cluster.runUntil('it reigns', () => reigns(cluster, 'master'), 20_000);
+  cluster.runUntil('it leads', () => leads(cluster, 'master'), 20_000);
   expect(cluster.messages('master')).toEqual(['kept', 'held by two']);
 });
 
@@ -232,7 +232,7 @@ test('a standby that fetched a list of other members than its settings name lets
   const length = cluster.recordsOf('guest').length;
   cluster.runUntil('the standby has the log', () => cluster.recordsOf('standby').length === length, 20_000);
   cluster.reconnect('master');
-  cluster.runUntil('a master reigns', () => reigns(cluster, 'master') || reigns(cluster, 'standby'), 60_000);
+  cluster.runUntil('a master leads', () => leads(cluster, 'master') || leads(cluster, 'standby'), 60_000);
 });
 
 describe('a deposed master', () => {
@@ -265,7 +265,7 @@ describe('a deposed master', () => {
     hearEpoch7(cluster, node);
     expect(locksAtNextCampaign(cluster)).toBe(2);
     for (const member of cluster.members) cluster.reconnect(member);
-    cluster.runUntil('it leads', () => reigns(cluster, 'master'));
+    cluster.runUntil('it leads', () => leads(cluster, 'master'));
     acknowledge(cluster, 'next');
   });
 
@@ -277,7 +277,7 @@ describe('a deposed master', () => {
     cluster.cut('master');
     cluster.runUntil('the standby has the lock', () => cluster.broker.holder === 'standby');
     cluster.reconnect('master');
-    cluster.runUntil('it leads again', () => reigns(cluster, 'master') && cluster.masterMachine.view.epoch.epoch > 1);
+    cluster.runUntil('it leads again', () => leads(cluster, 'master') && cluster.masterMachine.view.epoch.epoch > 1);
     expect(cluster.world.masterOf('master')?.locksTaken).toBe(2);
   });
 

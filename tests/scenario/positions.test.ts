@@ -20,7 +20,7 @@ function acknowledge(cluster: SimCluster, message: string, { to = 'master', w = 
   cluster.runUntil(`${message} is acknowledged`, () => cluster.answerOf(request) === 'acknowledged');
 }
 
-function reigns(cluster: SimCluster, node: string): boolean {
+function leads(cluster: SimCluster, node: string): boolean {
   return cluster.isUp(node) && cluster.masterOf(node).view.refusal(cluster.now) === null;
 }
 
@@ -33,7 +33,7 @@ test('a member with another store counts by it, even when its join was lost', ()
   cluster.start('secondary-1');
   cluster.run(600);
   cluster.reconnect('master');
-  cluster.runUntil('the link stands', () => reigns(cluster, 'master'));
+  cluster.runUntil('the link stands', () => leads(cluster, 'master'));
   acknowledge(cluster, 'next');
 });
 
@@ -42,7 +42,7 @@ test('the checksums of a tail that was cut are forgotten, so nobody is taken for
   cluster.start('standby');
   cluster.cut('master');
   for (const text of ['own 1', 'own 2', 'own 3', 'own 4']) acknowledge(cluster, text, { w: 1 });
-  cluster.runUntil('the standby reigns', () => reigns(cluster, 'standby'), 20_000);
+  cluster.runUntil('the standby leads', () => leads(cluster, 'standby'), 20_000);
   acknowledge(cluster, 'other 1', { to: 'standby' });
   cluster.cut('secondary-2');
   for (const text of ['other 2', 'other 3', 'other 4']) acknowledge(cluster, text, { to: 'standby', w: 2 });
@@ -51,7 +51,7 @@ test('the checksums of a tail that was cut are forgotten, so nobody is taken for
   cluster.runUntil('the master has caught up', () => cluster.messages('master').includes('other 4'), 20_000);
   cluster.slowStore('secondary-2', 2_000);
   cluster.reconnect('secondary-2');
-  cluster.runUntil('it reigns', () => reigns(cluster, 'master'), 20_000);
+  cluster.runUntil('it leads', () => leads(cluster, 'master'), 20_000);
   const request = cluster.append('last', 'all');
   cluster.runUntil('all hold the last', () => cluster.answerOf(request) === 'acknowledged', 40_000);
   for (const node of cluster.members) expect(cluster.masterMachine.view.member(cluster.now, node).differsAt).toBeNull();

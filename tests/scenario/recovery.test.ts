@@ -24,7 +24,7 @@ function acknowledge(cluster: SimCluster, message: string, to = 'master'): void 
   cluster.runUntil(`${message} is acknowledged`, () => cluster.answerOf(request) === 'acknowledged');
 }
 
-function reigns(cluster: SimCluster, node: string): boolean {
+function leads(cluster: SimCluster, node: string): boolean {
   return cluster.isUp(node) && cluster.masterOf(node).view.refusal(cluster.now) === null;
 }
 
@@ -34,7 +34,7 @@ test('a master that lost its disk gets the log from the others, and is a voter a
   cluster.wipe('master');
   cluster.run(4_000);
   cluster.start('master');
-  cluster.runUntil('it reigns', () => reigns(cluster, 'master'), 5_000);
+  cluster.runUntil('it leads', () => leads(cluster, 'master'), 5_000);
   expect(cluster.messages('master')).toEqual(['kept']);
   acknowledge(cluster, 'next');
   cluster.runUntil('it is a voter', () => voters(cluster, 'master').length === 3);
@@ -47,10 +47,10 @@ test('with its disk lost and one secondary away, the master waits and says for w
   cluster.wipe('master');
   cluster.start('master');
   cluster.run(20_000);
-  expect(reigns(cluster, 'master')).toBe(false);
+  expect(leads(cluster, 'master')).toBe(false);
   expect(cluster.masterMachine.view.waitingFor(cluster.now)).toContain('secondary-2');
   cluster.start('secondary-2');
-  cluster.runUntil('it reigns', () => reigns(cluster, 'master'), 5_000);
+  cluster.runUntil('it leads', () => leads(cluster, 'master'), 5_000);
   expect(cluster.messages('master')).toEqual(['kept']);
 });
 
@@ -61,7 +61,7 @@ test('a standby takes over when the holder dies, with the whole log, and the old
   expect(cluster.masterOf('standby').view.phaseName).toBe('standby');
   const waiting = cluster.append('in flight', 3);
   cluster.kill('master');
-  cluster.runUntil('the standby reigns', () => reigns(cluster, 'standby'), 10_000);
+  cluster.runUntil('the standby leads', () => leads(cluster, 'standby'), 10_000);
   expect(cluster.answerOf(waiting)).toBeNull();
   acknowledge(cluster, 'after', 'standby');
   cluster.runUntil('it is a voter, the old one is not', () => {
@@ -80,7 +80,7 @@ test('a master that comes back to find another epoch is deposed, and its clients
   cluster.cut('master');
   const lost = cluster.append('only here', 1);
   const blocked = cluster.append('only here too', 3);
-  cluster.runUntil('the standby reigns', () => reigns(cluster, 'standby'), 10_000);
+  cluster.runUntil('the standby leads', () => leads(cluster, 'standby'), 10_000);
   expect(cluster.answerOf(lost)).toBe('acknowledged');
   acknowledge(cluster, 'elsewhere', 'standby');
 
@@ -89,8 +89,8 @@ test('a master that comes back to find another epoch is deposed, and its clients
   cluster.runUntil('the old one is deposed', () => cluster.answerOf(blocked) === 'deposed', 5_000);
   expect(cluster.answers.get(blocked)).toMatchObject({ stored: 'unknown' });
   cluster.start('standby');
-  cluster.runUntil('somebody reigns', () => reigns(cluster, 'master') || reigns(cluster, 'standby'), 20_000);
-  const holder = reigns(cluster, 'master') ? 'master' : 'standby';
+  cluster.runUntil('somebody leads', () => leads(cluster, 'master') || leads(cluster, 'standby'), 20_000);
+  const holder = leads(cluster, 'master') ? 'master' : 'standby';
   expect(cluster.messages(holder)).toEqual(['kept', 'elsewhere']);
 });
 
@@ -100,10 +100,10 @@ test('everything in memory restarted begins anew, once every member of the setti
   for (const node of ['master', 'secondary-1', 'secondary-2']) cluster.wipe(node);
   cluster.start('master', 'secondary-1');
   cluster.run(20_000);
-  expect(reigns(cluster, 'master')).toBe(false);
+  expect(leads(cluster, 'master')).toBe(false);
   expect(cluster.masterMachine.view.waitingFor(cluster.now)).toContain('secondary-2');
   cluster.start('secondary-2');
-  cluster.runUntil('it reigns', () => reigns(cluster, 'master'), 5_000);
+  cluster.runUntil('it leads', () => leads(cluster, 'master'), 5_000);
   acknowledge(cluster, 'new');
   for (const node of ['master', 'secondary-1', 'secondary-2']) expect(cluster.messages(node)).toEqual(['new']);
 });
@@ -142,7 +142,7 @@ test('a removed member is gone at once: n is smaller, also for those who wait, a
 test('an unknown node becomes a member by joining where the membership is open, and gets the whole log', () => {
   const cluster = new SimCluster({ secondaries: ['secondary-1'], openMembership: true });
   cluster.start('master', 'secondary-1');
-  cluster.runUntil('it takes appends', () => reigns(cluster, 'master'));
+  cluster.runUntil('it takes appends', () => leads(cluster, 'master'));
   acknowledge(cluster, 'early');
   cluster.start('guest');
   cluster.runUntil('it is a member', () => cluster.masterMachine.view.members.includes('guest'));
@@ -165,9 +165,9 @@ test('a majority lost for good is given up by force alone, and the list says so'
   cluster.wipe('secondary-2');
   cluster.start('master', 'secondary-2');
   cluster.run(20_000);
-  expect(reigns(cluster, 'master')).toBe(false);
+  expect(leads(cluster, 'master')).toBe(false);
   cluster.runUntil('it has fetched what is left', () => cluster.force().state === 'ready', 10_000);
-  cluster.runUntil('it reigns', () => reigns(cluster, 'master'), 10_000);
+  cluster.runUntil('it leads', () => leads(cluster, 'master'), 10_000);
   expect(cluster.messages('master')).toEqual(['kept']);
   acknowledge(cluster, 'next');
   expect(cluster.messages('secondary-2')).toEqual(['kept', 'next']);
@@ -185,7 +185,7 @@ test.each(['master', 'secondary-1'])('a forced log says that it was restored, wh
   cluster.start(...nodes);
   cluster.runUntil('it has the copy', () => cluster.force().state === 'ready', 60_000);
   const { timestamp } = cluster.world;
-  cluster.runUntil('it reigns', () => reigns(cluster, 'master'), 10_000);
+  cluster.runUntil('it leads', () => leads(cluster, 'master'), 10_000);
   acknowledge(cluster, 'next');
   expect(cluster.messages('secondary-2')).toEqual(['kept', 'next']);
   for (const node of nodes) expect(cluster.world.diskOf(node).outline.restoredAt).toBe(timestamp);
@@ -196,8 +196,8 @@ test.each([1, 2, 3, 4, 5, 6])('two masters and repeated deaths never lose what a
   cluster.start('standby');
   const acknowledged = ['kept'];
   for (let round = 0; round < 6; round += 1) {
-    cluster.runUntil('somebody reigns', () => reigns(cluster, 'master') || reigns(cluster, 'standby'), 30_000);
-    const holder = reigns(cluster, 'master') ? 'master' : 'standby';
+    cluster.runUntil('somebody leads', () => leads(cluster, 'master') || leads(cluster, 'standby'), 30_000);
+    const holder = leads(cluster, 'master') ? 'master' : 'standby';
     acknowledge(cluster, `round ${round}`, holder);
     acknowledged.push(`round ${round}`);
     cluster.append(`unanswered ${round}`, 1, null, holder);
@@ -206,8 +206,8 @@ test.each([1, 2, 3, 4, 5, 6])('two masters and repeated deaths never lose what a
     cluster.run(cluster.random.below(3_000));
     cluster.start(holder);
   }
-  cluster.runUntil('somebody reigns', () => reigns(cluster, 'master') || reigns(cluster, 'standby'), 30_000);
-  const holder = reigns(cluster, 'master') ? 'master' : 'standby';
+  cluster.runUntil('somebody leads', () => leads(cluster, 'master') || leads(cluster, 'standby'), 30_000);
+  const holder = leads(cluster, 'master') ? 'master' : 'standby';
   acknowledge(cluster, 'last', holder);
   const texts = cluster.messages(holder).filter((text) => !text.startsWith('unanswered'));
   expect(texts).toEqual([...acknowledged, 'last']);

@@ -108,7 +108,7 @@ test('a master restarted with its disk goes on with the same log in the next epo
   cluster.kill('master');
   cluster.run(5_000);
   cluster.start('master');
-  cluster.runUntil('it reigns again', () => cluster.masterMachine.view.refusal(cluster.now) === null, 2_000);
+  cluster.runUntil('it leads again', () => cluster.masterMachine.view.refusal(cluster.now) === null, 2_000);
   expect(cluster.masterMachine.view.epoch.epoch).toBeGreaterThan(epoch);
   const after = cluster.append('after', 'all');
   cluster.runUntil('it is answered', () => cluster.answerOf(after) === 'acknowledged');

@@ -79,8 +79,8 @@ export class LastAct {
   private async checkSilence(): Promise<void> {
     const { cluster } = this.parts;
     const { masters } = cluster.cast;
-    const reigns = () => masters.reduce((sum, node) => sum + cluster.everLogged(node, 'leader.elected'), 0);
-    const before = reigns();
+    const elections = () => masters.reduce((sum, node) => sum + cluster.everLogged(node, 'leader.elected'), 0);
+    const before = elections();
     const until = performance.now() + SILENCE_MS;
     while (performance.now() < until) {
       for (const node of masters) {
@@ -88,7 +88,7 @@ export class LastAct {
         if (outcome === 'ok')
           throw new Violation('S4', `${node} takes an append, with a majority of the voters lost and nothing forced`);
       }
-      if (reigns() !== before) throw new Violation('S4', 'a master reigns, with a majority lost and nothing forced');
+      if (elections() !== before) throw new Violation('S4', 'a master reigns, with a majority lost and nothing forced');
       await this.checkBest();
       await pause(500);
     }

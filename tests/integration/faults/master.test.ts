@@ -35,9 +35,9 @@ async function expectRecovered(cluster: RealCluster, clients: Clients, toldBefor
 
 /** The epoch that the master leads is one for which it logged a granted vote. */
 async function expectElected(process: RealProcess) {
-  const reigns = await process.line('that it reigns', ({ msg }) => msg === 'elected master');
+  const elected = await process.line('that it leads', ({ msg }) => msg === 'elected master');
   const vote = process.lines.find(
-    ({ msg, granted, epoch }) => msg === 'vote received' && granted && epoch === reigns.epoch,
+    ({ msg, granted, epoch }) => msg === 'vote received' && granted && epoch === elected.epoch,
   );
   expect(vote).toBeDefined();
 }

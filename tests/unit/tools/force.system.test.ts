@@ -53,8 +53,8 @@ beforeEach(async () => {
     tokens.add(request.headers.authorization);
     if (request.url === '/livez') return { status: 200, body: {} };
     if (request.url === '/health') {
-      const reigns = isForced && begins;
-      return { status: 200, body: reigns ? { ...HEALTH, status: 'degraded', epoch: 4, forcedEpoch: 4 } : HEALTH };
+      const leads = isForced && begins;
+      return { status: 200, body: leads ? { ...HEALTH, status: 'degraded', epoch: 4, forcedEpoch: 4 } : HEALTH };
     }
     if (request.method === 'GET') return { status: 200, body: plans.length > 1 ? plans.shift() : plans[0] };
     const order = await json(request);
