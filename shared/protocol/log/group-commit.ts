@@ -96,8 +96,8 @@ export class GroupCommit {
   private withWholeUnit(size: number): number {
     const start = this.collecting[0]?.index ?? 0;
     const end = start + size - 1;
-    const cut = this.units.find(({ first, last }) => first <= end && last > end);
-    const whole = cut?.last ?? end;
+    const straddling = this.units.find(({ first, last }) => first <= end && last > end);
+    const whole = straddling?.last ?? end;
     this.units = this.units.filter(({ last }) => last > whole);
     return whole - start + 1;
   }

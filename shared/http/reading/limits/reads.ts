@@ -73,7 +73,7 @@ export class Read {
   private ticket: number;
   /** Steps that have used the ticket. */
   private steps = 0;
-  private places = 0;
+  private slots = 0;
   /** Oldest first: the chunk that is being sent, and the one that was read ahead. */
   private readonly charges: Charge[] = [];
   /** Ends the present wait with a rejection. Null unless the read waits. */
@@ -87,7 +87,7 @@ export class Read {
     onClose(response, () => {
       this.cancel?.();
       this.release();
-      reads.concurrency.give(this.places);
+      reads.concurrency.give(this.slots);
     });
   }
 
@@ -110,11 +110,11 @@ export class Read {
   admit(count = 1): void {
     const { held, concurrency, limits } = this.reads;
     this.checkWanted();
-    if (this.places > 0) return;
+    if (this.slots > 0) return;
     if (held.bytes >= limits.readBytesMax)
       throw new ProblemError(overloaded(`${held.bytes} bytes wait for slow readers`));
     concurrency.take(count);
-    this.places = count;
+    this.slots = count;
   }
 
   /**
@@ -192,12 +192,12 @@ export class Read {
     return result;
   }
 
-  private async reserve(room: Charge): Promise<void> {
+  private async reserve(reservation: Charge): Promise<void> {
     const { held } = this.reads;
-    if (held.fits(room, this.hasCaughtUp)) return this.keep(room);
+    if (held.fits(reservation, this.hasCaughtUp)) return this.keep(reservation);
     await this.wait<void>((wake) =>
       held.enqueue(() => {
-        this.keep(room);
+        this.keep(reservation);
         wake();
       }),
     );

@@ -52,11 +52,11 @@ export async function damagedRangesIn(bytes: Buffer, start: ScanPosition, end: F
   const endsFile = longest.end.offset === end.offset && chains.every((each) => each.end.index <= longest.end.index);
   const isOpen = !Number.isFinite(end.index) || endsFile;
   const whole = chains.find((each) => each.end.offset === end.offset && each.end.running === running);
-  const cut = whole !== undefined || isOpen ? null : bestBefore(chains, end);
-  let chain = whole ?? cut ?? longest;
+  const partial = whole !== undefined || isOpen ? null : bestBefore(chains, end);
+  let chain = whole ?? partial ?? longest;
   const ranges: DamagedRange[] = [];
-  if (running !== undefined && cut !== null && cut.end.index < end.index)
-    ranges.push({ before: cut.end, after: { ...end, running }, header: null });
+  if (running !== undefined && partial !== null && partial.end.index < end.index)
+    ranges.push({ before: partial.end, after: { ...end, running }, header: null });
   for (; chain.previous !== null && chain.header !== null; chain = chain.previous) {
     const [before, header] = [chain.previous.end, chain.header];
     ranges.push({ before, after: endOf(bytes.subarray(before.offset - start.offset), before, header), header });

@@ -7,8 +7,8 @@ const ROOT = join(__dirname, '../../../..');
 const TABLE = join('shared/http/problem-kinds.ts');
 
 const sources = ['services', 'shared']
-  .flatMap((room) =>
-    readdirSync(join(ROOT, room), { recursive: true, encoding: 'utf8' }).map((path) => join(room, path)),
+  .flatMap((folder) =>
+    readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((path) => join(folder, path)),
   )
   .filter((path) => path.endsWith('.ts') && path !== TABLE)
   .map((path) => ({ path, text: readFileSync(join(ROOT, path), 'utf8') }));

@@ -198,9 +198,9 @@ test.each(Object.entries(estrangements))(
           expect(endReign).toBe(reignIn(our, endEpoch));
           expect(endIndex).toBeGreaterThanOrEqual(start.length);
           // The follower's half: each answer cuts something, and never what both have.
-          const cutTo = outlineOf(their.slice(0, at)).truncationIndexFor(parting);
-          expect(cutTo).toBeLessThan(at);
-          expect(cutTo).toBeGreaterThanOrEqual(Math.min(start.length, at));
+          const keptIndex = outlineOf(their.slice(0, at)).truncationIndexFor(parting);
+          expect(keptIndex).toBeLessThan(at);
+          expect(keptIndex).toBeGreaterThanOrEqual(Math.min(start.length, at));
         }
       }),
     );

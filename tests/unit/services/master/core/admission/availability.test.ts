@@ -119,8 +119,8 @@ test.each([
   ['begins a log and enough are there: what it waits for', true, ENOUGH, 'recovering'],
   ['looks for votes in a log and too few are there: what it waits for', false, TOO_FEW, 'recovering'],
 ])('one that %s', (_, isBootstrapping, quorum, problem) => {
-  const standing = { ...OPEN, phaseName: 'recovering' as const, isBootstrapping: () => isBootstrapping, quorum };
-  expect(refusalOf({ ...standing, situation: () => ({ quorum, missing: MISSING }) }, 0)?.problem).toBe(problem);
+  const facts = { ...OPEN, phaseName: 'recovering' as const, isBootstrapping: () => isBootstrapping, quorum };
+  expect(refusalOf({ ...facts, situation: () => ({ quorum, missing: MISSING }) }, 0)?.problem).toBe(problem);
 });
 
 test.each([

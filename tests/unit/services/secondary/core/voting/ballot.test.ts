@@ -63,7 +63,7 @@ function voteRequest({ epoch = 9, log = 'r1', lastLog = log, ...end }: VoteReque
 const BLANK_VOTE_REQUEST = { log: null, lastIndex: 0, lastEpoch: 0, lastReign: '' } as const;
 
 /** What is made durable when the claim is promised. */
-function promiseTo(ballot: Ballot, asked: MessageOf<'claim'>): HardState {
+function adoptEpochOf(ballot: Ballot, asked: MessageOf<'claim'>): HardState {
   const out: SecondaryEffect[] = [];
   ballot.adoptEpochOfCandidate({ message: asked, replyTo: 'q' }, out);
   const [effect] = out;
@@ -72,7 +72,7 @@ function promiseTo(ballot: Ballot, asked: MessageOf<'claim'>): HardState {
 }
 
 function grants(ballot: Ballot, asked: MessageOf<'claim'>): boolean {
-  promiseTo(ballot, asked);
+  adoptEpochOf(ballot, asked);
   return ballot.grants(asked);
 }
 
@@ -204,24 +204,24 @@ describe('a claim gets the vote', () => {
 describe('what is promised to a claim', () => {
   test('is its epoch, the vote, the log and how far it is committed', () => {
     const expected = { epoch: 9, reign: 'r9', votedFor: 'master/M', log: 'r1', identity: 'r1', commit: 2 };
-    expect(promiseTo(ballotOf({ epochs: [1, 2], commit: 2 }), voteRequest())).toEqual(expected);
+    expect(adoptEpochOf(ballotOf({ epochs: [1, 2], commit: 2 }), voteRequest())).toEqual(expected);
   });
 
   test('teaches a blank node nothing of which log it belongs to', () => {
     const ballot = ballotOf();
-    expect(promiseTo(ballot, voteRequest())).toMatchObject({ epoch: 9, log: 'r1', identity: null });
+    expect(adoptEpochOf(ballot, voteRequest())).toMatchObject({ epoch: 9, log: 'r1', identity: null });
     expect(ballot.identity).toBeNull();
     expect(ballot.accepts({ log: 'r5' })).toBe(true);
   });
 
   test('of a later branch makes this node one of it', () => {
     const ballot = ballotOf({ epochs: [1, 2] });
-    expect(promiseTo(ballot, voteRequest({ log: 'r1/r7' }))).toMatchObject({ log: 'r1/r7', identity: 'r1/r7' });
+    expect(adoptEpochOf(ballot, voteRequest({ log: 'r1/r7' }))).toMatchObject({ log: 'r1/r7', identity: 'r1/r7' });
     expect(ballot.accepts({ log: 'r1' })).toBe(false);
   });
 
   test('of one who looks for a log is promised in the own one', () => {
-    const hardState = promiseTo(ballotOf({ epochs: [1, 2] }), voteRequest(BLANK_VOTE_REQUEST));
+    const hardState = adoptEpochOf(ballotOf({ epochs: [1, 2] }), voteRequest(BLANK_VOTE_REQUEST));
     expect(hardState).toMatchObject({ epoch: 9, votedFor: null, log: 'r1', identity: 'r1' });
   });
 });
@@ -229,9 +229,9 @@ describe('what is promised to a claim', () => {
 describe('a promise', () => {
   test('is nothing to go by before it is durable, and a higher one replaces it', () => {
     const ballot = ballotOf();
-    const first = promiseTo(ballot, voteRequest({ epoch: 9 }));
+    const first = adoptEpochOf(ballot, voteRequest({ epoch: 9 }));
     expect(ballot.isDurable).toBe(false);
-    const second = promiseTo(ballot, voteRequest({ epoch: 10 }));
+    const second = adoptEpochOf(ballot, voteRequest({ epoch: 10 }));
     expect(ballot.recordSaved(first)).toBe(false);
     expect(ballot.isDurable).toBe(false);
     expect(ballot.recordSaved(second)).toBe(true);
@@ -270,7 +270,7 @@ describe('a promise', () => {
 describe('when who was promised to is elected', () => {
   test('a blank node belongs to its log from then on, once that is durable, and keeps its vote', () => {
     const ballot = ballotOf();
-    const before = promiseTo(ballot, voteRequest());
+    const before = adoptEpochOf(ballot, voteRequest());
     ballot.recordSaved(before);
     const out: SecondaryEffect[] = [];
     expect(ballot.learnIdentity(sender(9, 'r1'), out)).toBe(true);
@@ -311,7 +311,7 @@ test('the commit index is saved when it has risen, and nothing else is on its wa
   expect(saved()).toEqual([2]);
   expect(saved()).toEqual([]);
   log.durableCommitIndex = 3;
-  const hardState = promiseTo(ballot, voteRequest());
+  const hardState = adoptEpochOf(ballot, voteRequest());
   expect(hardState.commit).toBe(3);
   expect(saved()).toEqual([]);
   log.durableCommitIndex = 4;
@@ -329,7 +329,7 @@ describe('the answer to a claim', () => {
 
   test('says whether it has the vote, what this node belongs to, what it holds and how, and who has a vote', () => {
     const ballot = ballotOf({ epochs: [1, 2], inMemory: true });
-    promiseTo(ballot, voteRequest());
+    adoptEpochOf(ballot, voteRequest());
     const end = { lastIndex: 3, lastEpoch: 2, lastReign: 'r2', lastLog: 'r1', lastSeq: 0 };
     const told = { granted: true, claimed: 9, ...end, storeKind: 'memory', voters: VOTERS };
     const message = { type: 'vote', epoch: 9, reign: 'r9', log: 'r1', ...SELF, ...told };
@@ -338,7 +338,7 @@ describe('the answer to a claim', () => {
 
   test('of a blank node says so, even in the epoch of a claimant that has a log', () => {
     const ballot = ballotOf();
-    promiseTo(ballot, voteRequest());
+    adoptEpochOf(ballot, voteRequest());
     const empty = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0, voters: [] };
     const message = { epoch: 9, reign: 'r9', log: null, granted: true, storeKind: 'disk', ...empty };
     expect(voteOf(ballot, voteRequest())).toMatchObject({ message });
