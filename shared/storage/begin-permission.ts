@@ -30,6 +30,7 @@ export async function hasBeginPermission({ fileSystem, directory }: StoreLocatio
  * (`full`, `failed`).
  */
 export function createBeginPermission({ fileSystem, directory }: StoreLocation): Promise<void> {
+  // The stored key for "may bootstrap" is `mayBegin`.
   return replaceSmallFile(fileSystem, { directory, name: BEGIN }, { mayBegin: 'one log' });
 }
 

@@ -71,6 +71,7 @@ export interface Inspection {
   readonly storeId: string | null;
   /** The node id that the log's lists or epochs have for this store; null when they have none. */
   readonly node: string | null;
+  /** The hard state. `rlog inspect --json` prints it under this key. */
   readonly promised: Omit<HardState, 'identity'> | null;
   readonly format: LogFormat;
   readonly records: number;
@@ -86,7 +87,7 @@ export interface Inspection {
   /** Seqs of the atomic append inside which the log ends; null: it ends between units. */
   readonly incompleteUnit: { readonly first: number; readonly last: number } | null;
   readonly epochs: readonly EpochInspection[];
-  /** The newest list of voters and members; null when the log has none. */
+  /** The newest configuration, or null if the log has none. `rlog inspect --json` prints it under this key. */
   readonly list: ConfigurationInspection | null;
   /** The commit index that the store knows, and the seq of the last entry up to it. */
   readonly commit: { readonly index: number; readonly seq: number };

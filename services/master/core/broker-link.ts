@@ -16,8 +16,8 @@ export interface LockOwner {
   readonly httpUrl: string;
   /** The log in which it reigns; null: its messages do not name one. */
   readonly log: Identity | null;
-  /** Any node of that log may lead. Left out: one of its masters leads. */
-  readonly equal?: true | undefined;
+  /** True if any node of that log may lead. Otherwise only its masters may. */
+  readonly isAllPromotable?: true | undefined;
 }
 
 /** The link of one master to the broker. */

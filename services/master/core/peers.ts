@@ -138,11 +138,11 @@ function fromLeader(raft: Raft, message: MessageOf<'announce'>, step: Step): voi
 }
 
 function recordLockOwner({ state }: Raft, message: MessageOf<'announce'>, step: Step): void {
-  const { node, httpUrl, log, equal } = message;
+  const { node, httpUrl, log, equal: isAllPromotable } = message;
   const { broker, hardState, settings } = state;
-  if (equal && broker.owner?.equal !== true && settings.promotable !== true)
+  if (isAllPromotable && broker.owner?.isAllPromotable !== true && settings.promotable !== true)
     step.out.push(trace('error', 'standby.useless', { peer: node }));
-  broker.recordOwner({ node, httpUrl, log, ...(equal && { equal }) });
+  broker.recordOwner({ node, httpUrl, log, ...(isAllPromotable && { isAllPromotable }) });
   if (log === null || log !== state.log.outline.identity || log !== hardState.identity) return;
   // A standby does not replicate, but may hold entries from its time as the leader.
   hardState.learnTrim(message, step);

@@ -160,7 +160,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
 
   /** Is this a standby beside nodes of which any may lead? It would be one node more, so it never leads. */
   get isUseless(): boolean {
-    return this.otherLeader?.equal === true && this.state.settings.promotable !== true;
+    return this.otherLeader?.isAllPromotable === true && this.state.settings.promotable !== true;
   }
 
   /** Epoch in which an operator last forced a configuration; null: never in this log. */

@@ -17,7 +17,10 @@ export interface Unrepaired {
   /** The node's last entry if the record is abandoned, and its last one now. */
   readonly keptSeq: number;
   readonly lastSeq: number;
-  /** Releases up to 0.6.0 do not report it. */
+  /**
+   * What a truncation at the hole would leave and undo. The key has this name in the wire message `fetch`.
+   * Releases up to 0.6.0 do not report it.
+   */
   readonly cut?: RepairTruncation | undefined;
   /** A trim before this seq would end all holes of the node. Left out: none is known to. */
   readonly trimBefore?: number;

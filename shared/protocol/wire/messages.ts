@@ -63,7 +63,7 @@ const knowsStreams = z.literal(true).optional();
 const first = position.optional();
 /** The entries between this seq and `first` were bookkeeping. Left out: none are known to be. */
 const lastInput = position.optional();
-/** What a force would cut off beside entries (log/repair-truncation.ts). Left out: a release up to 0.6.0. */
+/** What a force would truncate besides entries (log/repair-truncation.ts). Releases up to 0.6.0 omit it. */
 const cut = z.object({ canRun: z.boolean(), undone: z.array(z.string().max(255)) }).optional();
 
 /**
@@ -204,7 +204,7 @@ export const wireSchemas = {
     learners: z.array(voter).max(1024).optional(),
     /** The master ends its reign now, and this node is to lead next (Raft thesis §3.10: TimeoutNow). */
     successor: node.optional(),
-    /** Any node of this log may lead, so a master beside them never does. Left out: one of its masters leads. */
+    /** All nodes of this log are promotable, so a master beside them never leads. Otherwise it is absent. */
     equal: z.literal(true).optional(),
     /**
      * A linearizable read waits: whoever follows this reign answers at once, with an ack that has
@@ -239,7 +239,7 @@ export const wireSchemas = {
     node,
     store,
     granted: z.boolean(),
-    /** The epoch of the claim. */
+    /** The epoch of the vote request. */
     claimed: position,
     ...end,
     storeKind,

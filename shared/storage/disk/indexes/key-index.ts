@@ -56,7 +56,10 @@ export interface KeyIndexOptions {
 export interface SavedPostings {
   /** As `KeyIndex.completeTo`: an index whose runs end before it lacks places. */
   readonly completeTo: number;
-  /** In log order, as base64. A checkpoint of version 2 has a list instead. */
+  /**
+   * The postings in log order, as base64. A checkpoint of version 2 has a list instead. The key has this name
+   * in checkpoint.json.
+   */
   readonly places: string | readonly (readonly [key: string, index: number, value: number])[];
 }
 
