@@ -312,7 +312,7 @@ export class Simulation {
   private *loseHost(): Course {
     const { world, clients, nemesis, checker } = this;
     const holder = this.holder();
-    if (holder === null) throw new Violation('L1', 'no master reigns in a calm cluster');
+    if (holder === null) throw new Violation('L1', 'no master leads in a calm cluster');
     const kill = (node: string): void => nemesis.kill(node);
     const random = nemesis.random.split('availability');
     yield* new Availability({ world, clients, random, kill, leaderships: () => checker.leaderships }).check(holder);
@@ -349,7 +349,7 @@ export class Simulation {
   private *pauseBusyMaster(): Course {
     const { world, checker, profile } = this;
     const [holder, { leaderships }] = [this.holder(), checker];
-    if (holder === null) throw new Violation('L1', 'no master reigns in a calm cluster');
+    if (holder === null) throw new Violation('L1', 'no master leads in a calm cluster');
     holder.dispatch({ type: 'busy', isBusy: true });
     holder.freeze();
     yield world.now + BUSY_PAUSE_MS;
@@ -428,7 +428,7 @@ export class Simulation {
   private holder(): MasterProcess | null {
     for (const node of this.profile.masters) {
       const process = this.world.masterOf(node);
-      if (process?.isUp === true && process.machine.view.phaseName === 'reigning' && this.world.broker.holder === node)
+      if (process?.isUp === true && process.machine.view.phaseName === 'leader' && this.world.broker.holder === node)
         return process;
     }
     return null;
@@ -436,7 +436,7 @@ export class Simulation {
 
   private judge(): void {
     const holder = this.holder();
-    if (holder === null) throw new Violation('L1', 'no master reigns in the end');
+    if (holder === null) throw new Violation('L1', 'no master leads in the end');
     const log = holder.disk.durableRecords;
     this.checker.checkComplete(holder, log);
     for (const node of this.members) this.checkEqual(node, log);

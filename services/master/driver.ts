@@ -177,7 +177,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     const { broker, requests, pending } = this.parts;
     switch (effect.do) {
       case 'store':
-      case 'savePromise':
+      case 'saveHardState':
       case 'truncate':
       case 'drop':
       case 'takeSnapshot':

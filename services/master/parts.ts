@@ -172,7 +172,7 @@ function besideParts({ settings, logger, fail }: Context) {
 function createReader(view: MasterView, { store, restart }: Context): StoreReader {
   const position = () => {
     const { firstVisible: first, lastInput, head, commit, epoch, outline, phaseName } = view;
-    const logHead = phaseName === 'reigning' ? head : null;
+    const logHead = phaseName === 'leader' ? head : null;
     return { first, lastInput, head, commit, epoch: epoch.epoch, log: outline.identity, logHead };
   };
   const foreign = () => {
@@ -180,7 +180,7 @@ function createReader(view: MasterView, { store, restart }: Context): StoreReade
     return log === null || view.anotherLog(performance.now()) === null ? null : { log, lastSeq };
   };
   const staleness = (): Staleness | null => {
-    if (view.phaseName !== 'reigning') return 'no-master';
+    if (view.phaseName !== 'leader') return 'no-master';
     return view.quorum.ok && !view.isCutOff && !view.isUnheard ? null : 'no-quorum';
   };
   return new StoreReader(store, view.outline, position, restart, foreign, staleness);
@@ -200,7 +200,7 @@ function createQueueWatch(view: MasterView, { settings, logger }: Context): Queu
     otherQueues: () => [topology.repliesQueue, ...view.members.map((node) => topology.controlQueue(node))],
     appendQueues: settings.appendQueue ? topology : null,
     queueBytesMax: settings.queueBytesMax,
-    members: () => (view.phaseName === 'reigning' ? view.members : []),
+    members: () => (view.phaseName === 'leader' ? view.members : []),
     isBehind: (node) => view.ackedBy(node) < view.head,
     logger,
     now: () => performance.now(),

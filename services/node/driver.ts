@@ -44,7 +44,7 @@ const BACKUP_WAIT_MS = 10 * 60_000;
 /** Effects that both machines have. */
 export type SharedEffect =
   | LogEffect
-  | { readonly do: 'savePromise'; readonly hardState: HardState }
+  | { readonly do: 'saveHardState'; readonly hardState: HardState }
   | { readonly do: 'renewStore' }
   | { readonly do: 'halt'; readonly why: string };
 
@@ -58,7 +58,7 @@ export type SharedEvent =
       readonly what: string;
       readonly random: number;
     }
-  | { readonly type: 'promiseSaved'; readonly hardState: HardState }
+  | { readonly type: 'hardStateSaved'; readonly hardState: HardState }
   | Dropped
   | { readonly type: 'snapshotTaken'; readonly outline: OutlineView };
 
@@ -117,7 +117,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       perform: (effect) => this.perform(effect),
       fail,
     });
-    const saved = (hardState: HardState) => this.dispatch({ type: 'promiseSaved', hardState });
+    const saved = (hardState: HardState) => this.dispatch({ type: 'hardStateSaved', hardState });
     this.hardStates = new HardStateKeeper({ store, logger, fail: (error) => this.handleFailure(error), saved });
     this.snapshots = new SnapshotExchange({
       store,
@@ -190,7 +190,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     switch (effect.do) {
       case 'store':
         return this.store(effect);
-      case 'savePromise':
+      case 'saveHardState':
         return this.hardStates.save(effect.hardState);
       case 'truncate':
         return this.run(store.truncateAfter(effect.index));

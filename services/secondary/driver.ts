@@ -142,7 +142,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     const { broker, reader } = this.parts;
     switch (effect.do) {
       case 'store':
-      case 'savePromise':
+      case 'saveHardState':
       case 'truncate':
       case 'drop':
       case 'takeSnapshot':

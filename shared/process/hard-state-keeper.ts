@@ -40,7 +40,7 @@ export class HardStateKeeper {
     for (let attempt = 1; this.newest !== null; attempt += 1) {
       const hardState = this.newest;
       try {
-        await this.options.store.savePromise(hardState);
+        await this.options.store.saveHardState(hardState);
       } catch (err) {
         // This node is stopping, and no peer was told of a promise that is not durable.
         if (err instanceof StorageError && err.code === 'closed') return;

@@ -184,7 +184,7 @@ export interface LogStore extends StreamLookups {
    * `StorageError`, or with a plain `Error` when the identity is neither the one saved before nor a
    * later branch of it.
    */
-  savePromise(hardState: HardState): Promise<void>;
+  saveHardState(hardState: HardState): Promise<void>;
 
   /**
    * Makes the next open give this store a new id. Resolves when the request is durable.

@@ -159,7 +159,7 @@ export class MemoryLogStore implements LogStore {
     });
   }
 
-  async savePromise(hardState: HardState): Promise<void> {
+  async saveHardState(hardState: HardState): Promise<void> {
     this.checkOpen();
     checkExtends(this.hardState.identity, hardState.identity);
     this.hardState = hardState;

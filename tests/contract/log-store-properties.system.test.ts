@@ -126,7 +126,7 @@ async function follow(steps: readonly Step[], open: () => Promise<LogStore>, can
     } else if (each.do === 'drop') {
       await settle();
       oracle.commit = Math.max(oracle.commit, Math.floor(each.share * oracle.records.length));
-      await store.savePromise({ ...store.hardState, commit: oracle.commit });
+      await store.saveHardState({ ...store.hardState, commit: oracle.commit });
       waits.push(store.dropUpTo(oracle.commit));
       if (each.wait) await settle();
     } else if (each.do === 'read') {

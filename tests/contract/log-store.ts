@@ -298,7 +298,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       await store.append([source.epochRecord(), source.entry(), ...named.map((next) => source.entry(next))]);
       await store.append([source.trimRecord(4, 3)]);
       expect(known()).toEqual([2, 3, 4, 1]);
-      await store.savePromise({ ...NO_HARD_STATE, commit: source.index });
+      await store.saveHardState({ ...NO_HARD_STATE, commit: source.index });
       expect(known()).toEqual([null, 3, 4, 1]);
       await store.append([source.entry({ id: 'id-2', message: 'another' })]);
       expect(known()).toEqual([5, 3, 4, 1]);
@@ -309,7 +309,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
     });
 
     test('a promise is there when it resolves; the last one stays', async () => {
-      const saves = [1, 2, 3].map((epoch) => store.savePromise({ ...NO_HARD_STATE, epoch, reign: `r${epoch}` }));
+      const saves = [1, 2, 3].map((epoch) => store.saveHardState({ ...NO_HARD_STATE, epoch, reign: `r${epoch}` }));
       await Promise.all(saves);
       expect(store.hardState).toEqual({ ...NO_HARD_STATE, epoch: 3, reign: 'r3' });
     });
@@ -317,24 +317,24 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
     test('a promise keeps the log of its epoch, the identity and the commit index', async () => {
       await store.append(source.entries(4));
       const hardState = { ...NO_HARD_STATE, epoch: 2, reign: 'r', log: 'aa/bb', identity: 'aa', commit: 3 };
-      await store.savePromise(hardState);
+      await store.saveHardState(hardState);
       expect(store.hardState).toEqual(hardState);
-      await store.savePromise({ ...hardState, identity: 'aa/bb', commit: 4 });
+      await store.saveHardState({ ...hardState, identity: 'aa/bb', commit: 4 });
       expect(store.hardState).toEqual({ ...hardState, identity: 'aa/bb', commit: 4 });
     });
 
     test('an identity is extended, and never shortened or exchanged', async () => {
-      await store.savePromise({ ...NO_HARD_STATE, identity: 'aa/bb' });
+      await store.saveHardState({ ...NO_HARD_STATE, identity: 'aa/bb' });
       for (const identity of [null, 'aa', 'aa/cc', 'aa/bbb', 'cc']) {
-        const refused = store.savePromise({ ...NO_HARD_STATE, epoch: 1, identity });
+        const refused = store.saveHardState({ ...NO_HARD_STATE, epoch: 1, identity });
         await expect(refused).rejects.toThrow('an identity is only ever extended');
         await expect(refused).rejects.not.toBeInstanceOf(StorageError);
       }
       const extended = { ...NO_HARD_STATE, identity: 'aa/bb/cc' };
-      const overtaken = [store.savePromise(extended), store.savePromise({ ...NO_HARD_STATE, identity: 'aa/bb' })];
+      const overtaken = [store.saveHardState(extended), store.saveHardState({ ...NO_HARD_STATE, identity: 'aa/bb' })];
       expect(await Promise.allSettled(overtaken)).toMatchObject([{ status: 'fulfilled' }, { status: 'rejected' }]);
       expect(store.hardState).toEqual({ ...NO_HARD_STATE, identity: 'aa/bb/cc' });
-      await store.savePromise({ ...NO_HARD_STATE, epoch: 1, identity: 'aa/bb/cc/dd' });
+      await store.saveHardState({ ...NO_HARD_STATE, epoch: 1, identity: 'aa/bb/cc/dd' });
       expect(store.hardState.identity).toBe('aa/bb/cc/dd');
     });
 
@@ -353,7 +353,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       const refused = { code: 'closed', fatal: true };
       await expect(store.append([])).rejects.toMatchObject(refused);
       await expect(store.truncateAfter(0)).rejects.toMatchObject(refused);
-      await expect(store.savePromise(store.hardState)).rejects.toMatchObject(refused);
+      await expect(store.saveHardState(store.hardState)).rejects.toMatchObject(refused);
       await expect(store.renew()).rejects.toMatchObject(refused);
       await expect(store.consumePermission()).rejects.toMatchObject(refused);
       await expect(store.read(1, NO_LIMITS)).rejects.toMatchObject(refused);
@@ -369,7 +369,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       await store.append(records);
       const log = source.reign;
       const hardState = { epoch: 7, reign: 'r', votedFor: 'b/s2', log: `${log}/bb`, identity: log, commit: 5 };
-      await store.savePromise(hardState);
+      await store.saveHardState(hardState);
       const { storeId, checksum } = store;
       store = await reopen(store);
       expect(store).toMatchObject({ storeId, checksum, durableIndex: 6, hardState });
@@ -386,7 +386,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       const log = source.reign;
       store = await reopen(store);
       expect(store.hardState).toEqual({ ...NO_HARD_STATE, identity: log });
-      await store.savePromise({ ...NO_HARD_STATE, identity: `${log}/bb` });
+      await store.saveHardState({ ...NO_HARD_STATE, identity: `${log}/bb` });
       await store.truncateAfter(0);
       store = await reopen(store);
       expect(store.hardState.identity).toBe(`${log}/bb`);
@@ -396,7 +396,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       const records = [source.epochRecord(), ...source.entries(3, (at) => ({ id: `id-${at}` }))];
       await store.append(records);
       const hardState = { ...NO_HARD_STATE, epoch: 7, reign: 'r', votedFor: 'b/s2', identity: source.reign, commit: 4 };
-      await store.savePromise(hardState);
+      await store.saveHardState(hardState);
       await store.renew();
       const { storeId } = store;
       store = await reopen(store);

@@ -72,7 +72,7 @@ class CacheHistory {
     log.push(...source.entries(count, () => ({ message: `${textOf(source.seq + 1)}.` })));
     for (const store of stores) {
       await store.append(log.slice(store.durableIndex));
-      await store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: log.length });
+      await store.saveHardState({ ...NO_HARD_STATE, identity: LOG, commit: log.length });
     }
   }
 

@@ -225,7 +225,7 @@ export class StoreNode {
       }
       if (!savesCommit) return;
       const isExplained = this.excuses.explainedTo >= 0 && this.disk.space === Infinity;
-      await store.savePromise({ ...NO_HARD_STATE, ...SENDER, identity: LOG, commit: log.length });
+      await store.saveHardState({ ...NO_HARD_STATE, ...SENDER, identity: LOG, commit: log.length });
       this.commit = log.length;
       await store.repaired();
       if (isExplained && !this.disk.isCrashed && store.failure === null) this.excuses.explainedTo = this.commit;

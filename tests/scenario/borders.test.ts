@@ -390,7 +390,7 @@ describe('force', () => {
     cluster.runUntil('the standby begins with s3', () => cluster.force('best', 'standby').state === 'ready', 30_000);
     cluster.runUntil(
       'it leads',
-      () => leads(cluster, 'standby') || cluster.masterOf('standby').view.phaseName === 'reigning',
+      () => leads(cluster, 'standby') || cluster.masterOf('standby').view.phaseName === 'leader',
       20_000,
     );
     cluster.runUntil('s3 follows', () => isBranch(cluster.world.diskOf('s3').hardState.identity), 10_000);

@@ -92,7 +92,7 @@ test.each([false, true])(
     const { view } = cluster.masterMachine;
     cluster.runUntil('it is elected', () => view.leadership !== null);
     for (let ms = 0; ms < 100; ms += 1) {
-      if (isFull && view.phaseName === 'reigning') cluster.fullDisks.add('master');
+      if (isFull && view.phaseName === 'leader') cluster.fullDisks.add('master');
       for (const w of [1, 2, 'majority', 'all'] as const) cluster.append('new', w);
       cluster.append('old', 'all', 'old');
       expect(isReady(cluster, 'master')).toBe(false);

@@ -222,7 +222,7 @@ test('a master that was restarted keeps what a member still fetches, and so the 
   cluster.run(2_000);
   cluster.reconnect('master');
   cluster.run(10_000);
-  expect([cluster.masterMachine.view.phaseName, world.diskOf('master').base]).toEqual(['reigning', 0]);
+  expect([cluster.masterMachine.view.phaseName, world.diskOf('master').base]).toEqual(['leader', 0]);
   cluster.runUntil('all nodes have it', () => world.diskOf('master').base > 0);
   expect(cluster.messages('secondary-2')).toEqual(cluster.messages('master'));
 });

@@ -40,7 +40,7 @@ export class Tally {
     for (const { rule } of this.failures) byRule.set(rule, (byRule.get(rule) ?? 0) + 1);
     return [
       `${this.runs} runs in ${seconds.toFixed(1)} s: ${(this.runs / seconds).toFixed(1)} a second, ${Math.round(this.steps / seconds)} steps a second`,
-      `a run: ${per(this.steps)} steps, ${per(this.simulatedMs / 1000)} s simulated, ${per(this.leaderships)} reigns, ${per(this.acknowledged)} acknowledged, ${per(this.refused)} refused, ${per(this.unknown)} unknown, ${per(this.truncations)} entries cut`,
+      `a run: ${per(this.steps)} steps, ${per(this.simulatedMs / 1000)} s simulated, ${per(this.leaderships)} leaderships, ${per(this.acknowledged)} acknowledged, ${per(this.refused)} refused, ${per(this.unknown)} unknown, ${per(this.truncations)} entries truncated`,
       [...this.guarantees].map(([guarantee, count]) => `${count} ${guarantee}`).join(', '),
       `${this.failures.length} failed ${[...byRule].map(([rule, count]) => `${rule}: ${count}`).join(', ')}`,
       ...this.failures.slice(0, 40).map(({ seed, what }) => `  seed ${seed}: ${what}`),

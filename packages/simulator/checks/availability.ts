@@ -74,7 +74,7 @@ export class Availability {
   private load(): void {
     const { world, clients, leaderships } = this.parts;
     const masters = world.options.masters.flatMap((node) => world.masterOf(node) ?? []);
-    const leading = masters.filter(({ isFrozen, machine }) => !isFrozen && machine.view.phaseName === 'reigning');
+    const leading = masters.filter(({ isFrozen, machine }) => !isFrozen && machine.view.phaseName === 'leader');
     const [master] = leading.sort((a, b) => b.machine.view.epoch.epoch - a.machine.view.epoch.epoch);
     if (master === undefined) return;
     clients.appendOnce(master, 'majority', () => {

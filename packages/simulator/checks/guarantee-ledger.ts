@@ -18,17 +18,17 @@
  * A disk that is swapped, or replaced by one of another log or of a former life, counts as a lost
  * one (ledger.ts says which may be lost).
  */
-export type GuaranteeStatus = 'promised' | 'given up' | 'set back';
+export type GuaranteeStatus = 'guaranteed' | 'given up' | 'set back';
 
 export class GuaranteeLedger {
-  status: GuaranteeStatus = 'promised';
+  status: GuaranteeStatus = 'guaranteed';
   /** An operator has forced a list: branches of one log may go on beside each other. */
   isForced = false;
   /** What ended the promise; null: it stands. */
   why: string | null = null;
 
   get isGuaranteed(): boolean {
-    return this.status === 'promised';
+    return this.status === 'guaranteed';
   }
 
   /** Does a rule hold that needs every disk to remember what it has said? */
@@ -38,7 +38,7 @@ export class GuaranteeLedger {
 
   giveUp(why: string): void {
     this.why ??= why;
-    if (this.status === 'promised') this.status = 'given up';
+    if (this.status === 'guaranteed') this.status = 'given up';
   }
 
   force(): void {

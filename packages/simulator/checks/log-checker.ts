@@ -313,7 +313,7 @@ export class LogChecker implements Watcher {
     if (message.type !== 'diverged' || !effects.some((effect) => effect.do === 'truncate')) return;
     const { identity } = this.tracedOf(disk).outline;
     if (!isPrefixOf(identity, message.log))
-      throw new Violation('S8', `${node} cuts its log ${identity} on the word of one that has ${message.log}`);
+      throw new Violation('S8', `${node} truncates its log ${identity} on the word of one that has ${message.log}`);
   }
 
   private checkRemoved({ node }: DiskModel, { control }: LogRecord, outline: OutlineView): void {
@@ -340,7 +340,7 @@ export class LogChecker implements Watcher {
   private checkMaster(process: SimProcess, machine: MasterMachine, effects: readonly MasterEffect[]): void {
     const { node, disk } = process;
     // What a claimant fetches is bounded by a batch.
-    if (machine.view.phaseName === 'reigning' && machine.view.inFlightBytes > this.bounds.inFlightBytes)
+    if (machine.view.phaseName === 'leader' && machine.view.inFlightBytes > this.bounds.inFlightBytes)
       throw new Violation('bounds', `${node} has ${machine.view.inFlightBytes} bytes in flight`);
     if (!this.ledger.remembers) return;
     for (const effect of effects) {

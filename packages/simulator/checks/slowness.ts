@@ -71,7 +71,7 @@ export class Slowness {
     while (open.size > 0) {
       yield world.now + STEP_MS;
       const hasStayed =
-        master.isAlive && master.machine.view.phaseName === 'reigning' && leaderships() === before.leaderships;
+        master.isAlive && master.machine.view.phaseName === 'leader' && leaderships() === before.leaderships;
       if (!hasStayed) throw new Violation('L5', `the master is deposed by ${what}`);
       if (world.now - before.now > this.appendMs(bytes))
         throw new Violation('L6', `not acknowledged within ${this.appendMs(bytes)} ms: ${what}`);

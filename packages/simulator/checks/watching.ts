@@ -6,7 +6,7 @@ export function leadingMaster(nemesis: Nemesis): string | null {
   const { world, profile } = nemesis;
   const isLeader = (node: string): boolean => {
     const process = world.masterOf(node);
-    return process?.isUp === true && process.machine.view.phaseName === 'reigning' && world.broker.holder === node;
+    return process?.isUp === true && process.machine.view.phaseName === 'leader' && world.broker.holder === node;
   };
   return profile.masters.find(isLeader) ?? null;
 }

@@ -352,7 +352,7 @@ export class Clients {
   private someMaster(): MasterProcess | null {
     const up = this.world.options.masters.map((node) => this.world.masterOf(node)).filter((master) => master !== null);
     if (up.length === 0) return null;
-    const leader = up.find(({ machine }) => machine.view.phaseName === 'reigning');
+    const leader = up.find(({ machine }) => machine.view.phaseName === 'leader');
     return leader !== undefined && this.random.chance(0.8) ? leader : this.random.pick(up);
   }
 

@@ -208,7 +208,7 @@ export class DiskModel {
   }
 
   /** One after the other; a newer one replaces one that still waits, also for room. */
-  savePromise(hardState: HardState, done: () => void): void {
+  saveHardState(hardState: HardState, done: () => void): void {
     this.hardStateSaves += 1;
     this.keepSaving(hardState, this.hardStateSaves, done);
   }

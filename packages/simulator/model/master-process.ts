@@ -293,9 +293,11 @@ export class MasterProcess extends SimProcess<MasterHost> {
           );
         return disk.write(effect.records, done, this.machine.view.mayUseReserve);
       }
-      case 'savePromise': {
+      case 'saveHardState': {
         const { hardState } = effect;
-        return disk.savePromise(hardState, () => this.enter(() => this.dispatch({ type: 'promiseSaved', hardState })));
+        return disk.saveHardState(hardState, () =>
+          this.enter(() => this.dispatch({ type: 'hardStateSaved', hardState })),
+        );
       }
       case 'declare':
         return this.tellBroker();

@@ -220,9 +220,11 @@ export class SecondaryProcess extends SimProcess {
     switch (effect.do) {
       case 'store':
         return this.store(effect);
-      case 'savePromise': {
+      case 'saveHardState': {
         const { hardState } = effect;
-        return disk.savePromise(hardState, () => this.enter(() => this.dispatch({ type: 'promiseSaved', hardState })));
+        return disk.saveHardState(hardState, () =>
+          this.enter(() => this.dispatch({ type: 'hardStateSaved', hardState })),
+        );
       }
       case 'probeDisk':
         return disk.probe(effect.bytes, () => this.enter(() => this.dispatch({ type: 'diskProbed' })));

@@ -272,14 +272,14 @@ export class Nemesis {
   /** Whoever takes itself for the reigning master. */
   private leadingMaster(): MasterProcess | null {
     const processes = this.profile.masters.map((master) => this.world.masterOf(master));
-    return processes.find((process) => process?.machine.view.phaseName === 'reigning') ?? null;
+    return processes.find((process) => process?.machine.view.phaseName === 'leader') ?? null;
   }
 
   private remove(node: string): void {
     const { world, profile } = this;
     for (const master of profile.masters) {
       const process = world.masterOf(master);
-      if (process?.machine.view.phaseName !== 'reigning' || !process.machine.view.members.includes(node)) continue;
+      if (process?.machine.view.phaseName !== 'leader' || !process.machine.view.members.includes(node)) continue;
       this.note('remove', node);
       process.enter(() => process.dispatch({ type: 'remove', request: world.nextRequest(), node }));
     }

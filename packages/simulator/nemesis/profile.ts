@@ -380,7 +380,7 @@ function describeWild({ actions, isBeyond, late, guests }: Wild): string {
   const starts = [...late].map(
     ([node, ms]) => `${node} ${ms === Number.POSITIVE_INFINITY ? 'in the end' : `at ${ms}`}`,
   );
-  return `wild${isBeyond ? ', beyond what is promised' : ''}: ${actions.join(', ')}; late: ${starts.join(', ')}; guests: ${guests.join(', ')}`;
+  return `wild${isBeyond ? ', beyond what is guaranteed' : ''}: ${actions.join(', ')}; late: ${starts.join(', ')}; guests: ${guests.join(', ')}`;
 }
 
 /**

@@ -129,7 +129,7 @@ export type MasterEvent =
   /** `checksum`: running CRC-32 of the store at the end of the group. */
   | { readonly type: 'stored'; readonly generation: number; readonly checksum: number }
   | { readonly type: 'storeFailed'; readonly generation: number; readonly fatal: boolean; readonly what: string }
-  | { readonly type: 'promiseSaved'; readonly hardState: HardState }
+  | { readonly type: 'hardStateSaved'; readonly hardState: HardState }
   | Dropped
   /** A snapshot is here and intact. `outline`: of the records that it stands for. */
   | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }
@@ -280,7 +280,7 @@ export interface Read {
 export type MasterEffect =
   | LogEffect
   | FetchEffect
-  | { readonly do: 'savePromise'; readonly hardState: HardState }
+  | { readonly do: 'saveHardState'; readonly hardState: HardState }
   /** A log has begun: declare the entries exchange and the members' queues. */
   | { readonly do: 'declare' }
   | { readonly do: 'publish'; readonly publish: Publish; readonly header: BatchHeader }

@@ -6,7 +6,7 @@ import type { ReplicaLog } from '#protocol/log/replica-log';
 import type { MessageOf } from '#protocol/wire/messages';
 import type { Step } from './events';
 
-/** Raft's HardState. A change is durable once `promiseSaved` reports it. */
+/** Raft's HardState. A change is durable once `hardStateSaved` reports it. */
 export class HardStateTracker {
   /** @param logId the log that the settings name; null: any */
   constructor(
@@ -28,7 +28,7 @@ export class HardStateTracker {
     // Its own trims too: the repair of a damaged store may lose their records.
     if (outline.identity === identity) trimPoint.learn(identity, first, outline.lastInputBelow(first));
     this.current = { epoch, reign, votedFor, log: identity, identity, commit, ...trimPoint.toSave };
-    out.push({ do: 'savePromise', hardState: this.current });
+    out.push({ do: 'saveHardState', hardState: this.current });
   }
 
   saveCommit(step: Step): void {

@@ -111,7 +111,7 @@ export class MasterMachine {
         return this.stored(event, step);
       case 'storeFailed':
         return this.storeFailed(event, step);
-      case 'promiseSaved':
+      case 'hardStateSaved':
         return this.hardStateSaved(event, step);
       case 'dropped':
         return state.log.recordDropped(event);
@@ -202,7 +202,7 @@ export class MasterMachine {
   }
 
   /** Trims take effect once the hard state covers them. */
-  private hardStateSaved(event: EventOf<'promiseSaved'>, step: Step): void {
+  private hardStateSaved(event: EventOf<'hardStateSaved'>, step: Step): void {
     const { log } = this.state;
     const { firstSeq } = log;
     log.recordCommitSaved(event.hardState.commit, step.out);
@@ -276,7 +276,7 @@ export class MasterMachine {
   }
 
   private traceReadOnly(step: Step): void {
-    if (this.view.phaseName !== 'reigning') return;
+    if (this.view.phaseName !== 'leader') return;
     const { required, alive, ok } = this.view.commitQuorum;
     if (this.readOnly === !ok) return;
     this.readOnly = !ok;

@@ -25,7 +25,7 @@ import type { SizeLimit } from './size-limit';
  * These values are released, and are not the phases of raft.ts. `standby` is reported in any phase that
  * needs the lock and lacks it, even by a `Leader`. The phase `Standby` otherwise reports `recovering`.
  */
-type PhaseName = 'standby' | 'recovering' | 'reigning';
+type PhaseName = 'standby' | 'recovering' | 'leader';
 
 /** A read-only view of one master. */
 export class MasterView extends ElectionView implements AvailabilityFacts {
@@ -115,7 +115,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
 
   get phaseName(): PhaseName {
     if (this.raft.isLockedOut) return 'standby';
-    return this.leadership?.open === true ? 'reigning' : 'recovering';
+    return this.leadership?.open === true ? 'leader' : 'recovering';
   }
 
   /** The entries that the broker would not take. */
@@ -190,7 +190,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   /** The members that have not confirmed the purge which an operator ordered last. */
   get unpurged(): readonly string[] {
     const { log, membership } = this.state;
-    if (this.phaseName !== 'reigning') return [];
+    if (this.phaseName !== 'leader') return [];
     return this.members.filter((node) => membership.table.purgedSeqOf(node) < log.recordedPurgeSeq);
   }
 
@@ -238,7 +238,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
    */
   get isAuthoritative(): boolean {
     const isBacked = this.state.settings.promotable !== true || (this.quorum.ok && !this.isUnheard);
-    return this.phaseName === 'reigning' && this.raft.canSend && isBacked;
+    return this.phaseName === 'leader' && this.raft.canSend && isBacked;
   }
 
   /** Are there entries that a failover could lose, and enough voters to commit them now? */
@@ -271,7 +271,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
 
   /** The resolved write concern if it exceeds the number of nodes; null: it can be met. */
   unsatisfiable(writeConcern: WriteConcern): { readonly w: number; readonly nodes: number } | null {
-    if (this.phaseName !== 'reigning') return null;
+    if (this.phaseName !== 'leader') return null;
     const nodes = nodeCount(this.members.length + this.state.membership.unlistedCount);
     const w = requiredAcks(writeConcern, nodes);
     return w > nodes ? { w, nodes } : null;
@@ -288,7 +288,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
 
   /** The voters, without those whose promotion this master has yet to commit. */
   get committedVoters(): readonly string[] {
-    if (this.phaseName !== 'reigning') return this.voters;
+    if (this.phaseName !== 'leader') return this.voters;
     return this.outline.committedVoters(this.commitIndex).map(({ node }) => node);
   }
 
@@ -335,7 +335,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   whatIf(now: number, lost: readonly string[], standbys: readonly string[] = []): WhatIf | Refused {
     const { head, commit, phaseName } = this;
     const canReadmit = this.raft.leader?.canReadmit === true;
-    const refusal = phaseName === 'reigning' ? null : this.refusal(now);
+    const refusal = phaseName === 'leader' ? null : this.refusal(now);
     return refusal ?? this.state.membership.whatIf(lost, { head, commit, standbys, canReadmit });
   }
 
@@ -355,7 +355,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
    */
   worksAlone(now: number): boolean {
     const { force } = this.state;
-    const canCommit = this.phaseName === 'reigning' && this.quorum.ok && this.hasVoters;
+    const canCommit = this.phaseName === 'leader' && this.quorum.ok && this.hasVoters;
     return canCommit || force.keepsLock(now);
   }
 

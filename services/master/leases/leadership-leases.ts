@@ -18,7 +18,7 @@ export class LeadershipLeases {
 
   /** Call it whenever a reign may have opened or ended. */
   follow(): void {
-    const leadership = this.view.phaseName === 'reigning' ? this.view.leadership : null;
+    const leadership = this.view.phaseName === 'leader' ? this.view.leadership : null;
     if (leadership !== this.leadership) this.table = leadership === null ? null : new LeaseTable(performance.now());
     this.leadership = leadership;
   }

@@ -70,7 +70,7 @@ export function masterReadings(parts: MasterParts): RoleReadings {
     ],
     rlog_epoch: view.epoch.epoch,
     rlog_master_changes_total: view.masterChanges,
-    rlog_is_master: Number(phaseName === 'reigning'),
+    rlog_is_master: Number(phaseName === 'leader'),
     rlog_hears_master: null,
     rlog_elections_total: [
       { labels: { outcome: 'won' }, value: elections.won },

@@ -55,10 +55,10 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     identity,
     young,
   } = view;
-  const phase = view.isBootstrapping(now) && !quorum.ok ? 'reigning' : view.phaseName;
+  const phase = view.isBootstrapping(now) && !quorum.ok ? 'leader' : view.phaseName;
   const refusal = view.refusal(now);
   const readOnly = refusal !== null || shortage !== null;
-  const unsurvivable = view.phaseName === 'reigning' && settings.quorumAppend ? unsurvivableLosses(view) : null;
+  const unsurvivable = view.phaseName === 'leader' && settings.quorumAppend ? unsurvivableLosses(view) : null;
   const foreign = view.foreign(now);
   const { fullNodes: full, unpurged } = view;
   const { format } = view.outline;
@@ -181,7 +181,7 @@ function shownForeign({ id, log, lastSeq }: ReturnType<MasterView['foreign']>[nu
 }
 
 function statusOf(phase: MasterView['phaseName'], readOnly: boolean, isWell: boolean): MasterHealth['status'] {
-  if (phase !== 'reigning') return phase;
+  if (phase !== 'leader') return phase;
   if (readOnly) return 'read-only';
   return isWell ? 'ok' : 'degraded';
 }

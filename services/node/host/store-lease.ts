@@ -24,7 +24,7 @@ type Operation = {
  */
 const OPERATIONS: Readonly<Record<Exclude<Operation, 'close'>, 'read' | 'write' | 'drop' | 'replace'>> = {
   append: 'write',
-  savePromise: 'write',
+  saveHardState: 'write',
   consumePermission: 'write',
   truncateAfter: 'write',
   pruneSetAside: 'write',
@@ -89,7 +89,7 @@ export class StoreLease {
     const work = Reflect.apply(this.lent[name], this.lent, args) as Promise<unknown>;
     const kind = OPERATIONS[name];
     if (kind === 'read') return work;
-    if (name === 'savePromise' && isSameVote(args[0] as HardState, this.lent.hardState)) {
+    if (name === 'saveHardState' && isSameVote(args[0] as HardState, this.lent.hardState)) {
       this.commitSave = work.catch(() => undefined);
       return work;
     }

@@ -48,7 +48,7 @@ export type SecondaryEvent =
       readonly what: string;
       readonly random: number;
     }
-  | { readonly type: 'promiseSaved'; readonly hardState: HardState }
+  | { readonly type: 'hardStateSaved'; readonly hardState: HardState }
   /** The write of `probeDisk` has ended, successfully or not. */
   | { readonly type: 'diskProbed' }
   | Dropped
@@ -65,8 +65,8 @@ export type SecondaryEvent =
 export type SecondaryEffect =
   | LogEffect
   | FetchEffect
-  /** Make the promise durable, then report `promiseSaved`. */
-  | { readonly do: 'savePromise'; readonly hardState: HardState }
+  /** Make the promise durable, then report `hardStateSaved`. */
+  | { readonly do: 'saveHardState'; readonly hardState: HardState }
   /** Write and sync so many bytes beside the log, then report `diskProbed`. */
   | { readonly do: 'probeDisk'; readonly bytes: number }
   /** Acknowledge the delivery to the broker. */

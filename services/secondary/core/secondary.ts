@@ -118,8 +118,8 @@ export class SecondaryMachine {
         return integrity.recordOurs(now, event, out);
       case 'storeFailed':
         return this.replication.storeFailed(now, event, out);
-      case 'promiseSaved':
-        return this.promiseSaved(now, event.hardState, out);
+      case 'hardStateSaved':
+        return this.hardStateSaved(now, event.hardState, out);
       case 'diskProbed':
         return this.parts.disks.recordProbed(now);
       case 'dropped':
@@ -312,7 +312,7 @@ export class SecondaryMachine {
     this.parts.master.forget();
   }
 
-  private promiseSaved(now: number, hardState: HardState, out: SecondaryEffect[]): void {
+  private hardStateSaved(now: number, hardState: HardState, out: SecondaryEffect[]): void {
     const { ballot, log } = this.parts;
     log.recordCommitSaved(hardState.commit, out);
     if (log.trimPoint.recordSaved(hardState)) this.proceed(out);

@@ -227,7 +227,7 @@ async function fill(
     const { identity, lastIndex, lastSeq: last } = opened;
     if (identity === null) throw new RestoreRefused('the backups hold no record');
     const hardState = filling.hardState(identity);
-    await store.savePromise(hardState);
+    await store.saveHardState(hardState);
     const { first: expired = 1, lastInput } = backups.at(-1)?.header ?? {};
     // No list can select the trimmed entries that a backup still carries, so an erasure undoes no trim.
     const hidden = Math.min(Math.max(expired, point.newestFirst, opened.firstSeqAt(lastIndex)), last + 1);
@@ -236,7 +236,7 @@ async function fill(
     const trimmed = trimmedRange({ first: kept, lastInput: lastInputIn({ first: expired, lastInput }, kept) });
     // No record says that retention ended with bookkeeping, so the trim point has to.
     if (trimmed.lastInput !== undefined)
-      await store.savePromise({ ...hardState, trimmed: { log: identity, ...trimmed } });
+      await store.saveHardState({ ...hardState, trimmed: { log: identity, ...trimmed } });
     return {
       log: logIdOf(identity),
       logName,

@@ -263,7 +263,7 @@ export class DiskLogStore implements LogStore {
     return this.appending.append(records, mayUseReserve);
   }
 
-  async savePromise(hardState: HardState): Promise<void> {
+  async saveHardState(hardState: HardState): Promise<void> {
     const check = () => checkExtends(this.hardState.identity, hardState.identity);
     const isEssential = () => !differsInEntriesOnly(this.hardState, hardState, this.outline);
     const save = async (files: StoreFiles): Promise<void> => {

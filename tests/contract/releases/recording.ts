@@ -77,7 +77,7 @@ export async function record(version: string): Promise<void> {
 
 async function fill(store: LogStore): Promise<void> {
   await store.append(storedRecords().records);
-  await store.savePromise({ ...store.hardState, ...VOTE });
+  await store.saveHardState({ ...store.hardState, ...VOTE });
 }
 
 function open(dataDir: string) {

@@ -31,7 +31,7 @@ async function written(dataDir: string, uncommitted = 0) {
     source.epochRecord(),
     ...source.entries(400, (at) => ({ id: `id-${at + 1}`, message: `<${at + 1}>` })),
   ];
-  const save = (commit: number) => store.savePromise({ ...NO_HARD_STATE, epoch: 1, identity: source.reign, commit });
+  const save = (commit: number) => store.saveHardState({ ...NO_HARD_STATE, epoch: 1, identity: source.reign, commit });
   await store.append(records.slice(0, BASE));
   await save(BASE);
   await store.dropUpTo(BASE, true);

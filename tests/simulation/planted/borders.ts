@@ -37,7 +37,7 @@ function bootstrapsOnAnyBroker(): () => void {
 const votesBeforeHardState = secondariesThat((step, { ballot }) => (now, event) => {
   const out = step(now, event);
   if (event.type !== 'wire' || event.message.type !== 'claim' || event.replyTo === null) return out;
-  if (out.some((effect) => effect.do === 'savePromise')) ballot.sendVote(event.message, event.replyTo, out);
+  if (out.some((effect) => effect.do === 'saveHardState')) ballot.sendVote(event.message, event.replyTo, out);
   return out;
 });
 

@@ -34,7 +34,7 @@ export function clusterView(shown: Shown): ClusterView {
   };
   const nodes = shown.nodes.map((id) => nodeView(id, context));
   const identity = outline?.identity ?? null;
-  const isLeading = view?.phaseName === 'reigning';
+  const isLeading = view?.phaseName === 'leader';
   return {
     atMs: world.now,
     log: identity === null ? null : logIdOf(identity),

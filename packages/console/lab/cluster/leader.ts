@@ -11,7 +11,7 @@ export function foremostMaster(world: World): MasterProcess | null {
   const holder = masters.find(({ node }) => node === world.broker.holder);
   const newest = Math.max(...masters.map(epochOf));
   const latest = masters.filter((master) => epochOf(master) === newest);
-  const leader = latest.find(({ machine }) => machine.view.phaseName === 'reigning');
+  const leader = latest.find(({ machine }) => machine.view.phaseName === 'leader');
   return (world.options.isPromotable === true ? (leader ?? holder) : (holder ?? leader)) ?? latest[0] ?? null;
 }
 

@@ -68,7 +68,7 @@ export function nodeView(id: string, context: NodeContext): NodeView {
 
 /** Seq of the first entry on a disk that the master does not have in that place; null: none, or no node leads. */
 function firstDifference(durableRecords: Disk['durableRecords'], master: MasterProcess | null): number | null {
-  if (master?.machine.view.phaseName !== 'reigning') return null;
+  if (master?.machine.view.phaseName !== 'leader') return null;
   const theirs = master.disk.view;
   const differs = (record: LogRecord, their: LogRecord | undefined): boolean =>
     record.control === null && (their === undefined || !isSame(record, their));
@@ -110,7 +110,7 @@ function masterView({ machine }: MasterProcess, now: number): Own {
 /** As `/health` of a master says it (services/master/status/health.ts). */
 function masterState(view: MasterProcess['machine']['view'], now: number): NodeState {
   const { phaseName, members, voters, quorum } = view;
-  if (phaseName !== 'reigning' && !(view.isBootstrapping(now) && !quorum.ok)) return phaseName;
+  if (phaseName !== 'leader' && !(view.isBootstrapping(now) && !quorum.ok)) return phaseName;
   if (view.refusal(now) !== null) return 'read-only';
   const isWell = members.every((id) => view.member(now, id).status === 'Healthy') && voters.length > members.length;
   return isWell ? 'ok' : 'degraded';

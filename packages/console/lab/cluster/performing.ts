@@ -125,7 +125,7 @@ function kill(node: string, { world, appends }: Performed): void {
 
 function transfer(to: string, world: World): void {
   const masters = world.options.masters.flatMap((node) => world.masterOf(node) ?? []);
-  const master = masters.find(({ machine }) => machine.view.phaseName === 'reigning');
+  const master = masters.find(({ machine }) => machine.view.phaseName === 'leader');
   master?.enter(() => master.dispatch({ type: 'transfer', request: world.nextRequest(), to }));
 }
 

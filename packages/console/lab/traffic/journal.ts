@@ -71,7 +71,7 @@ export class Journal {
 const EVENTS: Partial<Record<Event['type'], string>> = {
   stored: 'syncs its disk',
   storeFailed: 'fails to write to its disk',
-  promiseSaved: 'has saved its epoch, vote and commit index',
+  hardStateSaved: 'has saved its epoch, vote and commit index',
   up: 'connects to the broker',
   down: 'loses the broker',
   locked: 'finds the lock taken',
@@ -84,7 +84,7 @@ const EVENTS: Partial<Record<Event['type'], string>> = {
 
 const EFFECTS: Partial<Record<Effect['do'], string>> = {
   truncate: 'truncates its log',
-  savePromise: 'saves its epoch, vote and commit index',
+  saveHardState: 'saves its epoch, vote and commit index',
   declare: 'declares the exchange and the queues',
   consume: 'starts consuming its queue',
   stopConsuming: 'stops consuming its queue',

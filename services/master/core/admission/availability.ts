@@ -31,7 +31,7 @@ const ALARM = 'The broker has blocked its publishers: its memory or disk alarm i
 /** The facts about a master that the gates need. */
 export interface AvailabilityFacts {
   readonly isStopping: boolean;
-  readonly phaseName: 'standby' | 'recovering' | 'reigning';
+  readonly phaseName: 'standby' | 'recovering' | 'leader';
   /** The master that reigns instead; null: none was heard. */
   readonly otherLeader: LockOwner | null;
   /** There is no log yet, as far as is known. */

@@ -23,7 +23,7 @@ export class Candidate implements Phase {
     const { raft, campaign } = this;
     const { now, out } = step;
     switch (event.type) {
-      case 'promiseSaved':
+      case 'hardStateSaved':
         if (!isSameEpoch(campaign.voteRequest, event.hardState)) return;
         campaign.recordOwnVoteDurable(now, out);
         return this.poll(step);

@@ -22,7 +22,7 @@ export type UpgradeRequest = EventOf<'upgrade'> & { readonly refusal: Refused | 
 /** What is left of an event for the phase, once its shared part is done. */
 export type PhaseEvent =
   | EventOf<'up' | 'down' | 'locked' | 'lockConfirmed' | 'declared' | 'confirmed' | 'nacked' | 'unconfirmed'>
-  | EventOf<'promiseSaved' | 'storeFailed' | 'giveUp' | 'busy' | 'force' | 'shutdown'>
+  | EventOf<'hardStateSaved' | 'storeFailed' | 'giveUp' | 'busy' | 'force' | 'shutdown'>
   | Exclude<LeaderRequest, { readonly type: 'upgrade' }>
   | UpgradeRequest
   | { readonly type: 'stored'; readonly records: readonly LogRecord[] }

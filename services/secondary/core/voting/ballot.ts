@@ -139,7 +139,7 @@ export class Ballot {
     if (!this.isDurable || (commit <= this.savedCommit && toSave.trimmed === this.hardState.trimmed)) return;
     this.savedCommit = Math.max(commit, this.savedCommit);
     this.hardState = { ...this.hardState, commit: this.savedCommit, ...toSave };
-    out.push({ do: 'savePromise', hardState: this.hardState });
+    out.push({ do: 'saveHardState', hardState: this.hardState });
   }
 
   /** @returns false for a promise that a higher one has replaced, or that was durable already */
@@ -203,7 +203,7 @@ export class Ballot {
     this.savedCommit = commit;
     this.isDurable = false;
     this.waiting = null;
-    out.push({ do: 'savePromise', hardState: this.hardState });
+    out.push({ do: 'saveHardState', hardState: this.hardState });
   }
 }
 

@@ -196,10 +196,10 @@ test('a write that finds no room frees set-aside folders before the core learns 
 
 test('a promise that is durable is an event', async () => {
   const hardState = { ...new MemoryLogStore().hardState, epoch: 3 };
-  const { driver, told } = driverOf([{ do: 'savePromise', hardState }]);
+  const { driver, told } = driverOf([{ do: 'saveHardState', hardState }]);
   driver.dispatch({ type: 'go' });
   await settled();
-  expect(told).toEqual([{ type: 'promiseSaved', hardState }]);
+  expect(told).toEqual([{ type: 'hardStateSaved', hardState }]);
 });
 
 test('it ticks from the start to the stop, and the broker is left before the store is closed', async () => {

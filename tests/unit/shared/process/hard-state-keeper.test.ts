@@ -13,7 +13,7 @@ class HeldStore extends MemoryLogStore {
   readonly attempts: number[] = [];
   private ends: ((error: Error | null) => void)[] = [];
 
-  override savePromise(wanted: HardState): Promise<void> {
+  override saveHardState(wanted: HardState): Promise<void> {
     this.attempts.push(wanted.epoch);
     return new Promise((resolve, reject) => {
       this.ends.push((error) => (error === null ? resolve() : reject(error)));

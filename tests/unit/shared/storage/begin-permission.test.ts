@@ -51,7 +51,7 @@ test.each([
   ['a log', async (store: Awaited<ReturnType<typeof open>>) => store.append([new RecordSource().epochRecord()])],
   [
     'an identity and no record',
-    async (store: Awaited<ReturnType<typeof open>>) => store.savePromise({ ...NO_HARD_STATE, identity: 'aa' }),
+    async (store: Awaited<ReturnType<typeof open>>) => store.saveHardState({ ...NO_HARD_STATE, identity: 'aa' }),
   ],
 ])('a folder whose store has %s is refused the permission', async (_, fill) => {
   const store = await open();

@@ -32,7 +32,7 @@ async function written() {
   for (let group = 0; group < 5; group += 1) await store.append(source.entries(4));
   await store.append([source.epochRecord(), source.forcedRecord(['a'])]);
   await store.append(source.entries(3, (at) => ({ id: `id-${at}`, message: 'é "\u2028"' })));
-  await store.savePromise({ epoch: 2, reign: 'r', votedFor: 'master/s1', log: BRANCH, identity: BRANCH, commit: 25 });
+  await store.saveHardState({ epoch: 2, reign: 'r', votedFor: 'master/s1', log: BRANCH, identity: BRANCH, commit: 25 });
   const lines = (await readAll(store)).filter(({ control }) => control === null).map(({ bytes }) => textOf(bytes));
   await store.close();
   return { fileSystem, storeId: store.storeId, lines };
@@ -234,7 +234,7 @@ test('a missing segment, a missing store.json and a lost end are damage', async 
 test('a store that is being replaced says so, and keeps its identity', async () => {
   const { fileSystem } = await written();
   const store = await storeOn(fileSystem);
-  await store.savePromise({ ...NO_HARD_STATE, identity: `${BRANCH}/cc` });
+  await store.saveHardState({ ...NO_HARD_STATE, identity: `${BRANCH}/cc` });
   await store.renew();
   await store.close();
   fileSystem.crashAt = fileSystem.operations + 10;
@@ -265,7 +265,7 @@ test.each([5, 13, 26])(
         fileSystem: nodeFileSystem,
         directory,
       });
-      await store.savePromise({ ...store.hardState, commit: 27 });
+      await store.saveHardState({ ...store.hardState, commit: 27 });
       let reads = 0;
       const after = async <Result>(read: Promise<Result>): Promise<Result> => {
         const result = await read;

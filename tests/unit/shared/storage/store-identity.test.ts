@@ -62,10 +62,10 @@ test('the identity is in store.json before a promise in it is', async () => {
   for (let crashAt = 1; ; crashAt += 1) {
     const { fileSystem } = await written(2);
     const store = await storeOn(fileSystem);
-    await store.savePromise({ ...NO_HARD_STATE, epoch: 1, identity: LOG });
+    await store.saveHardState({ ...NO_HARD_STATE, epoch: 1, identity: LOG });
     const before = fileSystem.operations;
     fileSystem.crashAt = before + crashAt;
-    const saving = store.savePromise({ ...NO_HARD_STATE, epoch: 2, log: `${LOG}/bb`, identity: `${LOG}/bb` });
+    const saving = store.saveHardState({ ...NO_HARD_STATE, epoch: 2, log: `${LOG}/bb`, identity: `${LOG}/bb` });
     const [{ status } = { status: 'rejected' }] = await Promise.allSettled([saving]);
     for (const kind of ['power loss', 'kill'] as const) {
       const left = await storeOn(fileSystem.afterCrash(kind, randomOf(crashAt)));
@@ -83,12 +83,12 @@ test('a disk without room for a longer identity keeps the old one, and takes it 
   const longer = { ...NO_HARD_STATE, epoch: 2, identity: `${LOG}/bb` };
   for (const space of [0, 150]) {
     fileSystem.space = space;
-    await expect(store.savePromise(longer)).rejects.toMatchObject({ code: 'full', fatal: false });
+    await expect(store.saveHardState(longer)).rejects.toMatchObject({ code: 'full', fatal: false });
     expect(store.hardState.epoch).toBe(0);
     expect((await storeOn(fileSystem.copy())).hardState.identity).toBe(store.hardState.identity);
   }
   fileSystem.space = Number.POSITIVE_INFINITY;
-  await store.savePromise(longer);
+  await store.saveHardState(longer);
   expect((await storeOn(fileSystem.copy())).hardState).toEqual(longer);
 });
 
@@ -145,7 +145,7 @@ describe('a store of another log', () => {
   test('is one whose log id differs: its own log id opens it, and so does a node that is blank', async () => {
     const { fileSystem } = await written(4);
     const { opened } = await open(fileSystem, { logId: LOG });
-    await opened.store.savePromise({ ...NO_HARD_STATE, identity: `${LOG}/bb` });
+    await opened.store.saveHardState({ ...NO_HARD_STATE, identity: `${LOG}/bb` });
     await opened.store.close();
     expect((await open(fileSystem, { logId: LOG })).opened.store.hardState.identity).toBe(`${LOG}/bb`);
     const blank = await open(CrashingFileSystem.empty(), { logId: 'ffff' });

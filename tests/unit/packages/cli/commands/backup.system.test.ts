@@ -93,7 +93,7 @@ describe('rlog backup', () => {
     const read = store.read.bind(store);
     store.read = async (from, limits) => {
       if (from > 300) {
-        await store.savePromise({ ...store.hardState, commit: ENTRIES });
+        await store.saveHardState({ ...store.hardState, commit: ENTRIES });
         await store.dropUpTo(ENTRIES);
       }
       return read(from, limits);

@@ -88,8 +88,8 @@ class Lone {
     if (effect.do === 'store') {
       this.records.push(...effect.records);
       this.tell({ type: 'stored', generation: effect.generation, checksum: 0 });
-    } else if (effect.do === 'savePromise') {
-      this.tell({ type: 'promiseSaved', hardState: effect.hardState });
+    } else if (effect.do === 'saveHardState') {
+      this.tell({ type: 'hardStateSaved', hardState: effect.hardState });
     } else if (effect.do === 'declare' && this.isToldAtOnce) {
       this.tell({ type: 'declared' });
     } else if (effect.do === 'publish') {
@@ -258,7 +258,7 @@ test('what a master saves beside its vote does not change the vote, which it may
   const records = [controlRecord({ index: 1, epoch: 3, seq: 0 }, opening)];
   const lone = new Lone({}, records, { reign: LOG, votedFor: 's1/S1', log: LOG, identity: LOG });
   lone.tell({ type: 'locked' }, announce(4, `${LOG}/cccccccccccccccc`));
-  const saved = lone.effects.flatMap((effect) => (effect.do === 'savePromise' ? [effect.hardState] : []));
+  const saved = lone.effects.flatMap((effect) => (effect.do === 'saveHardState' ? [effect.hardState] : []));
   expect(saved).toMatchObject([{ epoch: 3, votedFor: 's1/S1', identity: `${LOG}/cccccccccccccccc` }]);
 });
 
@@ -271,7 +271,7 @@ describe('a first write that was torn behind its first record', () => {
   test('is begun again, under the id that this record gave', () => {
     const lone = new Lone({}, [TORN]);
     lone.up(true);
-    expect(lone.machine.view.phaseName).toBe('reigning');
+    expect(lone.machine.view.phaseName).toBe('leader');
     expect(lone.machine.view.outline.newestConfiguration().members?.voters).toEqual([{ node: 'master', store: 'M' }]);
     expect(lone.machine.view.identity).toBe('ffffffffffffffff');
     expect(lone.machine.view.epoch.epoch).toBeGreaterThan(1);

@@ -261,7 +261,7 @@ describe('what if nodes were lost', () => {
 test.each<[phase: string, create: () => ViewHarness, epoch: number]>([
   ['recovering', () => new ViewHarness({ hardState: { epoch: 9 } }), 9],
   ['recovering', () => new ViewHarness({ hardState: { epoch: 9 } }).up().lead(), 2],
-  ['reigning', () => openMaster({ hardState: { epoch: 9 } }), 2],
+  ['leader', () => openMaster({ hardState: { epoch: 9 } }), 2],
 ])('a master is %s, in the epoch of its reign or the one promised last', (phase, create, epoch) => {
   const { view } = create();
   expect([view.phaseName, view.epoch.epoch]).toEqual([phase, epoch]);
@@ -280,7 +280,7 @@ test.each([
 test('a master that another process locks out is a standby, though its reign goes on', () => {
   const { state, view } = openMaster();
   state.broker.recordOwner({ node: 'other', httpUrl: 'http://o:1', log: LOG });
-  expect([view.phaseName, view.otherLeader]).toEqual(['reigning', null]);
+  expect([view.phaseName, view.otherLeader]).toEqual(['leader', null]);
   state.broker.becomeLockedOut();
   expect([view.phaseName, view.otherLeader?.node]).toEqual(['standby', 'other']);
   expect(view.leadership).not.toBeNull();

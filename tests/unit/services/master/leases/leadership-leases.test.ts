@@ -1,7 +1,7 @@
 import { LeadershipLeases } from '#master/leases/leadership-leases';
 
 test('leases end with their reign', () => {
-  const view = { phaseName: 'reigning', leadership: {}, refusal: () => ({ outcome: 'refused' }) };
+  const view = { phaseName: 'leader', leadership: {}, refusal: () => ({ outcome: 'refused' }) };
   const leases = new LeadershipLeases(view);
   const renew = (holder) => leases.current().request(performance.now(), { name: 'mailer', holder, mode: 'renew' });
   expect([renew('a'), renew('b')]).toEqual(['granted', 'denied']);

@@ -160,7 +160,7 @@ it('refuses while there is nothing that must not be lost, and a log that is not 
   expect(await refusal(`/backup?since=9.1.${source.reign}`)).toBe('503 /problems/not-ready');
   expect((await service.ask({ path: `/backup?since=2.1.${source.reign}` })).status).toBe(200);
   const { store } = secondary.backups;
-  await store.savePromise({ ...store.hardState, commit: 2 });
+  await store.saveHardState({ ...store.hardState, commit: 2 });
   await store.dropUpTo(2);
   expect(await refusal(`/backup?since=1.1.${source.reign}`)).toBe('410 /problems/trimmed');
 });

@@ -55,7 +55,7 @@ afterEach(async () => {
 });
 
 test('the next role has what the former one was writing, and the change costs no sync', async () => {
-  const writes = [store.append([RECORD]), store.savePromise(VOTE)];
+  const writes = [store.append([RECORD]), store.saveHardState(VOTE)];
   await changeRole();
   expect([store.opened.lastIndex, store.durableIndex, store.hardState]).toEqual([1, 1, VOTE]);
   await Promise.all(writes);
@@ -69,7 +69,7 @@ test('the former role can neither write nor read, nor close the store of the nex
   const former = await changeRole();
   const limits = { to: 1, maxBytes: 1, maxRecords: 1 };
   for (const work of [
-    former.savePromise(VOTE),
+    former.saveHardState(VOTE),
     former.append([RECORD]),
     former.truncateAfter(0),
     former.read(1, limits),
@@ -82,12 +82,12 @@ test('the former role can neither write nor read, nor close the store of the nex
 
 test('a slow save of the commit index delays no role, and does not overwrite the next vote', async () => {
   await store.append([RECORD]);
-  await store.savePromise(VOTE);
+  await store.saveHardState(VOTE);
   const release = holdSave();
-  const saving = store.savePromise({ ...VOTE, commit: 1 });
+  const saving = store.saveHardState({ ...VOTE, commit: 1 });
   await changeRole();
   expect(store.hardState).toEqual(VOTE);
-  const voting = store.savePromise({ ...VOTE, epoch: 2 });
+  const voting = store.saveHardState({ ...VOTE, epoch: 2 });
   release();
   await Promise.all([saving, voting]);
   expect(store.hardState.epoch).toBe(2);

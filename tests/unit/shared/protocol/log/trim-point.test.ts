@@ -25,7 +25,7 @@ test('a disk store keeps it over a restart', async () => {
   try {
     const trimmed = { log: 'a', first: 83 };
     const store = await open();
-    await store.savePromise({ ...NO_HARD_STATE, trimmed });
+    await store.saveHardState({ ...NO_HARD_STATE, trimmed });
     await store.close();
     const reopened = await open();
     await reopened.close();

@@ -47,7 +47,7 @@ async function append(count: number, isUnit = false): Promise<void> {
 
 async function dropUpTo(index: number): Promise<void> {
   const { store } = log;
-  await store.savePromise({ ...NO_HARD_STATE, identity: store.opened.identity, commit: store.durableIndex });
+  await store.saveHardState({ ...NO_HARD_STATE, identity: store.opened.identity, commit: store.durableIndex });
   await store.dropUpTo(index, true);
   expect(store.baseIndex).toBe(index);
 }

@@ -59,7 +59,7 @@ afterEach(async () => {
 async function trimInsideUnit() {
   const { store } = log;
   await log.append(source.trimRecord(50));
-  await store.savePromise({ ...NO_HARD_STATE, identity: store.opened.identity, commit: store.durableIndex });
+  await store.saveHardState({ ...NO_HARD_STATE, identity: store.opened.identity, commit: store.durableIndex });
   await store.dropUpTo(store.opened.indexOf(49));
   expect(store.opened.seqAt(store.baseIndex)).toBeGreaterThan(4);
 }

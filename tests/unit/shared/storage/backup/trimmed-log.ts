@@ -53,7 +53,7 @@ export class TrimmedLog {
     const { store } = this.backups;
     await this.append(this.source.trimRecord(first, idsFrom));
     const identity = store.opened.identity;
-    await store.savePromise({ ...NO_HARD_STATE, identity, commit: store.durableIndex });
+    await store.saveHardState({ ...NO_HARD_STATE, identity, commit: store.durableIndex });
     await store.dropUpTo((store.opened.indexOf(first) ?? 0) - 1);
   }
 

@@ -125,7 +125,7 @@ test('the restored log is trimmed, copied by other nodes and backed up again, an
       await store.append(records);
       for (const record of records) outline.append(record);
     }
-    await store.savePromise({ ...store.hardState, commit: store.durableIndex });
+    await store.saveHardState({ ...store.hardState, commit: store.durableIndex });
     await store.dropUpTo(store.durableIndex);
     expect(outline.seqAt(store.baseIndex)).toBe(100);
     await snapshotInto('another', store);

@@ -74,7 +74,7 @@ test.each([
 /** Removes the first 20 entries. */
 async function trim(store, source, { isExact = true, purge = undefined } = {}) {
   await store.append([controlRecord(source.trimRecord(21), { control: 'trim', first: 21, ...(purge && { purge }) })]);
-  await store.savePromise({ ...NO_HARD_STATE, identity: '0000000000000001', commit: source.index });
+  await store.saveHardState({ ...NO_HARD_STATE, identity: '0000000000000001', commit: source.index });
   await store.dropUpTo(22, isExact);
 }
 
@@ -129,7 +129,7 @@ test('a position in a hole that the start finds is left to the search', async ()
   ]);
   await store.append([source.entry({ stream: 'mail', version: 1, position: 0, message: textOf(1) })]);
   await store.append(source.entries(3));
-  await store.savePromise({ ...NO_HARD_STATE, epoch: 1, log: LOG, identity: LOG, commit: source.index });
+  await store.saveHardState({ ...NO_HARD_STATE, epoch: 1, log: LOG, identity: LOG, commit: source.index });
   await store.close();
   flipEntry(fileSystem, 1);
   expect((await storeOn(fileSystem, sizes)).consumers).toMatchObject({ names: [], unknownTo: 1 });

@@ -139,7 +139,7 @@ export class CrashHistory {
 
   private doOne(store: LogStore): Promise<void> {
     const what = this.random();
-    if (what < 0.15) return this.savePromise(store);
+    if (what < 0.15) return this.saveHardState(store);
     if (what < 0.27 && this.log.length > 0) return this.truncate(store);
     if (what < 0.34 && store.hardState.commit > store.baseIndex) return this.drop(store);
     const records = this.nextRecords();
@@ -180,7 +180,7 @@ export class CrashHistory {
     if (record === null) this.source.epoch = 0;
   }
 
-  private async savePromise(store: LogStore): Promise<void> {
+  private async saveHardState(store: LogStore): Promise<void> {
     const votedFor = this.random() < 0.5 ? null : 'a/s';
     if (this.random() < 0.25)
       this.identity = this.identity === null ? LOG_ID : branchOf(this.identity, `b${this.hardStates.length}`);
@@ -196,7 +196,7 @@ export class CrashHistory {
       commit,
     };
     const position = this.hardStates.push(hardState);
-    await store.savePromise(hardState);
+    await store.saveHardState(hardState);
     this.hardStatesResolved = Math.max(this.hardStatesResolved, position);
   }
 

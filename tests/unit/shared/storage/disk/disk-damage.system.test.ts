@@ -21,7 +21,7 @@ async function written(): Promise<{ fileSystem: CrashingFileSystem; records: unk
     for (const { id, seq } of records) ids.set(id ?? '', seq);
     await store.append(records);
   }
-  await store.savePromise(HARD_STATE);
+  await store.saveHardState(HARD_STATE);
   const records = plain(await readAll(store));
   await store.close();
   return { fileSystem, records, ids };

@@ -25,7 +25,7 @@ async function written(sizes: SmallSizes = MANY) {
     records.push(...entries);
     await store.append(entries);
   }
-  await store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: records.length });
+  await store.saveHardState({ ...NO_HARD_STATE, identity: LOG, commit: records.length });
   return { fileSystem, store, source, records };
 }
 
@@ -83,7 +83,7 @@ test('a truncation of all that is not committed never meets a drop, whenever the
     const store = await storeOn(CrashingFileSystem.empty(), { segmentBytes: 1 });
     const source = new RecordSource();
     for (let group = 0; group < 4; group += 1) await store.append([source.epochRecord(), ...source.entries(3)]);
-    await store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: 8 });
+    await store.saveHardState({ ...NO_HARD_STATE, identity: LOG, commit: 8 });
     const dropped = store.dropUpTo(8);
     for (let turn = 0; turn < turns; turn += 1) await Promise.resolve();
     await Promise.all([dropped, store.truncateAfter(8)]);
@@ -136,7 +136,7 @@ test('a drop frees the disk of ids that the log has forgotten', async () => {
   for (const idsFrom of [1, 30]) {
     const { fileSystem, store, source } = await written({ runIds: 4 });
     await store.append([source.trimRecord(41, idsFrom)]);
-    await store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: source.index });
+    await store.saveHardState({ ...NO_HARD_STATE, identity: LOG, commit: source.index });
     await store.dropUpTo(42);
     counts.push(idFiles(fileSystem));
     await store.close();

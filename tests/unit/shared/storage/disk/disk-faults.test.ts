@@ -98,13 +98,13 @@ describe('a disk without room', () => {
     const fileSystem = CrashingFileSystem.empty();
     const store = await storeOn(fileSystem);
     const kept = { ...NO_HARD_STATE, epoch: 1, reign: 'r' };
-    await store.savePromise(kept);
+    await store.saveHardState(kept);
     fileSystem.space = 5;
-    expect(await Promise.allSettled([store.savePromise({ ...kept, epoch: 2 })])).toMatchObject([FULL]);
+    expect(await Promise.allSettled([store.saveHardState({ ...kept, epoch: 2 })])).toMatchObject([FULL]);
     expect(store.hardState).toEqual(kept);
     fileSystem.space = Number.POSITIVE_INFINITY;
     expect((await storeOn(fileSystem.copy())).hardState).toEqual(kept);
-    await store.savePromise({ ...kept, epoch: 3 });
+    await store.saveHardState({ ...kept, epoch: 3 });
     expect((await storeOn(fileSystem.copy())).hardState.epoch).toBe(3);
   });
 
@@ -131,7 +131,7 @@ describe('a sync that fails', () => {
     const appends = [store.append(source.entries(1)), store.append(source.entries(1)), store.truncateAfter(1)];
     expect(await Promise.allSettled(appends)).toMatchObject([FAILED, FAILED, FAILED]);
     fileSystem.failing = null;
-    const later = [store.append([]), store.truncateAfter(0), store.savePromise({ ...NO_HARD_STATE, epoch: 1 })];
+    const later = [store.append([]), store.truncateAfter(0), store.saveHardState({ ...NO_HARD_STATE, epoch: 1 })];
     expect(await Promise.allSettled(later)).toMatchObject([FAILED, FAILED, FAILED]);
     expect(store.durableIndex).toBe(2);
     expect(await store.read(1, NO_LIMITS)).toHaveLength(1);
@@ -141,7 +141,7 @@ describe('a sync that fails', () => {
     const fileSystem = CrashingFileSystem.empty();
     const store = await storeOn(fileSystem);
     fileSystem.failing = operation;
-    expect(await Promise.allSettled([store.savePromise({ ...NO_HARD_STATE, epoch: 1 })])).toMatchObject([FAILED]);
+    expect(await Promise.allSettled([store.saveHardState({ ...NO_HARD_STATE, epoch: 1 })])).toMatchObject([FAILED]);
     fileSystem.failing = null;
     expect(await Promise.allSettled([store.append([])])).toMatchObject([FAILED]);
   });
@@ -244,11 +244,11 @@ describe('a process without a free file descriptor', () => {
     const store = await storeOn(fileSystem);
     fileSystem.descriptors = left;
     const hardState = { ...NO_HARD_STATE, epoch: 2 };
-    expect(await Promise.allSettled([store.savePromise(hardState)])).toMatchObject([NO_DESCRIPTOR]);
+    expect(await Promise.allSettled([store.saveHardState(hardState)])).toMatchObject([NO_DESCRIPTOR]);
     expect(store.hardState.epoch).toBe(0);
     expect(fileSystem.descriptors).toBe(left);
     fileSystem.descriptors = 2;
-    await store.savePromise(hardState);
+    await store.saveHardState(hardState);
     expect((await storeOn(fileSystem.copy())).hardState.epoch).toBe(2);
   });
 

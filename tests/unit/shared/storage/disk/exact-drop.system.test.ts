@@ -22,7 +22,7 @@ async function written(sizes: SmallSizes = {}, padding = 0) {
     records.push(...entries);
     await store.append(entries);
   }
-  await store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: records.length });
+  await store.saveHardState({ ...NO_HARD_STATE, identity: LOG, commit: records.length });
   return { fileSystem, store, source, records };
 }
 

@@ -12,7 +12,7 @@ const END = Number.MAX_SAFE_INTEGER;
 const SIZES = { segmentBytes: 2 ** 20, runIds: 1_000 };
 
 const commit = (store: DiskLogStore) =>
-  store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: store.durableIndex });
+  store.saveHardState({ ...NO_HARD_STATE, identity: LOG, commit: store.durableIndex });
 const runsOf = (fileSystem: CrashingFileSystem) =>
   fileSystem.paths().filter((path) => path.startsWith(`${DIRECTORY}/ids/`));
 

@@ -30,7 +30,7 @@ async function written() {
   const source = new RecordSource();
   await store.append([source.epochRecord()]);
   for (let at = 0; at < ENTRIES; at += 5) await store.append(source.entries(5, (each) => ({ id: `id-${at + each}` })));
-  await store.savePromise(HARD_STATE);
+  await store.saveHardState(HARD_STATE);
   const records = plain(await readAll(store));
   return { fileSystem, store, records };
 }
@@ -56,9 +56,9 @@ function framesIn(fileSystem: CrashingFileSystem, path: string): number {
 
 async function rolledBack(): Promise<Bad> {
   const { fileSystem, store, records } = await written();
-  await store.savePromise({ ...HARD_STATE, commit: records.length });
+  await store.saveHardState({ ...HARD_STATE, commit: records.length });
   const promise = await fileSystem.readAll(`${DIRECTORY}/promise.json`);
-  await store.savePromise({ ...HARD_STATE, commit: 0 });
+  await store.saveHardState({ ...HARD_STATE, commit: 0 });
   await store.truncateAfter(23);
   await store.close();
   const file = await fileSystem.open(`${DIRECTORY}/promise.json`, 'create');

@@ -32,7 +32,7 @@ function realStores(sizes) {
 }
 
 async function drop(store, index: number, isExact = false) {
-  await store.savePromise({ ...NO_HARD_STATE, identity: '0000000000000001', commit: index });
+  await store.saveHardState({ ...NO_HARD_STATE, identity: '0000000000000001', commit: index });
   await store.dropUpTo(index, isExact);
 }
 
@@ -121,7 +121,7 @@ test('reads of many segments keep 32 descriptors, and none of a dropped segment'
 test.each([
   ['a read of another segment', (store) => store.readAt([9], 1e9)],
   ['an append that needs a new segment', (store, source) => store.append(source.entries(1))],
-  ['a vote', (store) => store.savePromise({ ...NO_HARD_STATE, epoch: 2 })],
+  ['a vote', (store) => store.saveHardState({ ...NO_HARD_STATE, epoch: 2 })],
 ])('kept descriptors are released when %s finds none free', async (_, work) => {
   const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
   const store = await storeOn(fileSystem, { segmentBytes: 100, cacheBytes: 0, runIds: 1_000 });

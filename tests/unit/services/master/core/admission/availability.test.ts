@@ -8,7 +8,7 @@ const MISSING = [{ id: 's2', status: 'Unhealthy', lastSeenMs: 2_000 }] as const;
 /** A master that would take an append. */
 const OPEN: AvailabilityFacts = {
   isStopping: false,
-  phaseName: 'reigning',
+  phaseName: 'leader',
   otherLeader: null,
   isCutOff: false,
   successor: null,

@@ -67,7 +67,7 @@ function adoptEpochOf(ballot: Ballot, asked: MessageOf<'claim'>): HardState {
   const out: SecondaryEffect[] = [];
   ballot.adoptEpochOfCandidate({ message: asked, replyTo: 'q' }, out);
   const [effect] = out;
-  if (out.length !== 1 || effect?.do !== 'savePromise') throw new Error(`unexpected: ${JSON.stringify(out)}`);
+  if (out.length !== 1 || effect?.do !== 'saveHardState') throw new Error(`unexpected: ${JSON.stringify(out)}`);
   return effect.hardState;
 }
 
@@ -261,7 +261,7 @@ describe('a promise', () => {
     const out: SecondaryEffect[] = [];
     ballot.adoptEpochOfLeader(sender(4, 'r1'), out);
     const hardState = { epoch: 4, reign: 'r4', votedFor: null, log: 'r1', identity: 'r1', commit: 0 };
-    expect(out).toEqual([{ do: 'savePromise', hardState }]);
+    expect(out).toEqual([{ do: 'saveHardState', hardState }]);
     expect(ballot.accepts({ log: 'r5' })).toBe(false);
     expect(ballot.takeWaiting()).toBeNull();
   });
@@ -275,7 +275,7 @@ describe('when who was promised to is elected', () => {
     const out: SecondaryEffect[] = [];
     expect(ballot.learnIdentity(sender(9, 'r1'), out)).toBe(true);
     const learnt = { ...before, identity: 'r1' };
-    expect(out).toEqual([{ do: 'savePromise', hardState: learnt }]);
+    expect(out).toEqual([{ do: 'saveHardState', hardState: learnt }]);
     expect(ballot.recordSaved(before)).toBe(false);
     expect(ballot.recordSaved(learnt)).toBe(true);
     expect(ballot.grants(voteRequest())).toBe(true);
@@ -304,7 +304,7 @@ test('the commit index is saved when it has risen, and nothing else is on its wa
   const saved = (): number[] => {
     const out: SecondaryEffect[] = [];
     ballot.saveCommit(out);
-    return out.map((effect) => (effect.do === 'savePromise' ? effect.hardState.commit : -1));
+    return out.map((effect) => (effect.do === 'saveHardState' ? effect.hardState.commit : -1));
   };
   expect(saved()).toEqual([]);
   log.durableCommitIndex = 2;

@@ -19,7 +19,7 @@ const snapshotOf = async (store: LogStore) => (await store.readSnapshot(store.ba
 const magicOf = ({ bytes }: SnapshotPiece) => Buffer.from(bytes).toString('latin1', 0, 8);
 
 async function drop(store: LogStore, commit: number) {
-  await store.savePromise({ ...NO_HARD_STATE, identity: '0000000000000001', commit });
+  await store.saveHardState({ ...NO_HARD_STATE, identity: '0000000000000001', commit });
   await store.dropUpTo(commit);
 }
 

@@ -172,7 +172,7 @@ test('a store without room refuses entries, and takes promises, control records 
   expect(store.shortage).toEqual(shortage);
   source.backTo(first.at(-1) ?? null);
   await store.append([source.epochRecord()]);
-  await store.savePromise({ ...NO_HARD_STATE, epoch: 9 });
+  await store.saveHardState({ ...NO_HARD_STATE, epoch: 9 });
   await store.truncateAfter(1);
   expect(store.durableIndex).toBe(1);
   source.backTo(first[0] ?? null);
@@ -194,7 +194,7 @@ test('a store spends the ballast on votes and control records, but not on entrie
     await write;
     return spend.mock.calls.splice(0).length > 0;
   };
-  const save = (change: object) => spends(store.savePromise({ ...store.hardState, ...change }));
+  const save = (change: object) => spends(store.saveHardState({ ...store.hardState, ...change }));
   expect(await spends(store.append([source.epochRecord()]))).toBe(true);
   expect(await spends(store.append(source.entries(2)))).toBe(false);
   expect([await save({ commit: 1 }), await save({ commit: 3 }), await save({ epoch: 2 })]).toEqual([true, false, true]);

@@ -10,7 +10,7 @@ const END = Number.MAX_SAFE_INTEGER;
 /** A node that has dropped the entries up to `dropped`, and knows that those up to 20 are trimmed. */
 async function peerOf(dropped: number, padding = 0): Promise<DiskLogStore> {
   const peer = await repaired((await written({ voters, trimmed: dropped, padding })).fileSystem);
-  await peer.savePromise({ ...peer.hardState, trimmed: { log: LOG, first: 21 } });
+  await peer.saveHardState({ ...peer.hardState, trimmed: { log: LOG, first: 21 } });
   return peer;
 }
 

@@ -59,7 +59,7 @@ export async function written({
     records.push(entry);
     await store.append([entry]);
   }
-  await store.savePromise({ ...NO_HARD_STATE, epoch: 1, log: LOG, identity: LOG, commit: records.length });
+  await store.saveHardState({ ...NO_HARD_STATE, epoch: 1, log: LOG, identity: LOG, commit: records.length });
   if (trimmed > 0) await store.dropUpTo(CONTROLS + trimmed, true);
   await store.close();
   return { fileSystem: fileSystem.copy(), storeId: store.storeId, source, records };

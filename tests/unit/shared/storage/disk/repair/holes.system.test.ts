@@ -262,7 +262,7 @@ test.each(['"control":"epoch"', '"control":"format"', '"control":"trim"', '"vote
     await before.append([source.trimRecord(2), controlRecord(source.membersRecord([]), configuration), source.entry()]);
     await before.close();
     const reopened = await repaired(fileSystem);
-    await reopened.savePromise({ ...reopened.hardState, commit: source.index });
+    await reopened.saveHardState({ ...reopened.hardState, commit: source.index });
     await reopened.close();
     const intact = contentOf(fileSystem);
     fileSystem.flipBit(segmentsOf(fileSystem)[0] ?? '', intact.indexOf(text), 1);
@@ -277,7 +277,7 @@ test('damage above the saved commit index is set aside under a new id, and an ea
   flipEntry(fileSystem, 10);
   const commit = CONTROLS + 19;
   const before = await repaired(fileSystem);
-  await before.savePromise({ ...before.hardState, commit });
+  await before.saveHardState({ ...before.hardState, commit });
   await before.close();
   flipEntry(fileSystem, 20);
   const store = await repaired(fileSystem);
@@ -299,7 +299,7 @@ describe('a sole voter that has trimmed to entry 31 without dropping it', () => 
     const made = await written({ segmentBytes: 2 ** 20 });
     const store = await repaired(made.fileSystem);
     await store.append([made.source.trimRecord(31)]);
-    await store.savePromise({ ...store.hardState, commit: made.source.index });
+    await store.saveHardState({ ...store.hardState, commit: made.source.index });
     await store.close();
     return made;
   }
@@ -323,7 +323,7 @@ describe('a sole voter that has trimmed to entry 31 without dropping it', () => 
     if (isUnreadable) fileSystem.failReads(segmentsOf(fileSystem)[0] ?? '', { start: 4_096, end: 8_192 });
     const store = await repaired(fileSystem);
     const { trimmed: _ended, ...hardState } = store.hardState;
-    await store.savePromise({ ...hardState, identity: `${hardState.identity}/branch` });
+    await store.saveHardState({ ...hardState, identity: `${hardState.identity}/branch` });
     fileSystem.endReadErrors();
     expect(await readableSeqs(fileSystem)).toEqual(seqsFrom(31));
     expect(fileSystem.paths().some((path) => fileSystem.contentOf(path).includes(textOf(30)))).toBe(isUnreadable);
@@ -387,7 +387,7 @@ test('an expired id is not called unused while a hole may have used it again', a
   const before = await repaired(fileSystem);
   const records = [source.trimRecord(21, 11), source.entry({ id: 'id-5', message: textOf(41) }), source.entry()];
   await before.append(records);
-  await before.savePromise({ ...before.hardState, commit: source.index });
+  await before.saveHardState({ ...before.hardState, commit: source.index });
   await before.close();
   flipEntry(fileSystem, 41);
   const store = await repaired(fileSystem);
@@ -414,7 +414,7 @@ test("the open repairs the header of each segment's last record, by the beginnin
 test('a truncation makes a hole of the damage that it meets', async () => {
   const { fileSystem } = await written({ voters: VOTERS, segmentBytes: 2 ** 20 });
   const [store, commit] = [await repaired(fileSystem), CONTROLS + 3];
-  await store.savePromise({ ...store.hardState, commit });
+  await store.saveHardState({ ...store.hardState, commit });
   flipEntry(fileSystem, 3);
   await store.truncateAfter(commit + 1);
   expect([store.durableIndex, store.damage.holes]).toMatchObject([commit + 1, [{ last: commit }]]);

@@ -34,7 +34,7 @@ const foldersOf = (fileSystem: CrashingFileSystem) => fileSystem.paths().filter(
 async function committedTo(seq: number) {
   const made = await written(SHAPE);
   const store = await repaired(made.fileSystem);
-  await store.savePromise({ ...store.hardState, commit: CONTROLS + seq });
+  await store.saveHardState({ ...store.hardState, commit: CONTROLS + seq });
   await store.close();
   return made;
 }
@@ -167,7 +167,7 @@ test('an append into an unreadable sector keeps the original until its records a
   const [store, entry] = [await repaired(fileSystem, { ...SHAPE, space }), source.entry()];
   failSectors(fileSystem, 4);
   await store.append([entry]);
-  await store.savePromise({ ...store.hardState, commit: entry.index });
+  await store.saveHardState({ ...store.hardState, commit: entry.index });
   await store.pruneSetAside(null);
   expect(foldersOf(fileSystem)).not.toEqual([]);
   fileSystem.endReadErrors();
@@ -183,7 +183,7 @@ test('an unreadable set-aside file blocks a purge until the store has its entrie
   await expect(store.dropUpTo(CONTROLS + 3, true)).rejects.toMatchObject({ code: 'repairing' });
   expect(store.losses).toContainEqual(expect.stringMatching(/blocks a purge.*damaged-1000/));
   await store.append(records.slice(store.durableIndex));
-  await store.savePromise({ ...store.hardState, commit: CONTROLS + ENTRIES });
+  await store.saveHardState({ ...store.hardState, commit: CONTROLS + ENTRIES });
   await store.dropUpTo(CONTROLS + 3, true);
   expect([store.losses, fileSystem.paths().filter((path) => fileSystem.contentOf(path).includes(textOf(3)))]).toEqual([
     [],
@@ -199,7 +199,7 @@ describe('after an append into unreadable sectors', () => {
     prepare(fileSystem);
     failSectors(fileSystem, 1);
     await store.append([source.entry(), source.entry()]);
-    const commit = () => store.savePromise({ ...store.hardState, commit: source.index });
+    const commit = () => store.saveHardState({ ...store.hardState, commit: source.index });
     return { ...made, store, commit };
   }
 

@@ -46,7 +46,7 @@ test('a lossy run outlives merges, trims and a renewal', async () => {
     await store.append([source.entry({ id: `later-${count}` })]);
     await store.settled();
   }
-  await store.savePromise({ ...store.hardState, commit: source.index });
+  await store.saveHardState({ ...store.hardState, commit: source.index });
   await store.dropUpTo(source.index - 5, true);
   await store.renew();
   await store.close();
@@ -58,7 +58,7 @@ test('a lossy run outlives merges, trims and a renewal', async () => {
 test('lost ids are no loss once they have expired', async () => {
   const { store, source } = await withDamagedBlock('ids');
   await store.append([source.trimRecord(21, 15)]);
-  await store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: source.index });
+  await store.saveHardState({ ...NO_HARD_STATE, identity: LOG, commit: source.index });
   await store.dropUpTo(CONTROLS + 20, true);
   expect([store.seqOfId('id-3'), store.seqOfId('id-16'), store.losses]).toEqual([null, 16, []]);
   expect(await store.readSnapshot(store.baseIndex, 0)).toMatchObject({ offset: 0 });

@@ -58,7 +58,7 @@ async function make(segmentBytes?: number, commit = HARD_STATE.commit): Promise<
   for (let group = 0; group < GROUPS; group += 1) {
     await store.append(Array.from({ length: GROUP_RECORDS }, (_, at) => record(group * GROUP_RECORDS + at + 1)));
   }
-  await store.savePromise({ ...HARD_STATE, commit });
+  await store.saveHardState({ ...HARD_STATE, commit });
   await store.close();
   return store.storeId;
 }
@@ -141,7 +141,7 @@ test('older files put in the place of its own are noticed: the store is another 
   for (const name of (await readdir(dataDir)).filter(isOfLog)) await copyFile(join(dataDir, name), join(copy, name));
   const { store: grown } = await open();
   await grown.append([record(101), record(102)]);
-  await grown.savePromise({ ...HARD_STATE, commit: 102 });
+  await grown.saveHardState({ ...HARD_STATE, commit: 102 });
   await grown.close();
   await writeFile(join(dataDir, 'notes.txt'), 'not ours');
   for (const name of await readdir(copy)) await copyFile(join(copy, name), join(dataDir, name));
@@ -230,7 +230,7 @@ test('damage inside an uncommitted unit sets aside the whole unit', async () => 
     entryRecord(seq + 2, { seq, epoch: 3, id: `id-${seq}`, ts: '', part: [seq, 3], message: `m${seq}` }),
   );
   await former.append([record(1), format, ...unit]);
-  await former.savePromise({ ...HARD_STATE, commit: 2 });
+  await former.saveHardState({ ...HARD_STATE, commit: 2 });
   await former.close();
   await flip('"message":"m3"');
 

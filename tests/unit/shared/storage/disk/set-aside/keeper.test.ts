@@ -38,7 +38,7 @@ function foldersIn(fileSystem: CrashingFileSystem): string[] {
 
 async function catchUp(store: DiskLogStore, records: readonly LogRecord[]): Promise<void> {
   await store.append(records.slice(store.durableIndex));
-  await store.savePromise({ ...store.hardState, commit: records.length });
+  await store.saveHardState({ ...store.hardState, commit: records.length });
 }
 
 async function purge(fileSystem: CrashingFileSystem, seq: number): Promise<void> {
@@ -128,7 +128,7 @@ test('the only copy outlives a force, later repairs and a full disk, until an op
   source.backTo(records[store.durableIndex - 1] ?? null);
   await store.append([source.epochRecord(), source.forcedRecord([]), ...source.entries(50)]);
   const log = `${LOG}/${source.reign}`;
-  await store.savePromise({ ...store.hardState, identity: log, commit: source.index });
+  await store.saveHardState({ ...store.hardState, identity: log, commit: source.index });
   for (let time = 0; time < 3; time += 1) {
     await store.renew();
     await store.close();
@@ -147,7 +147,7 @@ test('what a force has abandoned goes with the first purge of a later entry, wha
   const store = await repaired(fileSystem);
   source.backTo(records[store.durableIndex - 1] ?? null);
   await store.append([source.epochRecord(), source.forcedRecord([]), ...source.entries(2)]);
-  await store.savePromise({ ...store.hardState, identity: `${LOG}/${source.reign}`, commit: source.index });
+  await store.saveHardState({ ...store.hardState, identity: `${LOG}/${source.reign}`, commit: source.index });
   await store.dropUpTo(source.index - 2, true);
   expect([textsIn(fileSystem), store.losses.length]).toEqual([seqsFrom(20), 1]);
   await store.dropUpTo(source.index - 1, true);

@@ -22,7 +22,7 @@ async function trimmed(count = 60) {
     records.push(...entries);
     await store.append(entries);
   }
-  await store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: records.length });
+  await store.saveHardState({ ...NO_HARD_STATE, identity: LOG, commit: records.length });
   await store.dropUpTo(records.length - 10);
   return { fileSystem, store, source, records };
 }
@@ -33,7 +33,7 @@ async function behind(records: Awaited<ReturnType<typeof trimmed>>['records']) {
   const store = await storeOn(fileSystem);
   await store.append(records.slice(0, 8));
   const hardState: HardState = { epoch: 3, reign: 'r', votedFor: 'a/s', log: LOG, identity: LOG, commit: 4 };
-  await store.savePromise(hardState);
+  await store.saveHardState(hardState);
   return { fileSystem, store, hardState };
 }
 
@@ -127,7 +127,7 @@ test('pieces that are lost, repeated, damaged or of another snapshot do no harm'
   expect(await master.readSnapshot(master.baseIndex - 1, next)).toBeNull();
   for (let group = 0; group < 2; group += 1) await master.append(source.entries(20));
   const commit = master.durableIndex;
-  await master.savePromise({ ...master.hardState, commit });
+  await master.saveHardState({ ...master.hardState, commit });
   await master.dropUpTo(commit);
   expect(await master.readSnapshot(second.baseIndex, next)).toBeNull();
   expect((await transfer(master, store)).lastIndex).toBe(master.baseIndex);

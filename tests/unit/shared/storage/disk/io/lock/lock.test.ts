@@ -189,7 +189,7 @@ test('a store whose lock is lost refuses every write', async () => {
   await lost;
   const refused = { code: 'locked', fatal: true };
   await expect(store.append([])).rejects.toMatchObject(refused);
-  await expect(store.savePromise(store.hardState)).rejects.toMatchObject(refused);
+  await expect(store.saveHardState(store.hardState)).rejects.toMatchObject(refused);
   await expect(store.truncateAfter(0)).rejects.toMatchObject(refused);
   await store.close();
 });
