@@ -1,6 +1,6 @@
 /**
- * Presents the parts of a master (parts.ts) as the node that its edges use. It has a
- * file of its own, beside main.ts, so that tests put together what the process does.
+ * Presents the parts of a master (parts.ts) as the node that its adapters use. It has a file of its own,
+ * beside main.ts, so that tests put together what the process does.
  */
 
 import { grantsFingerprint } from '#http/grants/fingerprint';
@@ -21,7 +21,7 @@ import { MasterReporter } from './status/report';
 export type MasterNode = MasterPort &
   Required<MeasuredNode> & {
     /**
-     * Lets a node take over, or the most up-to-date one (null). `ready`: this node must end its reign
+     * Lets a node take over, or the most up-to-date one (null). `ready`: this node must end its leadership
      * now.
      */
     handOver(to: string | null): Promise<Transfer>;

@@ -38,7 +38,7 @@ const STREAM_BYTES_MAX = 10 * 1024 * MEBIBYTE;
 const HISTORY_ENTRIES_MAX = 1_000_000;
 
 export interface MasterSettings extends NodeSettings {
-  /** As in the core's settings. A promotable node sets it for one tenure. */
+  /** As in the core's settings. A promotable node sets it for one role instance. */
   readonly isNominated?: boolean;
   readonly secondaries: readonly string[];
   readonly openMembership: boolean;
@@ -46,7 +46,7 @@ export interface MasterSettings extends NodeSettings {
   readonly quorumAppend: boolean;
   /** Format of a log that this node bootstraps. */
   readonly logFormat: LogFormat;
-  /** A second master process of the log: takes a log over, begins none. */
+  /** A standby is a second master process of the log. It can take a log over, but never bootstraps one. */
   readonly standby: boolean;
   readonly suspectAfterMs: number;
   readonly unhealthyAfterMs: number;

@@ -270,7 +270,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
       await this.parts.broker.ensureMember(node);
     } catch (err) {
       if (!(err instanceof AmqpError)) throw err;
-      // The broker edge has reported a refusal, once.
+      // The broker adapter has reported a refusal, once.
       const level = err.blastRadius === 'channel' ? 'debug' : 'warn';
       logEvent(this.parts.logger, level, 'queue.declare-failed', { peer: node, reason: err.message });
     }
@@ -288,7 +288,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 }
 
-/** 64 random bits in hex: the name of a reign, should one begin. */
+/** Returns 64 random bits in hex: the reign, or random id, of an epoch that this node may campaign for. */
 function freshReign(): string {
   return randomBytes(8).toString('hex');
 }

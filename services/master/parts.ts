@@ -1,4 +1,4 @@
-/** Creates the parts of a master and connects them: core, requests, broker edge and driver. */
+/** Creates the parts of a master and connects them: core, requests, broker adapter and driver. */
 import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
 import { adapterOptionsOf, traceTo } from '#node/broker-adapter';
@@ -208,8 +208,8 @@ function createQueueWatch(view: MasterView, { settings, logger }: Context): Queu
 }
 
 /**
- * What the core is told of the settings: a standby, and a node that follows a log by its id, begin
- * none. A permission in this very folder says what LOG_ID=new says, once.
+ * What the core is told of the settings: a standby, and a node that follows a log by its id, never bootstrap
+ * a log. A permission in this very folder says what LOG_ID=new says, once.
  */
 function coreSettings(settings: MasterSettings, store: LogStore): CoreSettings {
   const logId = namedLogId(settings);

@@ -1,6 +1,6 @@
 /**
- * Defines the port through which the edges use their master. `compose.ts` implements it; the
- * tests of the edge have their own implementation.
+ * Defines the port through which the adapters use their master. `compose.ts` implements it; the tests of the
+ * adapter have their own implementation.
  */
 
 import type { LogReader } from '#http/reading/log-reader';
@@ -23,7 +23,7 @@ export type MasterChange =
   | { readonly outcome: 'done'; readonly node: string; readonly httpUrl: string }
   | Exclude<Transfer, { readonly outcome: 'ready' }>;
 
-/** The master, as the HTTP edge uses it. */
+/** The master, as the HTTP adapter uses it. */
 export interface MasterPort {
   /** Id of this node. */
   readonly node: string;
@@ -73,7 +73,7 @@ export interface MasterPort {
   admitMember(id: string): Promise<MemberChange>;
   /** Gives up the entries below the seq `before`. Resolves when readers see the log from there on. */
   trim(before: number, way?: Pick<TrimWay, 'purge'>): Promise<Trim>;
-  /** The leases of this reign; a refusal: this node does not lead. */
+  /** The leases of this leadership; a refusal: this node does not lead. */
   leases(): LeaseTable | Refused;
   /** Moves the log to format 3. Resolves when that is committed. */
   upgrade(): Promise<Upgrade>;

@@ -143,7 +143,7 @@ export function refusedProblem({ problem, detail, retryAfterS, quorum, missing }
   return {
     kind: REFUSALS[problem],
     detail,
-    // A reign that has ended counts no nodes: no real quorum is 0.
+    // A leadership that has ended counts no nodes: no real quorum is 0.
     members: quorum.required === 0 ? {} : { quorum, missing: missing.map(shownMissing) },
     headers: { 'Retry-After': String(retryAfterS) },
   };

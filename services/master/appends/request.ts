@@ -67,7 +67,7 @@ export interface Outside {
   readonly defaultWriteConcern: WriteConcern;
 }
 
-/** The terms that a unit may have of its own. */
+/** The parameters that a unit may set for itself. */
 export type UnitParams = Required<Pick<AppendParams, 'writeConcern' | 'timeoutMs' | 'expectedSeq'>>;
 
 export interface Single {
@@ -89,7 +89,7 @@ export function readSingle(body: unknown, outside: Outside): Single | { readonly
   return faults.length > 0 ? { faults } : { entry: newEntryOf(given, id), params };
 }
 
-/** Merges the terms of a unit with those of the query. Adds to `faults` where they differ. */
+/** Merges the parameters of a unit with those of the query. Adds to `faults` where they differ. */
 export function paramsOf(own: BodyParams, { query, defaultWriteConcern }: Outside, faults: RequestFault[]): UnitParams {
   return {
     writeConcern: agreed('w', own.w, query?.w, faults) ?? defaultWriteConcern,

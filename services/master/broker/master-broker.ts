@@ -36,7 +36,7 @@ import { type SessionWork, WorkLink } from './session-work';
 import { HeardStandbys, StandbyListener } from './standby-listener';
 import { MasterTopology, type MemberQueueSettings, REPLIES_QUEUE } from './topology';
 
-/** The settings of a master's broker edge. */
+/** The settings of a master's broker adapter. */
 export interface MasterBrokerOptions extends AdapterOptions, MemberQueueSettings {
   /** The members, read at the start of each session and when the queues are repaired. */
   readonly members: () => readonly string[];
@@ -50,8 +50,7 @@ export interface MasterBrokerOptions extends AdapterOptions, MemberQueueSettings
   /** Has this master work now that needs no other node? Then it stays with its broker. */
   readonly worksAlone: () => boolean;
   /**
-   * Milliseconds for which an announcement or a claim may wait in a queue: a few heartbeat
-   * intervals.
+   * Milliseconds for which an announcement or a vote request may wait in a queue: a few heartbeat intervals.
    */
   readonly controlExpiresMs: number;
   /** Adds headers to a batch. Left out or null: nobody traces the entries. */
@@ -59,8 +58,8 @@ export interface MasterBrokerOptions extends AdapterOptions, MemberQueueSettings
 }
 
 /**
- * The events of a master's broker edge. The exclusive queue is the replies queue, the lock. After
- * `down` the pending batches are rejected too.
+ * The events of a master's broker adapter. The exclusive queue is the replies queue, the lock. After `down`
+ * the pending batches are rejected too.
  */
 export interface MasterBrokerEvents extends AdapterEvents {
   /**
@@ -99,7 +98,7 @@ const YIELD_TO_OTHERS_MS = 10_000;
 /** A broker that answers at all does so sooner, and `npm run force` waits no longer than 5 s for its answer. */
 const LOCK_ANSWER_MS = 3000;
 
-/** The broker edge of a master. */
+/** The broker adapter of a master. */
 export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, MasterBrokerEvents> {
   readonly standbys: HeardStandbys;
   private readonly homes = new SharedHomes(() => this.options.members());
@@ -192,7 +191,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 
   /**
-   * Declares the entries exchange and the queues of a log that has begun; batches wait for it.
+   * Declares the entries exchange and the queues of a bootstrapped log. Batches wait for the declaration.
    * @returns false when the session has ended with an error; the next session declares them
    */
   async declareLog(): Promise<boolean> {
@@ -437,7 +436,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     if (!this.isClosed) super.becomeDown(error);
   }
 
-  /** A queue that stays costs the broker room, up to its bound. */
+  /** A queue that stays costs the broker space, up to its bound. */
   private async dropQueue(node: string): Promise<void> {
     try {
       await this.removeMember(node);

@@ -1,7 +1,7 @@
 /**
- * Receives the reigning master's announcements while another process has the lock. So a standby can
- * name the reigning master and knows its epoch. The announcements come over a queue of the standby
- * at the control exchange; the queue is deleted once the lock is taken.
+ * Receives the leader's announcements while another process has the lock. So a standby can name the leader
+ * and knows its epoch. The announcements come over a queue of the standby at the control exchange; the queue
+ * is deleted once the lock is taken.
  *
  * The standby answers each announcement with a probe in its own name, so that the master knows of a
  * successor (`HeardStandbys`). Every release ignores probes otherwise.
@@ -90,7 +90,7 @@ export class StandbyListener {
   }
 }
 
-/** The standbys that answer a reigning master's announcements. */
+/** The standbys that answer a leader's announcements. */
 export class HeardStandbys {
   private readonly heardAt = new Map<string, number>();
 

@@ -2,12 +2,11 @@
  * Declares the broker's objects that belong to the master: the two exchanges and a queue for each
  * member, which exists before the member starts.
  *
- * Declaring is idempotent, so the same step serves a first start, every new session and a repair.
- * The entries exchange is the broker's memory of the log: a master without a log declares the
- * control exchange only, by which the nodes find each other; the rest is declared by one that has
- * begun a log or holds it. It comes after the queues: while a queue refuses to be declared, the
- * broker still looks like one that knows of none. What the log needs of a queue is set by
- * arguments, never by a policy of ours.
+ * Declaring is idempotent, so the same step serves a first start, every new session and a repair. The entries
+ * exchange is the broker's memory of the log: a master without a log declares the control exchange only, by
+ * which the nodes find each other; the rest is declared by a master that has bootstrapped a log or holds it.
+ * It comes after the queues: while a queue refuses to be declared, the broker still looks like one that knows
+ * of none. What the log needs of a queue is set by arguments, never by a policy of ours.
  *
  * Each member's queue is declared on a channel of its own, so that one which the broker refuses
  * stops no other. One that exists with other arguments (another QUEUE_MAX_BYTES, another type) is

@@ -42,7 +42,7 @@ export interface Check {
 /** The last version that an append gave each stream that it wrote. */
 export type StreamVersions = ReadonlyMap<string, number>;
 
-/** The place of a request among those of its producer (admission/producers.ts). */
+/** The position of a request among those of its producer (admission/producers.ts). */
 export interface RequestOrder {
   readonly producer: string;
   /** From 1, and higher for each request, also for a retry. */
@@ -53,7 +53,7 @@ export interface RequestOrder {
   readonly isFailStop: boolean;
   /** Earlier lines of this request were decided in an earlier turn. Left out: none were. */
   readonly isContinued?: true;
-  /** The edge refused a line of this request, which the core never sees. Left out: none. */
+  /** The adapter refused a line of this request, which the core never sees. Left out: none. */
   readonly hasInvalidLine?: true;
   /** An entry that has to be in the log still; null: none. */
   readonly follows: { readonly seq: number; readonly epoch: number } | null;
@@ -217,7 +217,7 @@ export interface Encoded {
 }
 
 /**
- * Consecutive units of a request, with equal terms. A unit is appended whole or not at all, and has one
+ * Consecutive units of a request, with equal parameters. A unit is appended whole or not at all, and has one
  * outcome. Units of one entry share a run so that they cost no object and no event each.
  */
 export interface UnitRun extends AppendParams {

@@ -9,12 +9,12 @@
  */
 import type { Identity } from '#protocol/identity';
 
-/** A master that reigns while this one does not. */
+/** A master that leads while this one does not. */
 export interface LockOwner {
   readonly node: string;
-  /** URL of its HTTP edge. */
+  /** URL of its HTTP adapter. */
   readonly httpUrl: string;
-  /** The log in which it reigns; null: its messages do not name one. */
+  /** The log in which that master leads; null: its messages do not name one. */
   readonly log: Identity | null;
   /** True if any node of that log may lead. Otherwise only its masters may. */
   readonly isAllPromotable?: true | undefined;
@@ -67,7 +67,7 @@ export class BrokerLink {
     return this.heard;
   }
 
-  /** Another process has the lock and stands for election, or reigns. */
+  /** Another process has the lock and stands for election, or leads. */
   get hasRival(): boolean {
     return this.isLockedOut && this.rivalHeard;
   }
@@ -119,7 +119,7 @@ export class BrokerLink {
     this.rivalHeard = true;
   }
 
-  /** A node claims an epoch, or announces one, while another process has the lock. */
+  /** A node requests votes, or announces an epoch, while another process has the lock. */
   recordRival(): void {
     this.rivalHeard = true;
   }

@@ -11,7 +11,7 @@ import type { MasterState } from './state';
 
 /** The facts by which a promotable node decides to become a secondary again. */
 export interface LeaderStatus {
-  /** Another node leads, or has a better claim. */
+  /** Another node leads, or is a candidate that takes precedence. */
   readonly isSuperseded: boolean;
   /** Another process has the lock, and this node needs it. */
   readonly isLockedOut: boolean;
@@ -19,7 +19,7 @@ export interface LeaderStatus {
   readonly hasRival: boolean;
   /** The core has released the lock, because it could not be elected or could not commit. */
   readonly hasReleasedLock: boolean;
-  /** It takes appends, or would if the other gates let it. */
+  /** This node takes appends, or would if the other availability conditions let it. */
   readonly isLeading: boolean;
   /** Changes with each step of a nominated candidate; null: it is elected, or campaigns under the lock. */
   readonly progress: number | null;
@@ -27,7 +27,7 @@ export interface LeaderStatus {
   readonly canAct: boolean;
   /** Until then an operator's force waits for this node. */
   readonly forceUntil: number;
-  /** A write has waited for long, as last seen in its reign. */
+  /** A write has waited for long, as last seen while this node led. */
   readonly isDiskStalled: boolean;
 }
 
@@ -63,7 +63,7 @@ export class ElectionView {
     return this.state.listening.foreigners.all(now);
   }
 
-  /** Voters that are up with the store that has the vote; null: this node does not reign. */
+  /** Voters that are up with the store that has the vote; null: this node does not lead. */
   get votersUp(): readonly string[] | null {
     return this.raft.leader === null ? null : this.state.membership.votersUp;
   }
@@ -89,8 +89,8 @@ export class ElectionView {
   }
 
   /**
-   * A sentence that names the members with another log, if they keep this master from reigning;
-   * null: they do not.
+   * A sentence that names the members with another log, if they keep this master from leading; null: they do
+   * not.
    */
   anotherLog(now: number): string | null {
     if (!this.state.isOutnumbered(now)) return null;
@@ -129,7 +129,7 @@ export class ElectionView {
       hasReleasedLock: broker.hasReleased,
       isLeading: leader?.leadership.open === true,
       progress: isNominated && !(needsLock && broker.hasLock) ? progress : null,
-      // One that is cut off must time out, or it would claim at its return without a pre-vote.
+      // A node that is cut off must time out, or it would request votes at its return without a pre-vote.
       canAct: !canSend || !waitsForDisks,
       forceUntil: broker.hasLock ? force.keepsLockUntil : 0,
       isDiskStalled,

@@ -134,7 +134,7 @@ export type MasterEvent =
   /** A snapshot is here and intact. `outline`: of the records that it stands for. */
   | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }
   /**
-   * The lock is held and the topology is declared. `reign` is a fresh random id for a claim.
+   * The lock is held and the topology is declared. `reign` is a fresh random id for the epoch of a campaign.
    * `freshBroker`: the broker knows of no log.
    */
   | { readonly type: 'up'; readonly freshBroker: boolean; readonly reign: string }
@@ -227,7 +227,7 @@ export type Trim =
   | { readonly outcome: 'not-committed'; readonly commit: number }
   /** With COMMITTED_STREAM: it has the entries up to this seq, and its readers take them one by one. */
   | { readonly outcome: 'not-published'; readonly published: number }
-  /** With QUORUM_APPEND=false two masters may reign, and committed entries may be lost. */
+  /** With QUORUM_APPEND=false two masters may lead, and committed entries may be lost. */
   | { readonly outcome: 'without-quorum' }
   /** Nodes that may be unable to follow: in memory, of an older release, or not heard yet. */
   | { readonly outcome: 'not-known'; readonly nodes: readonly string[] }
@@ -243,7 +243,7 @@ export type Upgrade =
 
 /** How a planned change of master ends. */
 export type Transfer =
-  /** The successor holds everything: this node must end its reign now. */
+  /** The successor holds everything: this node must end its leadership now. */
   | { readonly outcome: 'ready'; readonly to: string }
   /** No node can take over, or not this one. `detail`: sentences that say why. */
   | { readonly outcome: 'impossible'; readonly detail: string }
@@ -281,7 +281,7 @@ export type MasterEffect =
   | LogEffect
   | FetchEffect
   | { readonly do: 'saveHardState'; readonly hardState: HardState }
-  /** A log has begun: declare the entries exchange and the members' queues. */
+  /** A log has been bootstrapped: declare the entries exchange and the members' queues. */
   | { readonly do: 'declare' }
   | { readonly do: 'publish'; readonly publish: Publish; readonly header: BatchHeader }
   | { readonly do: 'broadcast'; readonly message: ControlMessage }

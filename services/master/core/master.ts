@@ -46,7 +46,7 @@ export class MasterMachine {
     this.admission = new Admission(this.view, start);
   }
 
-  /** The HTTP edge listens at this URL; '' until it does. */
+  /** The HTTP adapter listens at this URL; '' until it does. */
   get httpUrl(): string {
     return this.state.httpUrl;
   }

@@ -13,7 +13,7 @@ export interface MasterCoreSettings extends Timers, Voter {
   readonly secondaries: readonly string[];
   /** May a node that the settings do not name become a member by joining? */
   readonly openMembership: boolean;
-  /** In which case this master begins a log if there is none. */
+  /** In which case this master bootstraps a log if there is none. */
   readonly bootstrap: BootstrapMode;
   /** Format of a log that this master bootstraps, if it has heard no older node. Left out: 2. */
   readonly logFormat?: LogFormat;
@@ -27,13 +27,13 @@ export interface MasterCoreSettings extends Timers, Voter {
    */
   readonly promotable?: boolean;
   /**
-   * This node has won a pre-vote, or the last master has named it as successor: it may claim without
-   * the lock. Left out: it may not.
+   * This node has won a pre-vote, or the last master has named it as successor: it may campaign without the
+   * lock. Left out: it may not.
    */
   readonly isNominated?: boolean;
   /** Entries at the end of the log whose ids stay known at least, as of each trim. Left out or null: all. */
   readonly idRetention?: number | null;
-  /** False: this master reigns without votes and accepts appends without a quorum. */
+  /** False: this master leads without votes and accepts appends without a quorum. */
   readonly quorumAppend: boolean;
   readonly suspectAfterMs: number;
   readonly unhealthyAfterMs: number;

@@ -54,7 +54,7 @@ export class MasterState {
   isDiskStalled = false;
   /** When the store last refused a write. */
   storeFailedAt = Number.NEGATIVE_INFINITY;
-  /** URL of this node's HTTP edge, as other nodes are told; '' until it listens. */
+  /** URL of this node's HTTP adapter, as other nodes are told; '' until it listens. */
   httpUrl = '';
 
   constructor(

@@ -1,4 +1,4 @@
-/** Reports a master's state to `/health`, the gates and the driver. It decides nothing. */
+/** Reports a master's state to `/health`, the availability conditions and the driver. It decides nothing. */
 import type { NewEntry } from '#protocol/entry';
 import type { SeqRange } from '#protocol/log/replica-log';
 import { nodeLabel } from '#protocol/node-label';
@@ -19,11 +19,12 @@ import type { LostVoters, Refused, Situation } from './refusals';
 import type { SizeLimit } from './size-limit';
 
 /**
- * State of a master, as clients see it. standby: another process has the lock. recovering: no
- * appends yet. reigning: appends are accepted unless another gate refuses them.
+ * State of a master, as clients see it. standby: another process has the lock. recovering: no appends yet.
+ * leader: appends are accepted unless another availability condition refuses them.
  *
- * These values are released, and are not the phases of raft.ts. `standby` is reported in any phase that
- * needs the lock and lacks it, even by a `Leader`. The phase `Standby` otherwise reports `recovering`.
+ * `/health` reports `standby` and `recovering` as its status, so those two are released. The values are not
+ * the phases of raft.ts. `standby` is reported in any phase that needs the lock and lacks it, even by a
+ * `Leader`. The phase `Standby` otherwise reports `recovering`.
  */
 type PhaseName = 'standby' | 'recovering' | 'leader';
 
@@ -42,7 +43,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.state.log.durableIndex;
   }
 
-  /** The epoch of this node's reign, or else the epoch that it promised last. */
+  /** The epoch of this node's leadership, or else the current epoch of its hard state. */
   get epoch(): EpochId {
     return this.raft.epoch;
   }
@@ -123,7 +124,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.state.sizeLimit;
   }
 
-  /** The reign of this node; null: it does not reign. */
+  /** This node's leadership; null while the node does not lead. */
   get leadership(): Leadership | null {
     return this.raft.leader?.leadership ?? null;
   }
@@ -153,7 +154,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return { nodes, isReadmitting: nodes.length > 0 && leader.canReadmit, obstacle: readmission.obstacle };
   }
 
-  /** The master that reigns instead, as last heard; null: none. */
+  /** The master that leads instead, as last heard; null: none. */
   get otherLeader(): LockOwner | null {
     return this.raft.isLockedOut ? this.state.broker.owner : null;
   }
@@ -328,8 +329,8 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /**
-   * What would be left if these nodes were lost now, disks included. A refusal: this node does not
-   * reign, and knows no positions.
+   * What would be left if these nodes were lost now, disks included. A refusal: this node does not lead, and
+   * knows no positions.
    * @param standbys the standby masters that are up
    */
   whatIf(now: number, lost: readonly string[], standbys: readonly string[] = []): WhatIf | Refused {

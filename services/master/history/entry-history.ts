@@ -6,7 +6,7 @@
  * these positions moves over a group of entries at a time, and only its moves are kept
  * (milestones.ts). A biography is put together when a client asks for it.
  *
- * It belongs to one reign. Of entries that another master received nothing is known here.
+ * It belongs to one leadership. Of entries that another master received nothing is known here.
  */
 import type { Append, MasterEffect, MasterEvent } from '../core/events';
 import type { MasterView } from '../core/view';
@@ -37,7 +37,7 @@ interface Observed {
 
 type Shown = Pick<MasterView, 'leadership' | 'lastSeq' | 'head' | 'commit' | 'ackedBy'>;
 
-/** The positions of one reign. */
+/** The positions of one leadership. */
 class Positions {
   readonly received: Milestones;
   /** X-Request-Id by slot of `received`. */
@@ -50,7 +50,7 @@ class Positions {
   /** Last seq of each batch that the broker has not answered, by its number. */
   readonly underWay = new Map<number, number>();
 
-  /** @param before seq of the last entry that was there when the reign began */
+  /** @param before seq of the last entry that was there when the leadership began */
   constructor(
     readonly before: number,
     private readonly capacity: number,
@@ -94,7 +94,7 @@ export class EntryHistory {
     for (const effect of step.out) this.recordEffect(effect, step.now, view);
   }
 
-  /** Null: the entry is older, or this reign did not receive it. */
+  /** Returns null if the entry is older than those kept, or was not received during this leadership. */
   of(seq: number): Biography | null {
     const { received, requestIds, stored, published, confirmed, committed, acked, before } = this.positions;
     const receivedAt = received.timeOf(seq);

@@ -1,6 +1,6 @@
 /**
- * Builds the master's HTTP edge from its routes. The routes form the answers; the `MasterPort`
- * decides them.
+ * Builds the master's HTTP adapter from its routes. The routes form the responses; the `MasterPort` decides
+ * them.
  */
 import Router from '@koa/router';
 import type Koa from 'koa';
@@ -34,13 +34,13 @@ import { addTrimRoute } from './trim-route';
 import { addUpgradeRoute } from './upgrade-route';
 import { addWhatIfRoute } from './what-if-route';
 
-/** The parts and the limits of the HTTP edge. */
+/** The parts and the limits of the HTTP adapter. */
 interface MasterAppOptions {
   readonly master: MasterPort;
   readonly logger: Logger;
   /** Aborts when the server stops: `HttpServer.stopping`. */
   readonly stopping: AbortSignal;
-  /** Left out: this edge is not measured. */
+  /** Left out: this adapter is not measured. */
   readonly metrics?: MetricsPage | undefined;
   readonly settings: {
     readonly defaultWriteConcern: WriteConcern;

@@ -6,8 +6,8 @@ import { refusedProblem } from '../appends/answer';
 import type { MasterPort } from '../ports';
 
 /**
- * Resolves with the head that the read has to show, or with a problem: 307 from a standby that knows
- * who reigns, else 503.
+ * Resolves with the head that the read has to show, or with a problem: 307 from a standby that knows the
+ * leader, else 503.
  */
 export async function confirmRead(
   master: Pick<MasterPort, 'confirmRead' | 'leaderUrl'>,

@@ -1,7 +1,7 @@
 /**
- * Serves `GET /messages/:seq/replication`: the nodes that hold the entry. With `w` or `timeoutMs`
- * the request waits, as an append does, and fails as an append does. With `holds` the answer is
- * about that entry and never about another one with its seq.
+ * Serves `GET /messages/:seq/replication`: the nodes that hold the entry. With `w` or `timeoutMs` the request
+ * waits, as an append does, and fails as an append does. With `holds` the response is about that entry and
+ * never about another one with its seq.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
@@ -51,7 +51,8 @@ async function sendReplication(ctx: Context, options: ReplicationOptions): Promi
   if (!isStillHeld()) return sendReplication(ctx, options);
   if (outcome === null || outcome.outcome === 'trimmed') throw noSuchEntry(seq, master.reader.position());
   if (outcome.outcome === 'acknowledged') return sendState(ctx, master, seq, outcome.w);
-  // Nothing was to be stored, so nothing is said about it, but for an entry whose fate is open.
+  // This request stores nothing, so the response omits `stored: false`. It keeps `stored` for an entry that
+  // may or may not stay in the log.
   const { members = {}, ...problem } = problemOfOutcome(outcome, committedAt(master));
   const { stored, ...others } = members;
   return sendProblem(ctx, { ...problem, members: stored === false ? others : members });

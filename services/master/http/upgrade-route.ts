@@ -11,7 +11,7 @@ import type { Upgrade } from '../core/events';
 import type { MasterPort } from '../ports';
 import { unableMembers } from './unable-members';
 
-/** The body of `POST /log/upgrade`, and of its answer. */
+/** The body of `POST /log/upgrade`, and of its response. */
 export const UPGRADE = z.strictObject(
   { format: z.literal(3, { error: 'must be 3, the newest format of this release' }).describe('The new format.') },
   { error: 'must be the JSON object {"format": 3}' },

@@ -1,4 +1,4 @@
-/** Gives each reign an empty lease table when it opens, and drops the table when it ends. */
+/** Gives each leadership an empty lease table when it opens, and drops the table when it ends. */
 import { type Refused, refused } from '../core/refusals';
 import type { MasterView } from '../core/view';
 import { LeaseTable } from './lease-table';
@@ -16,7 +16,7 @@ export class LeadershipLeases {
     return this.table ?? this.view.refusal(now) ?? refused('recovering', 'Not ready yet.', this.view.situation(now));
   }
 
-  /** Call it whenever a reign may have opened or ended. */
+  /** Call it whenever a leadership may have opened or ended. */
   follow(): void {
     const leadership = this.view.phaseName === 'leader' ? this.view.leadership : null;
     if (leadership !== this.leadership) this.table = leadership === null ? null : new LeaseTable(performance.now());

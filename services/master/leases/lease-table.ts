@@ -1,5 +1,5 @@
 /**
- * Keeps the leases of one reign, in memory. A lease tells a standby consumer that another instance
+ * Keeps the leases of one leadership, in memory. A lease tells a standby consumer that another instance
  * lives. It is advisory: two holders may both believe that they have it, and fencing decides.
  *
  * A new master does not know its predecessor's leases. It refuses a `claim` of an unknown name until
@@ -28,7 +28,7 @@ export type LeaseVerdict = 'granted' | 'denied' | 'full';
 interface Lease {
   readonly holder: string;
   readonly grantedAt: number;
-  /** It stays in the table, as the proof that no holder is left over from the previous reign. */
+  /** It stays in the table, as the proof that no holder is left over from the previous leadership. */
   isReleased: boolean;
 }
 
@@ -37,7 +37,7 @@ export class LeaseTable {
   /** In the order of their grants, so the expired ones come first. */
   private readonly leases = new Map<string, Lease>();
 
-  /** @param openedAt when the reign began to serve requests */
+  /** @param openedAt when the leadership began to serve requests */
   constructor(private readonly openedAt: number) {}
 
   request(now: number, { name, holder, mode }: LeaseRequest): LeaseVerdict {
@@ -61,7 +61,7 @@ export class LeaseTable {
     return true;
   }
 
-  /** Whether the name has a holder; null while one from the previous reign may not have renewed yet. */
+  /** Whether the name has a holder; null while one from the previous leadership may not have renewed yet. */
   isHeld(now: number, name: string): boolean | null {
     this.sweep(now);
     const lease = this.leases.get(name);

@@ -1,9 +1,9 @@
 /**
- * How a member that catches up leaves room for appends. Its fetches follow one another at once, and
- * each costs this node, the broker and the member what hundreds of appends cost; so while clients
- * append, the next answer waits three times as long as the last one took there and back, and
- * catching up takes a quarter of what it could. A member that only lacks a few records, or that
- * nobody appends beside, waits for nothing.
+ * Paces a member that catches up, so that it leaves capacity for appends. Its fetches follow one another at
+ * once, and each costs this node, the broker and the member what hundreds of appends cost; so while clients
+ * append, the next answer waits three times as long as the last one took there and back, and catching up
+ * takes a quarter of what it could. A member that only lacks a few records, or that nobody appends beside,
+ * waits for nothing.
  */
 
 /** The longest wait: a member that is slow by itself needs no brake. */
@@ -33,7 +33,7 @@ export class CatchUpPace {
     this.answered.set(node, answered);
   }
 
-  /** Members that are gone need no more room here. */
+  /** Forgets the members that are gone. */
   keep(members: readonly string[]): void {
     for (const node of this.answered.keys()) if (!members.includes(node)) this.answered.delete(node);
   }

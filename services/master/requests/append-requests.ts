@@ -50,7 +50,7 @@ export class AppendRequests {
       const submission = new Submission(this.parts, runs, client, listener);
       const largest = runs.reduce((most, { entries }) => Math.max(most, this.unknownSize(entries, submission.cost)), 0);
       if (largest === 0) return yield* submission.task();
-      // The broker may take seconds to answer, so the request gives up its place.
+      // The broker may take seconds to answer, so the request gives up its position in the scheduler's queue.
       const start = (): void => this.scheduler.run(submission.task(), runs[0]?.order?.producer);
       this.options.limit.learn(largest).then(start, (error: unknown) => listener.failed(error));
     } catch (error) {

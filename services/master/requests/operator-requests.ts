@@ -21,7 +21,7 @@ export class OperatorRequests {
     private readonly confirmLock: () => Promise<boolean>,
   ) {}
 
-  /** Resolves when the list that says so is committed, or with the reason why it is not. */
+  /** Resolves when the configuration with this change is committed, or with the reason why it is not. */
   changeMember(type: ChangeMember['type'], node: string): Promise<MemberChange> {
     return this.pending.ask<'memberChange'>((request) => ({ type, request, node }));
   }

@@ -47,7 +47,7 @@ export function* oneSlice(work: () => void): Task {
 interface Job {
   readonly task: Task;
   readonly keys: readonly unknown[];
-  /** Its place among the short jobs. */
+  /** The job's position among the short jobs. */
   readonly arrival: number;
   kind: 'short' | 'long' | 'exclusive';
   /** For each key, the next job that has it. */
@@ -103,7 +103,10 @@ export class Scheduler {
     this.spent += cost;
   }
 
-  /** A job that has waited keeps its place. Otherwise each request of a producer would wait out the backlog anew. */
+  /**
+   * A job that has waited keeps its position. Otherwise each request of a producer would wait out the backlog
+   * anew.
+   */
   private enqueue(job: Job): void {
     const at = this.short.findIndex(({ arrival }) => arrival > job.arrival);
     this.short.splice(at < 0 ? this.short.length : at, 0, job);

@@ -30,7 +30,7 @@ interface HealthParts {
   readonly members: readonly MemberHealth[];
   /** Nodes of a release that knows no log ids. */
   readonly outdated: readonly string[];
-  /** Of the disk; null while there is room. */
+  /** The disk's shortage; null while the disk has enough free space. */
   readonly shortage: Shortage | null;
   /** As `LogStore.losses`. */
   readonly losses?: readonly string[];
@@ -38,7 +38,7 @@ interface HealthParts {
   readonly hindrances: readonly string[];
   /** Why it is not known whether policies limit the log's queues; null: it is. */
   readonly policiesUnknown: string | null;
-  /** What the driver and the broker edge have counted. */
+  /** What the driver and the broker adapter have counted. */
   readonly counted: Omit<MasterHealth['counters'], keyof Counters>;
 }
 
@@ -118,7 +118,7 @@ export function masterReadiness(view: MasterView, shortage: Shortage | null, now
 export function memberHealth(view: MasterView, queues: QueueWatch | null, now: number): readonly MemberHealth[] {
   return view.members.map((id) => {
     const { status, acked, lastSeenMs, left, httpUrl, voter, differsAt, full } = view.member(now, id);
-    // A standby receives no acks, so its positions are those of an earlier reign.
+    // A standby receives no acks, so its positions are those of an earlier leadership.
     const isKnown = lastSeenMs !== null && view.phaseName !== 'standby';
     const member = {
       id,
@@ -165,7 +165,8 @@ function warningsOf(
     warnings.push(
       `LOG_ID=new, but the log already exists: set LOG_ID=${logId}, or a lost disk could bootstrap a second log`,
     );
-  // A master without its disk waits only for a majority of the nodes that its settings name. They omit the founder.
+  // A master without its disk waits only for a majority of the nodes that its settings name. They omit the
+  // bootstrap node.
   const unnamed = members.filter(
     (node) => !settings.secondaries.includes(node) && node !== outline.bootstrapVoter?.node,
   );

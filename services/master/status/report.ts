@@ -17,7 +17,7 @@ const REWORDED_MS = 1_000;
 
 interface ReporterParts {
   readonly view: MasterView;
-  /** URL of this node's HTTP edge. */
+  /** URL of this node's HTTP adapter. */
   readonly httpUrl: () => string;
   readonly health: () => MasterHealth;
   /** @param now milliseconds of the monotonic clock */

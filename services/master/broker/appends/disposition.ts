@@ -17,7 +17,6 @@ export type Disposition =
   | { readonly is: 'rejected'; readonly why: Failure }
   | { readonly is: 'later' };
 
-/** The fate of a message whose append ended so. */
 export function dispositionOf(outcome: Outcome): Disposition {
   if (outcome.outcome === 'acknowledged' || outcome.outcome === 'trimmed') return { is: 'appended', seq: outcome.seq };
   if (outcome.outcome === 'refused')

@@ -1,11 +1,10 @@
 /**
  * Appends the deliveries of one consumer channel to the log, in the order of the queue.
  *
- * Deliveries take turns: one is submitted when its predecessor has a place in the log or is
- * rejected. A turn normally takes a few microtasks, so deliveries still share a disk write, and they
- * wait for their write concerns concurrently. A refused delivery keeps its turn and is retried in
- * place. Requeuing it would let others overtake it, and would count against the delivery limit of a
- * quorum queue.
+ * Deliveries take turns: one is submitted when its predecessor has a position in the log or is rejected. A
+ * turn normally takes a few microtasks, so deliveries still share a disk write, and they wait for their write
+ * concerns concurrently. A refused delivery keeps its turn and is retried in place. Requeuing it would let
+ * others overtake it, and would count against the delivery limit of a quorum queue.
  *
  * A message is rejected only after a majority has confirmed this master, because a later one might append
  * it. A conflict keeps its turn until then: if it has to be retried, nothing has overtaken it.

@@ -1,14 +1,14 @@
 /**
- * Consumes the queue `<log>.appends` (APPEND_QUEUE) while the master accepts appends. Each delivery
- * is an append like one over HTTP, with the same ids, gates and limits; intake.ts submits them.
+ * Consumes the queue `<log>.appends` (APPEND_QUEUE) while the master accepts appends. Each delivery is an
+ * append like one over HTTP, with the same ids, availability conditions and limits; intake.ts submits them.
  *
  *     closed    there is no consumer → open, within LOOK_MS of the master's readiness
  *     open      → closed, when the intake is over, or holds nothing while the master is not ready
  *
- * Closing ends the consumer's channel, and the broker redelivers what was not settled. A classic
- * queue puts such messages back in their places. A quorum queue puts them behind the messages that
- * were returned earlier, so its order only survives if each consumer takes all returned messages at
- * once. Its prefetch count is therefore fixed, and does not follow the sizes of the messages.
+ * Closing ends the consumer's channel, and the broker redelivers what was not settled. A classic queue puts
+ * such messages back in their original positions. A quorum queue puts them behind the messages that were
+ * returned earlier, so its order only survives if each consumer takes all returned messages at once. Its
+ * prefetch count is therefore fixed, and does not follow the sizes of the messages.
  */
 import { AmqpError } from '#amqp/error';
 import { type AmqpSession, pause } from '#amqp/session';

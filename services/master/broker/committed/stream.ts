@@ -3,10 +3,10 @@
  * of the log like any other. No append waits for it, and while clients append, it catches up as
  * slowly as a member does (catch-up-pace.ts).
  *
- *     waiting      no session, or this master does not reign → finding
+ *     waiting      no session, or this master does not lead → finding
  *     finding      reads the end of the stream, and decides where to go on (resume.ts) → publishing
  *     publishing   one chunk at a time: read, published, confirmed; then the next
- *     any          the session or the reign ends → waiting; a channel ends → finding, after a delay
+ *     any          the session or the leadership ends → waiting; a channel ends → finding, after a delay
  *
  * Each entry is in the stream at least once, and the stream has no hole: a channel delivers in
  * order, what it lost is a tail, and the next run finds the end again. Entries come twice where a
@@ -35,7 +35,7 @@ import { StreamEnd } from './stream-end';
  */
 const CHUNK_ENTRIES = 200;
 const CHUNK_BYTES = 256 * 1024;
-/** How often it is looked whether this master reigns. */
+/** The interval at which the stream checks whether this master leads. */
 const LOOK_MS = 200;
 /** A stream that shows nothing for so long is taken for an empty one, which costs a repeat at most. */
 const EMPTY_AFTER_MS = 500;
@@ -45,7 +45,10 @@ const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5_000 };
 
 interface CommittedStreamOptions {
   readonly reader: Pick<LogReader, 'position' | 'outline' | 'foreign' | 'read' | 'whenVisible'>;
-  /** Whether the master takes trims. They wait for the stream, even if full disks keep the reign from opening. */
+  /**
+   * Whether the master takes trims. They wait for the stream, even if full disks keep the leadership from
+   * opening.
+   */
   readonly canTrim?: () => boolean;
   readonly topology: Pick<Topology, 'committedStream'>;
   readonly bounds: StreamBounds;
@@ -54,7 +57,7 @@ interface CommittedStreamOptions {
   readonly fail: (error: unknown) => void;
 }
 
-/** One run belongs to a session and to the epoch of a reign. */
+/** One run belongs to one session and to one epoch in which this master leads. */
 interface PublishRun {
   readonly session: AmqpSession;
   readonly publisher: QueuePublisher;
@@ -105,13 +108,13 @@ export class CommittedStream implements SessionWork {
     return this.session === session && session.isOpen;
   }
 
-  /** Only while it reigns, the entries that are committed at this node are those of the log. */
+  /** The entries that are committed at this node are those of the log only while this node leads. */
   private get isLeader(): boolean {
     const { reader, canTrim } = this.options;
     return (reader.position().logHead !== null || canTrim?.() === true) && reader.foreign() === null;
   }
 
-  /** Resolves when the reign is over. */
+  /** Resolves when the leadership is over. */
   private async publishWhileLeading(session: AmqpSession): Promise<void> {
     const { queue: stream } = this;
     const { bounds, trace, reader } = this.options;
@@ -129,7 +132,7 @@ export class CommittedStream implements SessionWork {
     }
   }
 
-  /** Publishes from this seq on, with room for the appends beside it. */
+  /** Publishes from this seq on, and pauses so that appends can run beside it. */
   private async publishOn(first: number, run: PublishRun): Promise<void> {
     const { reader } = this.options;
     const pace = new CatchUpPace();

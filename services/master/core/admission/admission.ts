@@ -2,27 +2,28 @@
  * Decides each request of a client: it becomes a new entry, waits for an entry that is in the log,
  * or is rejected. A rejection that depends on the log waits for a read round (leadership/read-rounds.ts).
  *
- *     ask ─▶ ids known? ─new──▶ availability.ts ─▶ history.ts ─▶ producers.ts ─▶ conditions.ts ─▶ seq (leadership.ts)
- *      ▲     │  │       └repeat▶ waits for its concern (leadership.ts)
- *      └load─┘  └─conflict, reserved, a part known: answered
+ *     request ─▶ ids known? ─new──▶ availability.ts ─▶ history.ts ─▶ producers.ts ─▶ conditions.ts
+ *      ▲         │  │       └repeat▶ waits for its concern (leadership.ts)            │
+ *      └──load───┘  └─conflict, reserved, a part known: answered                      ▼
+ *                                                                            seq (leadership.ts)
  *
- * The rules for ids are in idempotency.ts. They come first, because a repeat takes no room and no
- * seq, and because every refusal says whether an earlier attempt stored the entry. A node that may
- * not be the master cannot know that: it refuses an append with an id as `stored: 'unknown'`.
+ * The rules for ids are in idempotency.ts. They come first, because a repeat takes no space and no seq, and
+ * because every refusal says whether an earlier attempt stored the entry. A node that may not be the master
+ * cannot know that: it refuses an append with an id as `stored: 'unknown'`.
  *
- * A request whose records are being read belongs to no reign, so the end of a reign does not
- * answer it. Once the records are read, the request is decided anew by the log as it is then. If
- * it can neither wait nor be appended, it is refused with `stored: 'unknown'`: its entry was in
- * this log, and the next reign may keep or truncate it. Records that were requested before a
- * truncation are read again, because others may have their indexes now. A timeout during a reading
- * takes effect afterwards, so that the answer can name the entry.
+ * A request whose records are being read belongs to no leadership, so the end of a leadership does not answer
+ * it. Once the records are read, the request is decided anew by the log as it is then. If it can neither wait
+ * nor be appended, it is refused with `stored: 'unknown'`: its entry was in this log, and the next leader may
+ * keep or truncate it. Records that were requested before a truncation are read again, because others may
+ * have their indexes now. A timeout during a reading takes effect afterwards, so that the answer can name the
+ * entry.
  *
  * An append of more than one slice takes several steps (draft.ts). Between two it waits like a request
  * whose records are being read, for a `load` of no records.
  *
- * Entries that are appends of their own may share an event (`separate`), which costs a fraction of
- * an event for each. The core takes the longest prefix that is new and meets its conditions. Those
- * entries end alike: the gates and the write concern do not depend on the entry, and they become durable
+ * Entries that are appends of their own may share an event (`separate`), which costs a fraction of an event
+ * for each. The core takes the longest prefix that is new and meets its conditions. Those entries end alike:
+ * the availability conditions and the write concern do not depend on the entry, and they become durable
  * together. Without such a prefix it decides the first entry alone. The driver submits the rest again.
  */
 
@@ -61,7 +62,7 @@ export interface Admitting extends LogEnd {
   situation(now: number): Situation;
 }
 
-/** The part of a reign that requests need. */
+/** The part of a leadership that requests need. */
 interface TakesRequests {
   readonly entries: {
     /** The records that the entries `start` to `end`, exclusive, would get now. Changes nothing. */
@@ -92,7 +93,7 @@ interface EntryWait {
 export interface Moment {
   /** Milliseconds of the core's clock. */
   readonly now: number;
-  /** Null: this node does not reign. */
+  /** The leadership is null while this node does not lead. */
   readonly leadership: TakesRequests | null;
   readonly out: MasterEffect[];
 }
@@ -148,14 +149,14 @@ export class Admission {
     if (reading === undefined) return;
     this.readings.delete(request);
     if (records === null) return answer(request, { outcome: 'unreadable' }, moment);
-    // Other records may be in their places now.
+    // After a truncation, other records may have the indexes of those that were read.
     if (reading.truncations !== this.master.truncations) reading.read.clear();
     else for (const record of records) reading.read.set(record.index, record);
     if (reading.draft?.isCurrent === false) reading.draft = new Draft(this.master);
     this.decide(reading, moment);
   }
 
-  /** @returns true when the request's records were being read, so no reign knows the request */
+  /** @returns true when the request's records were being read, so no leadership knows the request */
   giveUp({ request, why }: GiveUp): boolean {
     const reading = this.readings.get(request);
     if (reading === undefined) return false;
@@ -249,8 +250,8 @@ export class Admission {
   }
 
   /**
-   * Works on the next slice of a large append. While it may still be new, the result is `paused`: it
-   * takes its place among its producer's requests only in the step that appends it.
+   * Works on the next slice of a large append. While it may still be new, the result is `paused`: the append
+   * takes its position among its producer's requests only in the step that appends it.
    */
   private advance(event: Append, draft: Draft, read: Reading['read'], moment: Moment): Verdict | 'paused' {
     const { entries } = event;
@@ -407,7 +408,7 @@ export class Admission {
     out.push({ do: 'load', request, indexes });
   }
 
-  /** The places where ids are looked up. */
+  /** The sources in which ids are looked up. */
   get knownIds(): KnownIds {
     return this.ids;
   }

@@ -1,7 +1,6 @@
 /**
- * Refuses appends while a master cannot accept them. The gates come in the order in which an
- * operator wants to learn of them. Safety does not depend on them, only on the commit rule
- * (leadership.ts).
+ * Refuses appends while a master cannot accept them. The conditions are checked in the order in which an
+ * operator wants to learn of them. Safety does not depend on them, only on the commit rule (leadership.ts).
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
 import type { NewEntry } from '#protocol/entry';
@@ -19,7 +18,7 @@ import {
   withoutVoters,
 } from '../refusals';
 
-/** Clients that may wait at once. Each costs some hundred bytes here and a socket at the edge. */
+/** Clients that may wait at once. Each costs some hundred bytes here and a socket at the adapter. */
 const WAITERS_MAX = 100_000;
 /**
  * After a failed write the reserve may be spent. A position would then fail a trim that is written with
@@ -28,17 +27,17 @@ const WAITERS_MAX = 100_000;
 const RESERVE_PAUSE_MS = 3_000;
 const ALARM = 'The broker has blocked its publishers: its memory or disk alarm is on.';
 
-/** The facts about a master that the gates need. */
+/** The facts about a master that the availability conditions need. */
 export interface AvailabilityFacts {
   readonly isStopping: boolean;
   readonly phaseName: 'standby' | 'recovering' | 'leader';
-  /** The master that reigns instead; null: none was heard. */
+  /** The master that leads instead of this one; null if none was heard. */
   readonly otherLeader: LockOwner | null;
   /** There is no log yet, as far as is known. */
   isBootstrapping(now: number): boolean;
   /** The missing condition, as words that follow "waiting for". */
   waitingFor(now: number): string;
-  /** A sentence about members with another log that keep this one from reigning; null: none. */
+  /** A sentence about members with another log that keep this master from leading; null: none. */
   anotherLog(now: number): string | null;
   readonly link: { readonly blocked: boolean; readonly trouble?: string };
   readonly members: readonly string[];
@@ -69,7 +68,7 @@ export interface AvailabilityFacts {
 /**
  * Why an append is refused now; null: it is accepted.
  * @param entries of the append. Positions alone may use the reserve of full disks: otherwise no consumer
- *   could work off its backlog before the trim that makes room.
+ *   could work off its backlog before the trim that frees space.
  */
 export function refusalOf(master: AvailabilityFacts, now: number, entries?: readonly NewEntry[]): Refused | null {
   const refuse = (problem: Parameters<typeof refused>[0], detail: string) =>

@@ -2,9 +2,9 @@
  * Checks the conditions of new entries and gives them their versions. The order is: the log's format,
  * `expectedSeq`, every `expectedVersion` of an entry or a check by its line, every `position`.
  *
- * A condition is compared with the end of the log, durable or not, in the step that would give the
- * seq. So of several appends that expect the same head or version, one reign appends one at most.
- * The version is written into the record, and followers decide nothing.
+ * A condition is compared with the end of the log, durable or not, in the step that would give the seq. So of
+ * several appends that expect the same head or version, one leader appends one at most. The version is
+ * written into the record, and followers decide nothing.
  *
  * Each stream is looked up once per call, and nothing is kept between calls.
  */
@@ -29,7 +29,7 @@ export interface LogEnd {
   readonly lastSeq: number;
   /** Seq up to which entries are known to be committed. */
   readonly commit: number;
-  /** How often the log was cut. */
+  /** How often the log was truncated. */
   readonly truncations: number;
   /** The stream's newest entry if it is not durable yet; otherwise null. */
   pendingHead(stream: string): StreamPosting | null;
@@ -38,7 +38,7 @@ export interface LogEnd {
 /** The entries may be appended. */
 export interface Admitted {
   readonly outcome: 'admitted';
-  /** By the entry's place in the append; none for an entry without a stream. */
+  /** The versions, indexed by each entry's position in the append. An entry without a stream has none. */
   readonly versions: readonly (number | undefined)[];
   /** Of an atomic append that writes a stream. */
   readonly written?: StreamVersions | undefined;

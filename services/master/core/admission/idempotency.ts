@@ -3,14 +3,14 @@
  * idempotent: one id and one text are one entry with one seq, however often a client sends them (S5).
  * That holds for ever, or for as many entries as ID_RETENTION says: the store does not know older ids.
  *
- * Each entry has one of four places:
+ * The id of each entry is in one of these states:
  *
  *     new        no id, or an id that this log does not hold
  *     pending    the record is in the log and not durable; the store may not have it yet, so the
  *                core keeps it
  *     stored     the store knows the id; the record is read to compare the texts
  *     trimmed    the store knows the id, and the entry was given up: a hash of its text is compared
- *     reserved   the id has the form of this reign's generated ids, but was not given yet: a
+ *     reserved   the id has the form of this leadership's generated ids, but was not given yet: a
  *                later append will get it
  *
  * If all entries are new, the append is new. If all are known with the same texts, the append is a
@@ -23,8 +23,8 @@
  * their ids are looked up again. A large append is judged one slice per step; draft.ts says how long
  * the findings of earlier slices hold.
  *
- * An id in the generated form of a former reign may be new: its entry may have been truncated with
- * that reign, and the client sends it again.
+ * An id in the generated form of a former leadership may be new: its entry may have been truncated when that
+ * leadership ended, and the client sends it again.
  */
 import {
   type Entry,
@@ -50,7 +50,7 @@ export type SeqOfId = (id: string) => number | null | 'unreadable';
 /** Whether the entry with this id had this text; null: nothing was kept to tell by. */
 export type HadText = (id: string, content: EntryContent) => boolean | null | 'unreadable';
 
-/** The places where ids are looked up, synchronously. */
+/** The sources in which ids are looked up, synchronously. */
 export interface KnownIds {
   readonly seqOfId: SeqOfId;
   readonly hadText: HadText;
@@ -60,7 +60,7 @@ export interface KnownIds {
   pendingRecord(id: string): LogRecord | null;
   /** Index of the entry with this seq; null: the log has no such entry. */
   indexOf(seq: number): number | null;
-  /** Id of the reign that would give the next ids. */
+  /** The random id of the epoch in which the next ids would be generated. */
   readonly reign: string;
 }
 
@@ -71,7 +71,7 @@ export type Verdict =
   | { readonly is: 'unfinished' }
   /** All entries are in the log; `first` and `last` by seq. */
   | { readonly is: 'repeat'; readonly first: KnownEntry; readonly last: KnownEntry; readonly versions?: StreamVersions }
-  /** As `repeat`, and all entries were trimmed, so they are committed; `compared` as in `Answer`. */
+  /** As `repeat`, and all entries were trimmed, so they are committed; `compared` as in `AppendAnswer`. */
   | {
       readonly is: 'trimmed';
       readonly first: KnownEntry;

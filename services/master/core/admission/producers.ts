@@ -4,9 +4,9 @@
  * only if that one was accepted whole, and no later one has arrived first. If either
  * request is fail-stop, that one must not have had an invalid line.
  *
- * The predecessor is a request, not an entry id: an id may be in the log from long before, and an
- * invalid line never gets there. The table is valid for one reign and until a truncation. Forgetting a
- * producer is safe: its next overlapping request is refused, and it resends from its first open call.
+ * The predecessor is a request, not an entry id: an id may be in the log from long before, and an invalid
+ * line never gets there. The table is valid for one leadership and until a truncation. Forgetting a producer
+ * is safe: its next overlapping request is refused, and it resends from its first open call.
  */
 import type { RequestOrder } from '../append';
 

@@ -1,19 +1,20 @@
 /**
- * Runs one candidacy of a master: its claim, the votes, and the fetches of the records it lacks.
+ * Runs one campaign of a master: its vote request, the votes, and the fetches of the records it lacks.
  *
- *     promising ──promise durable──▶ claiming ──a majority grants──▶ `won`
- *                                       ├──no log exists, one may begin (bootstrap.ts)──▶ `won`
- *                                       ├──an operator forces it, no log is ahead──▶ `won`
- *                                       └──refused as behind──▶ catching up
+ *     saving its vote ──the vote is durable──▶ requesting votes
+ *     requesting votes ──a majority grants──▶ `won`
+ *                   ├──no log exists, one may be bootstrapped (bootstrap.ts)──▶ `won`
+ *                   ├──an operator forces it, no log is ahead──▶ `won`
+ *                   └──refused as behind──▶ catching up
  *     catching up ──done, or the source is silent──▶ `retry`
  *     catching up ──the source lacks records that are committed here──▶ `contradicted`
  *
- * `retry` means that the master claims again, one epoch higher. The claim is repeated, because a
+ * `retry` means that the master campaigns again, one epoch higher. The vote request is repeated, because a
  * node that was away or changing its role has not received it: quickly at first, then every heartbeat
  * interval.
  *
- * A nominated node claims while it saves its own vote, so that all votes are synced at the same time and
- * the voters hear from it meanwhile. It counts no vote before its own is durable.
+ * A nominated node requests votes while it saves its own vote, so that all votes are synced at the same time
+ * and the voters hear from it meanwhile. It counts no vote before its own is durable.
  */
 
 import { electionTimeoutMs, repeatMs, type Timers } from '#protocol/election-timeout';
@@ -29,14 +30,14 @@ import { CatchUp } from './catch-up';
 import { Election, type Refuser } from './election';
 import { VotePace } from './vote-pace';
 
-/** The facts that a candidacy begins with. */
+/** The facts that a campaign begins with. */
 interface CampaignOptions extends Timers {
-  /** The claim. Its `log` is the claimed log; null: this node knows of none. */
+  /** The request's `log` is the log that this node wants to lead; null if this node knows of none. */
   readonly voteRequest: Sender;
   readonly self: Voter;
   /** Members named by the settings. */
   readonly secondaries: readonly string[];
-  /** False: this master reigns without votes. */
+  /** False: this master leads without votes. */
   readonly needsVotes: boolean;
   /** An operator has given up a lost majority: the best log that was heard is enough. */
   readonly forced: boolean;
@@ -46,33 +47,33 @@ interface CampaignOptions extends Timers {
   readonly stalls?: number;
 }
 
-/** The facts about the birth of a log that may change during a claim. */
+/** The facts about the bootstrap of a log that may change during a campaign. */
 export type BootstrapSituation = Omit<
   BootstrapFacts,
   'answered' | 'secondaries' | 'needsVotes' | 'isBlank' | 'hasSettled'
 >;
 
 /**
- * Heartbeat intervals between a claim that needs no vote and its reign. A node with a log that is
- * ahead gets the time to answer.
+ * Heartbeat intervals between the vote request and the start of the leadership, if no vote is needed. A node
+ * with a log that is ahead gets the time to answer.
  */
 const ANSWER_INTERVALS = 2;
 
 /**
- * Heartbeat intervals in which connected nodes answer a claim. Answers take milliseconds, so half
- * an interval is ample.
+ * Heartbeat intervals in which connected nodes answer a vote request. Answers take milliseconds, so half an
+ * interval is ample.
  */
 const SETTLING_INTERVALS = 0.5;
 
-/** One claim and the steps after it. Positions are indexes of records, times are milliseconds. */
+/** One vote request and the steps after it. Positions are indexes of records, times are milliseconds. */
 export class Campaign {
   /** As of the last tick, a vote may still be on its way to a disk. */
   waitsForDisks = true;
-  /** Time of the first claim. */
+  /** Time of the first vote request. */
   requestedAt: number = Number.POSITIVE_INFINITY;
   private readonly pace: VotePace;
   private readonly election: Election;
-  /** Last index of this node's log at the time of the claim. */
+  /** Last index of this node's log at the time of the vote request. */
   private readonly requestLastIndex: number;
   private isOwnVoteDurable = false;
   private nextRequestAt = 0;
@@ -121,7 +122,7 @@ export class Campaign {
     return this.election.lost.map(({ node }) => node);
   }
 
-  /** Are so many of the voters' stores lost that this claim cannot be won? */
+  /** Are so many of the voters' stores lost that this election cannot be won? */
   get lacksVoters(): boolean {
     const { knownVoters: voters, lost } = this.election;
     const isPending = this.catchUp === null && !this.isForced && this.options.needsVotes;
@@ -133,7 +134,7 @@ export class Campaign {
     return [...this.election.answered.values()].some(({ inMemory }) => inMemory);
   }
 
-  /** Has the node answered this claim? */
+  /** Has the node answered this vote request? */
   hasHeard(node: string): boolean {
     return this.election.hasHeard(node);
   }
@@ -143,7 +144,7 @@ export class Campaign {
     return now >= this.requestedAt + ANSWER_INTERVALS * this.options.heartbeatIntervalMs;
   }
 
-  /** An operator forces this candidacy. */
+  /** An operator forces this campaign. */
   force(): void {
     this.isForced = true;
   }
@@ -152,7 +153,8 @@ export class Campaign {
     if (!this.isOwnVoteDurable) return 'pending';
     if (this.catchUp?.isContradicted === true) return 'contradicted';
     if (this.isOver) return 'retry';
-    // Votes are granted to the log as it was claimed. A catch-up may have changed it since.
+    // Votes are granted to the log as the vote request described it. A catch-up may have changed the log
+    // since.
     const isUnchanged = this.log.outline.lastIndex === this.requestLastIndex && this.log.isIdle && this.progress === 0;
     if (this.election.won && isUnchanged && this.isWhole) return 'won';
     if (this.catchUp !== null) return 'pending';
@@ -163,8 +165,8 @@ export class Campaign {
   }
 
   /**
-   * Is there no log yet, as far as is known? Then no log has to be recovered: the master only waits
-   * for the nodes to begin one with.
+   * Is there no log yet, as far as is known? Then no log has to be recovered: the master only waits for the
+   * nodes with which to bootstrap one.
    */
   isBootstrapping({ mode, freshBroker, someoneHoldsALog }: BootstrapSituation): boolean {
     return this.isBlank && !someoneHoldsALog && (mode === 'new' || (mode === 'auto' && freshBroker));
@@ -194,7 +196,7 @@ export class Campaign {
     out.push({ do: 'broadcast', message: this.message() });
   }
 
-  /** Sends the claim to a node that has not received it. */
+  /** Sends the vote request to a node that has not received it. */
   sendVoteRequestTo(to: string, out: MasterEffect[]): void {
     if (this.isOwnVoteDurable) out.push({ do: 'send', to, message: this.message() });
   }
@@ -265,22 +267,22 @@ export class Campaign {
   }
 
   /**
-   * Do the records belong to the claimed log? A master cannot reign over a later branch of which it
-   * knows only the identity, unless an operator gives that branch up.
+   * Do the records belong to the log that the vote request names? A master cannot lead a later branch of
+   * which it knows only the identity, unless an operator gives that branch up.
    */
   private get isWhole(): boolean {
     return this.log.outline.identity !== null && this.log.outline.identity === this.voteRequest.log;
   }
 
-  /** Did this store begin the log, with a first write that was torn after its first record? */
+  /** Did this store bootstrap the log, with a first write that was torn after its first record? */
   private get isTornBootstrap(): boolean {
     return this.isWhole && isTornBootstrap(this.log.outline.bootstrapVoter, this.options.self);
   }
 
   private bootstrapFacts(now: number, bootstrap: BootstrapSituation): BootstrapFacts {
     const { secondaries, needsVotes } = this.options;
-    // A node that belongs to a log without holding it begins none. Neither does a node that has
-    // fetched only the first records of a log.
+    // A node that belongs to a log without holding it bootstraps none. Neither does a node that has fetched
+    // only the first records of a log.
     const isBlank = this.isBlank && (this.voteRequest.log === null || this.isTornBootstrap);
     const hasSettled = now >= this.requestedAt + SETTLING_INTERVALS * this.options.heartbeatIntervalMs;
     return { ...bootstrap, isBlank, secondaries, needsVotes, answered: this.election.answered, hasSettled };

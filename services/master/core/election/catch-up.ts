@@ -3,13 +3,13 @@
  * Where the two logs part, the candidate truncates its own tail.
  *
  *     fetching ──records──▶ storing ──durable──▶ fetching … ──the last record is here──▶ done
- *        │──no fitting answer in time──▶ stalled (claim again)
- *        └──the source lacks records that are committed here──▶ contradicted (no cut, no claim)
+ *        │──no fitting answer in time──▶ stalled (campaign again)
+ *        └──the source lacks records that are committed here──▶ contradicted (no truncation, no campaign)
  *
- * The source has promised the claimed epoch, so its log does not grow meanwhile. But a source that
- * lost records after it voted could make this node truncate committed ones. Each fetch therefore
- * carries `expects`, the store and the end of the source's log. A node that no longer matches does
- * not answer; an answer without records is no progress.
+ * The source has adopted the candidate's epoch, so its log does not grow meanwhile. But a source that lost
+ * records after it voted could make this node truncate committed ones. Each fetch therefore carries
+ * `expects`, the store and the end of the source's log. A node that no longer matches does not answer; an
+ * answer without records is no progress.
  *
  * An unanswered fetch is followed by probes, as in secondary/core/entries/gap-repair.ts.
  */

@@ -1,10 +1,9 @@
 /**
- * Counts the votes for one claim: Raft's election (§5.2, §5.4.1), with votes counted by (node,
- * store).
+ * Counts the votes for one campaign: Raft's election (§5.2, §5.4.1), with votes counted by (node, store).
  *
  *     open ──a majority of the voters has granted──▶ won
- *     open ──a node refused because its log is ahead──▶ behind (fetch, then claim one epoch higher)
- *     open ──a node has promised a higher epoch──▶ outbid (claim again above it)
+ *     open ──a node refused because its log is ahead──▶ behind (fetch, then campaign one epoch higher)
+ *     open ──a node has adopted a higher epoch──▶ outbid (campaign again above it)
  *
  * The voters are those of the candidate's own newest configuration. The candidate counts itself
  * only if it is one of them with its present store. So a wiped master or a standby needs a majority
@@ -30,11 +29,11 @@ export interface Refuser {
   readonly replyTo: string | null;
 }
 
-/** The votes for one claim. */
+/** The votes for one campaign. */
 export class Election {
-  /** Nodes that have granted this claim, each with its store; some may not be voters. */
+  /** Nodes that have granted their vote, each with its store; some may not be voters. */
   readonly granted: Voter[] = [];
-  /** The answers of the nodes that have promised this claim. */
+  /** The answers of the nodes that have adopted the epoch of this vote request. */
   private readonly answers = new Map<string, VoterAnswer>();
   /** The store that each node has answered with. */
   private readonly stores = new Map<string, string>();
@@ -43,9 +42,9 @@ export class Election {
   private ahead: Refuser | null = null;
 
   /**
-   * @param claim its `log` is the claimed log; null: this node knows of none
+   * @param voteRequest its `log` is the log that the candidate wants to lead; null: this node knows of none
    * @param last end of the candidate's log
-   * @param voters empty: the candidate's log has no configuration, and the claim cannot be won
+   * @param voters empty: the candidate's log has no configuration, and the election cannot be won
    */
   constructor(
     readonly voteRequest: EpochId & { readonly log: Identity | null },
@@ -88,7 +87,7 @@ export class Election {
     return this.ahead;
   }
 
-  /** The answers of the nodes that have promised this claim, by node. */
+  /** The answers of the nodes that have adopted the epoch of this vote request, by node. */
   get answered(): ReadonlyMap<string, VoterAnswer> {
     return this.answers;
   }

@@ -1,7 +1,7 @@
 /**
  * Decides what a force does about a hole in the log that it would continue: this master's, or the one that it
- * fetches. The plan cuts that log before the hole. Other nodes may cut theirs elsewhere, but the force then
- * continues the longest one, so it loses no more than the plan names.
+ * fetches. The plan truncates that log before the hole. Other nodes may truncate theirs elsewhere, but the
+ * force then continues the longest one, so it loses no more than the plan names.
  */
 import type { Unrepaired } from '#protocol/log/repair-truncation';
 import type { ForcePlan } from './force';
@@ -21,7 +21,7 @@ export function obstacleTo(intact: ForcePlan, holes: KnownHoles): Unrepaired | n
   return ofSource !== null && intact.lastSeq >= ofSource.lastSeq ? ofSource : null;
 }
 
-/** The plan that takes the place of `intact`. Its id changes with what it undoes. */
+/** The plan that replaces `intact`. Its id changes with what it undoes. */
 export function planWithout(hole: Unrepaired, intact: ForcePlan): ForcePlan {
   const { node, seq, keptSeq, lastSeq, trimBefore } = hole;
   // Entries follow the first configuration.

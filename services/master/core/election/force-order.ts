@@ -2,7 +2,7 @@
  * Keeps an operator's order to force a configuration or a new log until it has taken effect.
  *
  *     none ──asked, not ready──▶ prepared (the lock is kept for 60 s) ──asked again, ready──▶ given
- *     given ──the reign begins, or the lock is lost──▶ none
+ *     given ──the leadership begins, or the lock is lost──▶ none
  *
  * The rules for when an order is ready are in force.ts.
  */
@@ -14,11 +14,11 @@ const HELD_MS = 3_000;
 
 /** One operator's order at most. Times are milliseconds. */
 export class ForceOrder {
-  /** The next reign begins a new configuration with this node as its only voter. */
+  /** The next leadership begins a new configuration with this node as its only voter. */
   isBranchForced = false;
   /** Time at which the log of that branch was restored from a backup, as far as is known; null: it was not. */
   restoredAt: string | null = null;
-  /** A new log may begin. */
+  /** A new log may be bootstrapped. */
   isNewLogForced = false;
   /** 0: no order is prepared. */
   private preparedUntil = 0;
@@ -61,7 +61,7 @@ export class ForceOrder {
     return isGiven;
   }
 
-  /** The order has begun a reign. */
+  /** The order has begun a leadership. */
   finish(): void {
     this.revoke();
     this.preparedUntil = 0;

@@ -14,8 +14,8 @@
  * The id is the same before and after the fetch, and on every node that hears the same nodes. An
  * order that carries an id is refused once the outcome differs.
  *
- * `new` begins a log where there is none and a birth is stuck. It is refused while a node that was
- * heard holds a log.
+ * `new` bootstraps a log where there is none and the ordinary bootstrap is stuck. It is refused while a node
+ * that was heard holds a log.
  */
 import { keptEntries } from '#protocol/entry';
 import type { Identity } from '#protocol/identity';
@@ -121,7 +121,7 @@ export function planForce(facts: ForceFacts): ForcePlan {
   return ready(facts);
 }
 
-/** Decides whether a log may begin on an operator's order. */
+/** Decides whether a log may be bootstrapped on an operator's order. */
 export function planNew(facts: ForceFacts): ForcePlan {
   const { self, isStuck, isLockedOut, hasListened, hasConfiguration, identity, own, heard, foreign } = facts;
   const holders = heard.filter(({ log }) => log !== null && log !== identity);

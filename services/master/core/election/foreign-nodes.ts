@@ -1,6 +1,6 @@
 /**
- * Keeps the nodes that hold another log than this master. They are shown to an operator. Their
- * messages count for no decision except that no log begins beside theirs.
+ * Keeps the nodes that hold another log than this master. They are shown to an operator. Their messages count
+ * for no decision except that no log is bootstrapped beside theirs.
  */
 import type { Identity } from '#protocol/identity';
 import type { WireMessage } from '#protocol/wire/messages';

@@ -1,7 +1,7 @@
 /**
- * Keeps the log that each heard node reports. Before a reign these reports decide three questions:
- * is there a log at all, which log may this master adopt, and from which node would an operator's
- * force begin.
+ * Keeps the log that each heard node reports. Before this master leads, these reports decide three questions:
+ * is there a log at all, which log may this master adopt, and from which node would an operator's force
+ * begin.
  *
  * If only a minority of a log's voters is heard, the log may be a stray: an old disk, or a copy. So
  * a master that knows of no log, or only of an earlier branch, adopts a log once it has heard a

@@ -1,7 +1,7 @@
 /**
- * Decides when a master without progress releases the lock, so that another master can try. A
- * process that waits for the lock may be the only one that can be elected, can commit, or may begin
- * a log. It neither votes nor acks while it waits.
+ * Decides when a master without progress releases the lock, so that another master can try. A process that
+ * waits for the lock may be the only one that can be elected, can commit, or may bootstrap a log. It neither
+ * votes nor acks while it waits.
  *
  *     at rest ──votes or acks are missing──▶ waiting ──no progress for YIELD_AFTER──▶ ended
  *     waiting ──progress──▶ waiting (from the start)

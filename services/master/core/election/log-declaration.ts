@@ -1,12 +1,12 @@
 /**
  * Tracks whether the broker knows of this log, which it does once the entries exchange exists.
  *
- *     done ──a log begins, or the broker is fresh──▶ due
+ *     done ──a log is bootstrapped, or the broker is fresh──▶ due
  *     due ──the configuration is durable──▶ under way ──confirmed──▶ done
  *
- * A master declares the exchange once the first configuration of its reign is durable. It leads no
- * node before the broker has confirmed the declaration. Otherwise the loss of one disk could remove
- * every trace of acknowledged entries, and the log could begin a second time.
+ * A master declares the exchange once the first configuration of its leadership is durable. It leads no node
+ * before the broker has confirmed the declaration. Otherwise the loss of one disk could remove every trace of
+ * acknowledged entries, and the log could be bootstrapped a second time.
  */
 
 /** The declaration of one log at the broker. */
@@ -19,7 +19,7 @@ export class LogDeclaration {
 
   /**
    * A session with the broker has begun.
-   * @param isBootstrapped the reign's configuration is durable, so the session has declared the exchange
+   * @param isBootstrapped the leadership's configuration is durable, so the session has declared the exchange
    */
   recordSession(isBrokerFresh: boolean, isBootstrapped: boolean): void {
     this.isBrokerFresh = isBrokerFresh;
@@ -28,7 +28,7 @@ export class LogDeclaration {
     this.isDue = false;
   }
 
-  /** A reign has begun. */
+  /** A leadership has begun. */
   recordLeadership(isBootstrap: boolean): void {
     this.isDue = isBootstrap || this.isBrokerFresh;
     this.isDone = !this.isDue;

@@ -8,7 +8,7 @@ import { MUCH_SLOWER } from '#protocol/slowness';
 /** Time for the own vote while no other has come to compare it with. */
 const UNCOMPARED_MS_MAX = 20_000;
 
-/** The votes of one claim. Times are milliseconds. */
+/** The votes of one campaign. Times are milliseconds. */
 export class VotePace {
   private startedAt: number | null = null;
   /** The time that the first durable vote took, the own or another; null: there is none yet. */

@@ -1,7 +1,7 @@
 /**
- * Sends the announcements of a reign: Raft's empty AppendEntries, with the head and the commit
- * index. One is broadcast every heartbeat interval, and one goes to each node that does not follow
- * the reign yet. All others go to the members' own queues (inboxes.ts), at most one a tick:
+ * Sends the announcements of a leader: Raft's empty AppendEntries, with the head and the commit index. One is
+ * broadcast every heartbeat interval, and one goes to each node that does not follow this leader yet. All
+ * others go to the members' own queues (inboxes.ts), at most one a tick:
  *
  * - when everything is committed. Otherwise the next records tell the commit index; after the last
  *   one nothing would, and readers of committed entries would wait for up to an interval;
@@ -33,11 +33,11 @@ interface AnnouncerParts {
   };
   /** Null: no other node stands for election while this one holds the lock. */
   readonly stalls: Pick<StallWatch, 'said' | 'needsAnswers'> | null;
-  /** URL of this node's HTTP edge; '' until it listens. */
+  /** URL of this node's HTTP adapter; '' until it listens. */
   readonly adapter: { readonly httpUrl: string };
 }
 
-/** Sends nothing before the reign's configuration is durable. Times are milliseconds. */
+/** Sends nothing before the leadership's configuration is durable. Times are milliseconds. */
 export class Announcer {
   private broadcastAt = 0;
   /** The last announcement to all members. */

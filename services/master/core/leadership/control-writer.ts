@@ -4,7 +4,7 @@ import { withNodes } from '#protocol/nodes';
 import { type Control, controlRecord, type LogFormat, type MembersControl, type Voter } from '#protocol/record';
 import type { EpochId } from '#protocol/wire/messages';
 
-/** What the first records of a reign say. */
+/** What the first records of a leadership say. */
 export interface Opening {
   /** An operator has given up the lost majority: this node is the only voter at first. */
   readonly forced: boolean;
@@ -14,7 +14,7 @@ export interface Opening {
   readonly restoredAt?: string | null;
   /** Another node may lead this log later, so configurations name all nodes. Left out: none may. */
   readonly namesNodes?: boolean;
-  /** Format of the log if this reign bootstraps it. Left out: 2. */
+  /** Format of the log if this leadership bootstraps it. Left out: 2. */
   readonly format?: LogFormat;
 }
 
@@ -22,8 +22,8 @@ export class ControlWriter {
   /** Index of the epoch record; 0 until it is in the log. */
   openingIndex = 0;
   /**
-   * Index of the configuration with which this reign begins a log or a branch; 0: it continues with
-   * the configuration in the log.
+   * Index of the configuration with which this leadership bootstraps a log or begins a branch; 0: it
+   * continues with the configuration in the log.
    */
   bootstrapIndex = 0;
 
@@ -34,7 +34,7 @@ export class ControlWriter {
     private readonly onWritten: (index: number) => void,
   ) {}
 
-  /** @returns false when the log has the first records of the reign already */
+  /** @returns false when the log has the first records of the leadership already */
   writeOpening(members: readonly string[]): boolean {
     if (this.openingIndex !== 0 && this.openingIndex <= this.log.outline.lastIndex) return false;
     const former = this.log.outline.newestConfiguration().members;

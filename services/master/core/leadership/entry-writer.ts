@@ -7,7 +7,7 @@ import type { Encoded } from '../append';
 import type { Append } from '../events';
 import type { PendingIds } from './pending-ids';
 
-/** Of the entries that have a stream, by their place in the append. */
+/** The versions of the entries that have a stream, indexed by each entry's position in the append. */
 export type Versions = readonly (number | undefined)[];
 
 export class EntryWriter {

@@ -7,8 +7,8 @@
  *     closing ──the successor holds the whole log, and all of it is committed──▶ over
  *     closing ──CLOSING_MS have passed──▶ none: appends are accepted again
  *
- * When it is over, the master names its successor in an announcement and ends its reign. The
- * successor then wins the next election by the ordinary rules, because no log is ahead of its own.
+ * When it is over, the master names its successor in an announcement and ends its leadership. The successor
+ * then wins the next election by the ordinary rules, because no log is ahead of its own.
  */
 import type { Voter } from '#protocol/record';
 
@@ -71,7 +71,7 @@ export class Handover {
     return { request: order.request, to: order.to.node, isReady };
   }
 
-  /** The reign has ended by itself: returns the request that waits, or null. */
+  /** The leadership has ended by itself: returns the request that waits, or null. */
   end(): number | null {
     const { order, isOver } = this;
     this.order = null;

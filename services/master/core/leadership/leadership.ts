@@ -1,5 +1,5 @@
 /**
- * Runs one reign of a master (Raft: the leader's part of one term). It counts acks, moves the commit
+ * Runs one leadership of a master (Raft: the leader's part of one term). It counts acks, moves the commit
  * index, and lets only durable records be published. entry-writer.ts and control-writer.ts append the
  * records, and waiting-clients.ts answers the clients.
  *
@@ -37,7 +37,7 @@ interface Positions extends Holders {
   receivedBy(voter: Voter): number;
 }
 
-/** The parts that a reign works on. All of them outlive the reign. */
+/** The parts that a leadership works on. All of them outlive the leadership. */
 interface LeadershipParts {
   readonly log: ReplicaLog;
   readonly window: PublishWindow;
@@ -71,7 +71,7 @@ export interface PendingTrim {
   readonly since: number;
 }
 
-/** One reign. Positions are indexes of records unless they say `seq`; 0 is "nothing yet". */
+/** One leadership. Positions are indexes of records unless they say `seq`; 0 is "nothing yet". */
 export class Leadership {
   readonly entries: EntryWriter;
   readonly clients: WaitingClients;
@@ -100,7 +100,7 @@ export class Leadership {
     private readonly start: LeadershipStart,
   ) {
     this.entries = new EntryWriter(id, parts);
-    // The reign itself or an operator waits for the commit of a control record.
+    // The leadership itself or an operator waits for the commit of a control record.
     this.controls = new ControlWriter(parts.log, { ...start, id, self }, (index) => this.awaitOthers(index));
     this.clients = new WaitingClients(this, self.node, parts);
   }
@@ -115,26 +115,28 @@ export class Leadership {
   }
 
   /**
-   * Is the reign's first configuration durable? Before, the reign is not announced: a crash could
+   * Is the leadership's first configuration durable? Before, the leadership is not announced: a crash could
    * remove the log or branch, and nodes that heard of it would be bound to it.
    */
   get isBootstrapped(): boolean {
     return this.controls.bootstrapIndex <= this.parts.log.durableIndex;
   }
 
-  /** Are the reign's first records durable? */
+  /** Are the leadership's first records durable? */
   get isBegun(): boolean {
     return (
       this.controls.openingIndex > 0 && this.controls.openingIndex <= this.parts.log.durableIndex && this.isBootstrapped
     );
   }
 
-  /** The epoch, the reign and the log, as every message of this reign names them. */
+  /** The epoch, its random id (`reign`) and the log, as every message of this leader names them. */
   get sender(): Sender {
     return { ...this.id, log: this.parts.log.outline.identity };
   }
 
-  /** May the reign accept appends? The gates (availability.ts) may still refuse them. */
+  /**
+   * May the leadership accept appends? The availability conditions (availability.ts) may still refuse them.
+   */
   get open(): boolean {
     return this.isOpen;
   }
@@ -145,8 +147,8 @@ export class Leadership {
   }
 
   /**
-   * Appends the epoch record, and a configuration if the log has none or the reign is forced. After
-   * a failed write the caller calls it again.
+   * Appends the epoch record, and a configuration if the log has none or the leadership was forced. After a
+   * failed write the caller calls it again.
    */
   begin(members: readonly string[], out: MasterEffect[]): void {
     if (!this.controls.writeOpening(members)) return;
@@ -154,8 +156,8 @@ export class Leadership {
   }
 
   /**
-   * Gives the entries their seqs and appends them; their client waits for the last one. The caller
-   * has passed the gates. Throws when there is no entry.
+   * Gives the entries their seqs and appends them; their client waits for the last one. The caller has
+   * checked the availability conditions. Throws when there is no entry.
    */
   append(event: Append, out: MasterEffect[], given: Given = {}, encoded?: Encoded): void {
     const { versions = [], written } = given;
@@ -205,8 +207,8 @@ export class Leadership {
   }
 
   /**
-   * Moves the commit index as far as the voters' positions allow. Then it opens the reign if it
-   * can, and answers the clients and the operators whose conditions are met.
+   * Moves the commit index as far as the voters' positions allow. Then it opens the leadership if it can, and
+   * answers the clients and the operators whose conditions are met.
    */
   advance(out: MasterEffect[]): void {
     const { log } = this.parts;
@@ -241,7 +243,7 @@ export class Leadership {
     this.parts.log.flush(out);
   }
 
-  /** Appends a trim. Entries that this reign may still take back are not to be below `first`. */
+  /** Appends a trim. Entries that this leadership may still take back are not to be below `first`. */
   trim(bounds: TrimBounds, out: MasterEffect[]): void {
     this.controls.write(trimControl(bounds));
     this.parts.log.flush(out);
@@ -269,7 +271,7 @@ export class Leadership {
     this.changes.add(change, this.members.includes(change.node), out);
   }
 
-  /** Ends the reign. Every waiting client is told that its entry may or may not be kept. */
+  /** Ends the leadership. Every waiting client is told that its entry may or may not be kept. */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
     this.clients.end(problem, out);
     this.changes.end(problem, out);

@@ -5,7 +5,7 @@
 import type { ChangeMember, MasterEffect } from '../events';
 import { PendingReplies } from './pending-replies';
 
-/** The requests of one reign. */
+/** The requests of one leadership. */
 export class PendingChanges {
   private readonly changes = new PendingReplies<'memberChange', ChangeMember & { readonly isNew: boolean }>(
     'memberChange',

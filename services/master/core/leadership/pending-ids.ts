@@ -4,8 +4,8 @@
  * the core learns of the failure.
  * The heads of streams are kept for the same reason.
  *
- * The ids outlive the reign that wrote them, as their records do. Otherwise a client that tries
- * again after the reign would be told that its entry is in no log.
+ * The ids outlive the leadership that wrote them, as their records do. Otherwise a client that tries again
+ * after the end of that leadership would be told that its entry is in no log.
  */
 import type { LogRecord } from '#protocol/record';
 import type { StreamPosting } from '#protocol/stream';

@@ -1,18 +1,18 @@
-/** Keeps an operator's requests of one kind until the reign can reply, or ends. */
+/** Keeps an operator's requests of one kind until the leadership can reply, or ends. */
 import type { Refusal } from '../append';
 import type { MasterEffect, Replies, Reply } from '../events';
 import { refused } from '../refusals';
 
 const NO_SITUATION = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
 
-/** The requests of one reign. */
+/** The requests of one leadership. */
 export class PendingReplies<
   Kind extends 'memberChange' | 'trim' | 'upgrade',
   Request extends { readonly request: number } = { readonly request: number },
 > {
   private requests: Request[] = [];
 
-  /** @param afterEnd sentences for a request that the end of the reign leaves open */
+  /** @param afterEnd sentences for a request that the end of the leadership leaves open */
   constructor(
     private readonly to: Kind,
     private readonly afterEnd: string,
@@ -41,7 +41,7 @@ export class PendingReplies<
     this.finish((request) => (isRefused?.(request) === false ? null : refused(problem, detail, NO_SITUATION)), out);
   }
 
-  /** The reign ends: the next one decides whether a request takes effect. */
+  /** The leadership ends: the next one decides whether a request takes effect. */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
     this.refuse(problem, this.afterEnd, out);
   }

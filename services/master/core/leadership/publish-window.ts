@@ -32,7 +32,7 @@ interface Sent {
   confirmed: boolean;
 }
 
-/** The unconfirmed records of one reign. */
+/** The unconfirmed records of one leadership. */
 export class PublishWindow {
   /** Bytes of the records that the broker has not confirmed. */
   retainedBytes = 0;
@@ -114,8 +114,8 @@ export class PublishWindow {
   }
 
   /**
-   * Drops the records up to `index`, which are not published again. A batch that has left keeps its
-   * place, so that a broker which confirms nothing gets no more.
+   * Drops the records up to `index`, which are not published again. A batch that has left keeps its slot in
+   * the window, so that a broker which confirms nothing gets no more.
    */
   dropUpTo(index: number): void {
     const dropped = this.records.splice(0, index - (this.records[0]?.index ?? 0) + 1);

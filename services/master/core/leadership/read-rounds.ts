@@ -1,13 +1,13 @@
 /**
- * Confirms for linearizable reads that a reign still leads the log (Raft thesis §6.4: ReadIndex).
+ * Confirms for linearizable reads that this master still leads the log (Raft thesis §6.4: ReadIndex).
  *
  *     waiting ──an announcement asks in a round──▶ asked ──a majority has answered──▶ confirmed
- *        └───────────────no majority in time, or the reign ends───────┴──▶ refused
+ *        └───────────────no majority in time, or the leadership ends──┴──▶ refused
  *
- * The announcements carry the number of a round while a read waits, and a follower answers with it
- * at once. It does so only while it has promised no higher epoch. So once a majority of the voters
- * has answered a round that began after the read did, no other master had been elected by then, and
- * none had acknowledged an entry that this log lacks.
+ * The announcements carry the number of a round while a read waits, and a follower answers with it at once.
+ * It does so only while it has adopted no higher epoch. So once a majority of the voters has answered a round
+ * that began after the read did, no other master had been elected by then, and none had acknowledged an entry
+ * that this log lacks.
  *
  * An answer to an earlier round proves nothing: an election may have come after it. One round is on
  * its way at a time; reads that begin meanwhile share the next one.
@@ -26,7 +26,7 @@ interface WaitingRead extends Read {
   readonly round: number;
 }
 
-/** The reads of one reign. Times are milliseconds. */
+/** The reads of one leadership. Times are milliseconds. */
 export class ReadRounds {
   /** Number of the round that was announced last. */
   private announced = 0;
@@ -125,7 +125,7 @@ export class ReadRounds {
     }
   }
 
-  /** The reign ends. */
+  /** The leadership ends. */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
     const detail = 'This master stepped down before its answer was confirmed. Retry at the next master.';
     const situation = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };

@@ -67,7 +67,7 @@ export class StallWatch {
     this.isBusy = isBusy;
   }
 
-  /** Has to be called before each step of a reign: the process may have been stopped since the last. */
+  /** Has to be called before each step of a leadership: the process may have been stopped since the last. */
   checkMajority(now: number, out: MasterEffect[]): void {
     const leadMs = this.timeoutMs < DEFAULT_MS_MIN ? this.timeoutMs / 2 : 0;
     if (now < this.heardUntil - leadMs) return;
@@ -79,7 +79,7 @@ export class StallWatch {
   }
 
   /**
-   * Has to be called at each tick of a reign.
+   * Has to be called at each tick of a leadership.
    * @param syncs a count that changes whenever the store completes a sync
    */
   checkDisk(now: number, syncs: number, out: MasterEffect[]): void {

@@ -3,9 +3,9 @@
  * of nodes. So the cost of an ack depends only on the clients that it releases: clients that wait
  * for an absent node cost the others nothing.
  *
- * A waiter leaves when its concern is met (`release`), when its client gives up (`remove`), or when
- * the reign ends (`drain`). A removed waiter stays in its heap as a dead item. When the dead items
- * outnumber the others, the heap is rebuilt.
+ * A waiter leaves when its concern is met (`release`), when its client gives up (`remove`), or when the
+ * leadership ends (`drain`). A removed waiter stays in its heap as a dead item. When the dead items outnumber
+ * the others, the heap is rebuilt.
  */
 import type { WriteConcern } from '#protocol/write-concern';
 import type { StreamVersions } from '../append';
@@ -33,7 +33,7 @@ export interface Waiter {
   readonly versions?: StreamVersions | undefined;
 }
 
-/** The waiting clients of one reign, by request. */
+/** The waiting clients of one leadership, by request. */
 export class Waiters {
   private readonly byRequest = new Map<number, Waiter>();
   private heaps = new Map<number, IndexHeap>();

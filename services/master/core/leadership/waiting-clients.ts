@@ -1,4 +1,7 @@
-/** Answers the clients of one reign: when their write concern is met, their time is up, or the reign ends. */
+/**
+ * Answers the clients of one leadership: when their write concern is met, their time is up, or the leadership
+ * ends.
+ */
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import { requiredAcks } from '#protocol/write-concern';
 import type { AppendAnswer, MasterEffect } from '../events';

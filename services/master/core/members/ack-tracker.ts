@@ -35,7 +35,7 @@ export class AckTracker {
     }
   }
 
-  /** A new reign: every position starts at 0. The stores are kept. */
+  /** A new leadership: every position starts at 0. The stores are kept. */
   reset(): void {
     for (const [node, { store }] of this.positions) this.positions.set(node, { ...NOTHING, store });
   }

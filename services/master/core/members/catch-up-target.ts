@@ -4,7 +4,7 @@
  * member without a vote always trails it, and would never be promoted.
  */
 
-/** The target of one reign. Times are milliseconds. */
+/** The target of one leadership. Times are milliseconds. */
 export class CatchUpTarget {
   private older = Number.POSITIVE_INFINITY;
   private newer = Number.POSITIVE_INFINITY;

@@ -13,7 +13,7 @@ export interface Exposure {
 interface Positions {
   readonly head: number;
   readonly commit: number;
-  /** Seqs up to which the members are known to hold the log. A new reign begins with zeros. */
+  /** Seqs up to which the members are known to hold the log. A new leadership begins with zeros. */
   readonly acked: readonly number[];
   /** Number of voters; the commit of a sole voter says nothing of other nodes. */
   readonly voters: number;

@@ -15,7 +15,7 @@ import { FailureDetector, type Transition } from './failure-detector';
 export interface MemberState extends MissingNode {
   /** Seq up to which it is known to hold the log; 0: nothing yet. */
   readonly acked: number;
-  /** URL of its HTTP edge; null: not reported yet. */
+  /** URL of its HTTP adapter; null: not reported yet. */
   readonly httpUrl: string | null;
   /**
    * Seq of the first entry that differs from this log; 0: it differs, but the entry is not found
@@ -32,7 +32,7 @@ export class MemberTable {
   private readonly detector: FailureDetector;
   private readonly httpUrls = new Map<string, string>();
   private readonly differing = new Map<string, number>();
-  /** Whether a member could become the master: promotable, with room for entries. */
+  /** Whether a member could become the master: promotable, with space for entries. */
   private readonly promotable = new Map<string, boolean>();
   /** Whether a member can follow a log that was trimmed. */
   private readonly trimmable = new Map<string, boolean>();
@@ -249,7 +249,10 @@ export class MemberTable {
     return this.upgradable.get(node) ?? null;
   }
 
-  /** Could the member become the master, as its last heartbeat said? null: this reign has had none. */
+  /**
+   * Could the member become the master, as its last heartbeat said? Null means that none has arrived during
+   * this leadership.
+   */
   canLead(node: string): boolean | null {
     return this.promotable.get(node) ?? null;
   }

@@ -32,7 +32,7 @@ type Unchanged = { readonly outcome: 'own-node' | 'unknown' } | { readonly outco
 /** The members of one master. */
 export class Membership {
   readonly table: MemberTable;
-  /** Replaced when a reign begins. */
+  /** Replaced when a leadership begins. */
   promotions: Promotions;
   private readonly self: Voter;
   private names: readonly string[] = [];
@@ -62,8 +62,8 @@ export class Membership {
   }
 
   /**
-   * Must this node leave the lead to the nodes of the log? It must when an operator has removed it, and,
-   * as a standby, where any of those may lead: it would stay one node more in the list, for good.
+   * Must this node leave the lead to the nodes of the log? It must when an operator has removed it, and, as a
+   * standby, where any of those may lead: it would stay one node more in the configuration, for good.
    */
   get isOutsider(): boolean {
     const { node } = this.self;
@@ -81,7 +81,7 @@ export class Membership {
     // A node that is promoted need not have been told of the others: the log names them.
     const isNamed = !this.settings.promotable || this.settings.secondaries.length > 0;
     const secondaries = isNamed ? this.settings.secondaries : members;
-    // SECONDARIES omits the founder, which matters only to a node that may begin a log.
+    // SECONDARIES omits the bootstrap node, which matters only to a node that may bootstrap a log.
     const mayOmit = this.settings.promotable === true && this.settings.bootstrap === 'never';
     const ever = this.outline.everVoters;
     const named = [...new Set([...members, ...secondaries])].filter((node) => !removed.includes(node));
@@ -206,14 +206,14 @@ export class Membership {
     });
   }
 
-  /** A reign begins: it wants the members of the settings and of the log. */
+  /** A new leader wants the members of the settings and of the log. */
   wantAll(): void {
     const { removed } = this;
     const names = new Set([...this.members, ...this.settings.secondaries]);
     this.names = [...names].filter((node) => !removed.includes(node));
   }
 
-  /** A reign begins: the positions of the members are unknown. */
+  /** A leadership begins: the positions of the members are unknown. */
   forgetProgress(): void {
     this.table.tracker.reset();
     this.promotions = this.newPromotions();

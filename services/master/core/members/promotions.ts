@@ -1,6 +1,6 @@
 /**
- * Tracks the members on their way to a vote during one reign: which have caught up, which are
- * learners, and whether all nodes are voters of a committed configuration.
+ * Tracks the members on their way to a vote during one leadership: which have caught up, which are learners,
+ * and whether all nodes are voters of a committed configuration.
  */
 import type { OutlineView } from '#protocol/log/outline';
 import type { Voter } from '#protocol/record';

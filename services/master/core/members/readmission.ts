@@ -1,19 +1,19 @@
 /**
  * Gives restarted in-memory members their votes back without a majority of the former stores.
  *
- * The master writes a configuration in which each new store takes the place of its node's former one.
- * A store in memory ends with its process and never votes again, so every majority of the old
- * configuration still shares a voter with every majority of the new one. That assumes one process for
- * each node id: a replaced process that was only frozen can vote again (docs/guarantees.md#exceptions).
+ * The master writes a configuration in which each new store replaces its node's former one. A store in memory
+ * ends with its process and never votes again, so every majority of the old configuration still shares a
+ * voter with every majority of the new one. That assumes one process for each node id: a replaced process
+ * that was only frozen can vote again (docs/guarantees.md#exceptions).
  *
- * The hazard is that the former stores elected another master before they ended, and no node remembers
- * it. Each master could then readmit one member and commit. Only the lock rules that out: a node with a
- * fixed role needs it to claim an epoch. So this master must have held it on one connection from its own
- * claim until after the new stores were heard, and the broker must confirm that.
+ * The hazard is that the former stores elected another master before they ended, and no node remembers it.
+ * Each master could then readmit one member and commit. Only the lock rules that out: a node with a fixed
+ * role needs it to campaign. So this master must have held it on one connection from its own vote request
+ * until after the new stores were heard, and the broker must confirm that.
  *
- * A later lock is as good once a majority of the voters has answered a read round that began under it:
- * they had elected nobody by then. An ordinary ack proves nothing, because it may predate their votes.
- * The votes that a standby has collected from a minority end with its lock: under the next it claims again.
+ * A later lock is as good once a majority of the voters has answered a read round that began under it: they
+ * had elected nobody by then. An ordinary ack proves nothing, because it may predate their votes. The votes
+ * that a standby has collected from a minority end with its lock: under the next it campaigns again.
  */
 import type { MembersControl, Voter } from '#protocol/record';
 import { includesVoter } from '#protocol/voters';
@@ -43,7 +43,7 @@ export class Readmission {
     private readonly membership: Membership,
   ) {}
 
-  /** This node claims an epoch, and may be elected in it. */
+  /** This node requests votes for an epoch, and may be elected in it. */
   recordVoteRequest(epoch: number): void {
     this.voteRequest = { epoch, lock: this.broker.locksTaken, isOutbid: false };
     this.proposal = null;

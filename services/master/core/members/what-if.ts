@@ -1,9 +1,9 @@
 /**
  * Computes what would be left of a log if some of its nodes were lost now, disks included.
  *
- * An election and a commit need a majority of the voters; the gate of appends needs a majority of
- * the nodes to be up. Without the master, another node must be able to lead. Which entries would
- * stay follows from Raft's rules:
+ * An election and a commit need a majority of the voters; the quorum check for appends needs a majority of
+ * the nodes to be up. Without the master, another node must be able to lead. Which entries would stay follows
+ * from Raft's rules:
  *
  * - The master stays: it has them all.
  * - The master is lost and a majority of the voters is left: the next master has the votes of a

@@ -1,6 +1,6 @@
 /**
  * Runs Raft's leader, for one epoch: it announces itself, publishes records and takes its followers' reports.
- * leadership/leadership.ts appends and commits. The files beside this one serve reads and operators' requests.
+ * leadership/leadership.ts appends and commits. The neighbouring files serve reads and operators' requests.
  */
 import { branchesBetween } from '#protocol/identity';
 import type { LogRecord } from '#protocol/record';
@@ -203,7 +203,7 @@ export class Leader implements Phase {
     return new Leadership({ epoch, reign }, self, parts, {
       forced: force.isBranchForced,
       restoredAt: force.restoredAt,
-      // Only a forced leader starts without records of the log that it claimed.
+      // Only a forced leader starts without records of the log that its vote request named.
       lost: held === null || requestedLog === null ? [] : branchesBetween(held, requestedLog),
       format: bootstrapFormat(this.state, now),
       withoutQuorum: !settings.quorumAppend,

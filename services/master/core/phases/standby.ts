@@ -14,7 +14,10 @@ import type { Addressed, Phase, PhaseEvent, RaftNode } from './phase';
 
 export class Standby implements Phase {
   readonly name = 'standby';
-  /** Another node leads, or has a better claim: this promotable node is to become a secondary. */
+  /**
+   * Another node leads, or is a candidate that takes precedence: this promotable node is to become a
+   * secondary.
+   */
   isSuperseded = false;
   private readonly preCampaign: PreCampaign;
 
@@ -82,8 +85,8 @@ export class Standby implements Phase {
   }
 
   /**
-   * Votes for itself in an epoch above every known one. The claim names the end of a durable log: a master
-   * that is elected for records which a failed write then removes could lack committed ones.
+   * Votes for itself in an epoch above every known one. The vote request names the end of a durable log: a
+   * master that is elected for records which a failed write then removes could lack committed ones.
    */
   private campaign(reign: string, step: Step): void {
     const { raft } = this;
@@ -124,7 +127,9 @@ export class Standby implements Phase {
     out.push({ do: 'broadcast', message: { type: 'prevote', ...sender, round, end } });
   }
 
-  /** A standby has heard no master either. It becomes a secondary and votes once it hears the claim. */
+  /**
+   * A standby has heard no master either. It becomes a secondary and votes once it hears the vote request.
+   */
   private grantPreVote({ message: { round, log }, replyTo: to }: Addressed<MessageOf<'prevote'>>, step: Step): void {
     const { self, broker, hardState } = this.raft.state;
     const { epoch, reign } = hardState.current;

@@ -2,9 +2,9 @@
  * Decides how a leader trims the log: whether it may, when the trim point moves, when a request is
  * answered, and whether a member still needs the records.
  *
- * A trim takes effect when its record is committed. Full disks may keep the record from a majority, or
- * this master from writing the snapshot that a member needs first. So then the trim point moves first
- * (shared/protocol/log/trim-point.ts): the nodes drop what they hold, and have room for the rest of the log.
+ * A trim takes effect when its record is committed. Full disks may keep the record from a majority, or this
+ * master from writing the snapshot that a member needs first. So then the trim point moves first
+ * (shared/protocol/log/trim-point.ts): the nodes drop what they hold, and have space for the rest of the log.
  * The request is still answered only after the commit.
  */
 import { lastInputIn } from '#protocol/bookkeeping';

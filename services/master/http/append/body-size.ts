@@ -1,7 +1,7 @@
 /**
- * Decides how large an NDJSON body may be. MAX_BODY_BYTES has two exemptions, so a body is read with room
- * for them and judged once it is parsed: the line of one position entry in a bulk append, and the growth of
- * an import (`Rlog-Import: true`).
+ * Decides how large an NDJSON body may be. MAX_BODY_BYTES has two exemptions, so a body is read with an
+ * allowance for them and judged once it is parsed: the line of one position entry in a bulk append, and the
+ * growth of an import (`Rlog-Import: true`).
  *
  * An exported append is larger than the request that stored it: every line is an object with an id and its
  * writer, each stream has a condition, and a message from AMQP gains escapes. So MAX_BODY_BYTES limits the
@@ -30,7 +30,7 @@ const FIELDS_BYTES_MAX = HEADERS_BYTES_MAX + 4 * 1024;
 /** A line that is only a string does without this. */
 const OBJECT_BYTES = '{"message":}'.length;
 
-/** Reads the body, with room for its exemption. */
+/** Reads the body, with an allowance for its exemption. */
 export async function readLines(
   request: IncomingMessage,
   requestHead: RequestHead,

@@ -22,7 +22,7 @@ import { generatedId, parseGeneratedId } from '#protocol/entry';
 import type { Units } from './units';
 
 const NDJSON = 'application/x-ndjson';
-/** Keeps the piece of an answer that waits for a slow client small. */
+/** Keeps the piece of a response that waits for a slow client small. */
 const JOINED_LINES_MAX = 128;
 
 type UnitResponse = Problem | Promise<TextResponse<Buffer>>;

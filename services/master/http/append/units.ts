@@ -13,7 +13,7 @@ import { contentLength, messageBytesMaxOf, type NewEntry } from '#protocol/entry
 import { type BulkLines, isLarger } from './bulk-request';
 import type { RequestHead } from './request-head';
 
-/** Bounds of a run: what one outcome answers, and what one gate lets in, stay small. */
+/** These limits keep a run small, because one outcome answers it and one availability check admits it. */
 const RUN_ENTRIES_MAX = 1_024;
 const RUN_LENGTH_MAX = 256 * 1024;
 

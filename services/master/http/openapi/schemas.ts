@@ -1,4 +1,4 @@
-/** The schemas of what a master answers. They describe; nothing is parsed by them. */
+/** The schemas of a master's responses. They describe; nothing is parsed by them. */
 import { z } from 'zod';
 import { ACKS, WHOLE } from '#http/openapi/schemas';
 import type { WhatIf } from '#master/core/members/what-if';
