@@ -37,7 +37,7 @@ const NEVER = { hasLeft: false, onLeave: () => undefined };
 
 let node: MasterNode;
 
-/** A master alone, which reigns. */
+/** A master alone, which leads. */
 beforeEach(async () => {
   const settings = readMasterSettings({});
   const store = new MemoryLogStore();
@@ -151,39 +151,42 @@ describe('an entry that is there', () => {
   });
 });
 
-test.each(['look-up', 'record'] as const)('a damaged %s costs the request, and is mended by a start', async (what) => {
-  const damaged = new StorageError('a checksum does not match', { code: 'damaged', fatal: false });
-  class DamagedStore extends MemoryLogStore {
-    isDamaged = false;
-    override seqOfId(id: string): number | null {
-      if (this.isDamaged && what === 'look-up') throw damaged;
-      return super.seqOfId(id);
+test.each(['look-up', 'record'] as const)(
+  'a damaged %s costs the request, and is repaired by a start',
+  async (what) => {
+    const damaged = new StorageError('a checksum does not match', { code: 'damaged', fatal: false });
+    class DamagedStore extends MemoryLogStore {
+      isDamaged = false;
+      override seqOfId(id: string): number | null {
+        if (this.isDamaged && what === 'look-up') throw damaged;
+        return super.seqOfId(id);
+      }
+      override async read(...given: Parameters<MemoryLogStore['read']>): ReturnType<MemoryLogStore['read']> {
+        if (this.isDamaged && what === 'record') throw damaged;
+        return super.read(...given);
+      }
     }
-    override async read(...given: Parameters<MemoryLogStore['read']>): ReturnType<MemoryLogStore['read']> {
-      if (this.isDamaged && what === 'record') throw damaged;
-      return super.read(...given);
-    }
-  }
-  const store = new DamagedStore();
-  const failures: unknown[] = [];
-  const restarts: unknown[] = [];
-  const other = createMaster({
-    settings: readMasterSettings({}),
-    store,
-    logger: pino({ level: 'silent' }),
-    fail: (error) => failures.push(error),
-    restart: (error) => restarts.push(error),
-  });
-  other.start('http://localhost:8000');
-  while (!other.readiness().ready) await new Promise(setImmediate);
-  await appendUnit(other, APPEND, NEVER);
-  store.isDamaged = true;
-  await expect(appendUnit(other, APPEND, NEVER)).rejects.toBe(damaged);
-  expect([failures, restarts]).toEqual([[], [damaged]]);
-  store.isDamaged = false;
-  expect(await appendUnit(other, APPEND, NEVER)).toMatchObject({ outcome: 'acknowledged', repeated: true });
-  await other.stop();
-});
+    const store = new DamagedStore();
+    const failures: unknown[] = [];
+    const restarts: unknown[] = [];
+    const other = createMaster({
+      settings: readMasterSettings({}),
+      store,
+      logger: pino({ level: 'silent' }),
+      fail: (error) => failures.push(error),
+      restart: (error) => restarts.push(error),
+    });
+    other.start('http://localhost:8000');
+    while (!other.readiness().ready) await new Promise(setImmediate);
+    await appendUnit(other, APPEND, NEVER);
+    store.isDamaged = true;
+    await expect(appendUnit(other, APPEND, NEVER)).rejects.toBe(damaged);
+    expect([failures, restarts]).toEqual([[], [damaged]]);
+    store.isDamaged = false;
+    expect(await appendUnit(other, APPEND, NEVER)).toMatchObject({ outcome: 'acknowledged', repeated: true });
+    await other.stop();
+  },
+);
 
 test('more nodes than there are cannot be waited for', async () => {
   const outcome = await appendUnit(node, { ...APPEND, writeConcern: 2 }, NEVER);

@@ -57,7 +57,7 @@ function driverOf(effects: MasterEffect[], adapter: Partial<MasterDriverParts['b
   return { driver, told, sent, lines, retention };
 }
 
-test('announcements and claims go to the control exchange', () => {
+test('announcements and vote requests go to the control exchange', () => {
   const { sent, lines } = driverOf([{ do: 'broadcast', message: VOTE_REQUEST }]);
   expect(sent).toEqual([VOTE_REQUEST]);
   expect(lines).toEqual([]);

@@ -49,7 +49,7 @@ const APPEND: AppendRequest = { message: 'text', id: null, writeConcern: 1, time
 let node: MasterNode;
 let lines: Record<string, unknown>[];
 
-/** A master alone, which reigns. */
+/** A master alone, which leads. */
 async function reign(level: string): Promise<void> {
   lines = [];
   const logger = pino({ level }, { write: (line) => lines.push(JSON.parse(line)) });

@@ -1,4 +1,4 @@
-/** A reign for the tests: what a master would do around it. */
+/** A leadership for the tests: what a master would do around it. */
 import type { AppendAnswer, MasterEffect } from '#master/core/events';
 import { Leadership } from '#master/core/leadership/leadership';
 import { PendingIds } from '#master/core/leadership/pending-ids';
@@ -36,7 +36,7 @@ export function beat(node: string, said: Partial<MessageOf<'heartbeat'>> = {}): 
 }
 
 /**
- * A reign with everything around it that a master would do: a store that is told when it is done,
+ * A leadership with everything around it that a master would do: a store that is told when it is done,
  * members that ack.
  */
 export class LeadershipHarness {
@@ -67,7 +67,7 @@ export class LeadershipHarness {
     for (const node of nodes) this.membership.table.recordHeard(0, beat(node), []);
   }
 
-  /** Takes the next step towards the list that is wanted; false when none is due. */
+  /** Takes the next step towards the configuration that is wanted; false when none is due. */
   changeConfiguration(): boolean {
     const configuration = this.leadership.canChangeConfiguration
       ? this.membership.nextConfiguration(this.leadership.commitIndex)
@@ -86,7 +86,7 @@ export class LeadershipHarness {
     return this.membership.configuration;
   }
 
-  /** A later reign on the same log. */
+  /** A later leadership on the same log. */
   succeed(epoch: number): void {
     this.tracker.reset();
     this.window.clear();

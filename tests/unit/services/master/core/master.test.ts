@@ -65,7 +65,7 @@ class Lone {
 
   up(freshBroker: boolean): void {
     this.tell({ type: 'up', freshBroker, reign: LOG });
-    // Whoever is connected has had the time to answer the claim.
+    // Whoever is connected has had the time to answer the vote request.
     this.now += SETTINGS.heartbeatIntervalMs;
     this.tell({ type: 'tick', reign: 'dddddddddddddddd', random: 0 });
   }
@@ -102,7 +102,7 @@ class Lone {
 
 const LOG = 'aaaaaaaaaaaaaaaa';
 
-/** What the standby says to all, as one that reigns in the epoch. */
+/** What the standby says to all, as the leader of the epoch. */
 function announce(epoch: number, log: string | null = LOG): MasterEvent {
   const reign = { epoch, reign: 'bbbbbbbbbbbbbbbb', log, node: 'standby', httpUrl: '' };
   const positions = { headIndex: 0, head: 0, commit: 0 };
@@ -125,7 +125,7 @@ describe('a master that lost the lock while clients wait', () => {
     expect(lone.outcomeOf(lone.append('more', 1))).toBe('standby');
   });
 
-  test('tells them so once it hears that another reigns in a higher epoch, and each of them once', () => {
+  test('tells them so once it hears that another leads in a higher epoch, and each of them once', () => {
     const { lone, waiting } = lockedOut();
     const { epoch } = lone.machine.view.epoch;
     lone.tell(announce(epoch + 1), announce(epoch + 1));
@@ -134,7 +134,7 @@ describe('a master that lost the lock while clients wait', () => {
     expect(lone.machine.view.waiting).toBe(0);
   });
 
-  test('says once that it never leads a log of equal nodes', () => {
+  test('says once that it never leads a log in which all nodes are promotable', () => {
     const { lone } = lockedOut();
     const heard = announce(lone.machine.view.epoch.epoch + 1);
     if (heard.type !== 'wire') throw new Error('an announcement is a wire message');
@@ -149,7 +149,7 @@ describe('a master that lost the lock while clients wait', () => {
   test.each([
     ['another log', 'bbbbbbbbbbbbbbbb'],
     ['no log', null],
-  ])('is not deposed by one that reigns in %s, whatever its epoch', (_, log) => {
+  ])('is not deposed by a leader of %s, whatever its epoch', (_, log) => {
     const { lone, waiting } = lockedOut();
     const { epoch } = lone.machine.view.epoch;
     lone.tell(announce(epoch + 7, log));
@@ -159,7 +159,7 @@ describe('a master that lost the lock while clients wait', () => {
     expect(lone.machine.view.identity).toBe(LOG);
   });
 
-  test('is deposed by one that reigns in a later branch of its log, though its epoch is lower', () => {
+  test('is deposed by a leader of a later branch of its log, though its epoch is lower', () => {
     const { lone, waiting } = lockedOut();
     const branch = `${LOG}/bbbbbbbbbbbbbbbb`;
     lone.tell(announce(0, branch));
@@ -167,7 +167,7 @@ describe('a master that lost the lock while clients wait', () => {
     expect(lone.machine.view.identity).toBe(branch);
   });
 
-  test('claims above what it heard when the lock is free again', () => {
+  test('campaigns above the epoch that it heard when the lock is free again', () => {
     const { lone } = lockedOut();
     const { epoch } = lone.machine.view.epoch;
     lone.tell(announce(epoch + 7));
@@ -176,7 +176,7 @@ describe('a master that lost the lock while clients wait', () => {
   });
 });
 
-test('a master that listens before it begins a log keeps the lock until it has listened', () => {
+test('a master that listens before it bootstraps a log keeps the lock until it has listened', () => {
   const alone = new Lone({ bootstrap: 'new', quorumAppend: true, secondaries: [] });
   alone.tell({ type: 'up', freshBroker: true, reign: LOG });
   const asks = () => alone.effects.some((effect) => effect.do === 'confirmLock');
@@ -268,7 +268,7 @@ describe('a first write that was torn behind its first record', () => {
     { control: 'epoch', reign: 'ffffffffffffffff', node: 'master', store: 'M' },
   );
 
-  test('is begun again, under the id that this record gave', () => {
+  test('is bootstrapped again, under the id that this record gave', () => {
     const lone = new Lone({}, [TORN]);
     lone.up(true);
     expect(lone.machine.view.phaseName).toBe('leader');
@@ -277,13 +277,13 @@ describe('a first write that was torn behind its first record', () => {
     expect(lone.machine.view.epoch.epoch).toBeGreaterThan(1);
   });
 
-  test('is not begun again on a broker that knows of a log', () => {
+  test('is not bootstrapped again on a broker that knows of a log', () => {
     const lone = new Lone({}, [TORN]);
     lone.up(false);
     expect(lone.machine.view.phaseName).toBe('recovering');
   });
 
-  test('is not begun again by another store than the one that began it', () => {
+  test('is not bootstrapped again by another store than the one that bootstrapped it', () => {
     const lone = new Lone({ store: 'another' }, [TORN]);
     lone.up(true);
     expect(lone.machine.view.phaseName).toBe('recovering');

@@ -17,7 +17,7 @@ test.each(rows)('of %i secondaries %i alive', (members, alive, quorum) => {
   expect(quorumOf(members, alive, true)).toEqual(quorum);
 });
 
-test('a gate that is not enforced is open, and still tells the numbers', () => {
+test('a quorum check that is not enforced passes, and still tells the numbers', () => {
   expect(quorumOf(2, 0, false)).toEqual({ required: 2, alive: 1, ok: true });
 });
 

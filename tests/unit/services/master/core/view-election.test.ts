@@ -1,4 +1,6 @@
-/** What a master's view says before a reign: what it waits for, and what a force would begin with. */
+/**
+ * What a master's view says before the master leads: what it waits for, and what a force would begin with.
+ */
 import { SETTINGS } from './leadership-harness';
 import { ENTRIES, endAhead, openMaster, ViewHarness, VOTERS } from './view-harness';
 
@@ -53,10 +55,10 @@ describe('a master without a log', () => {
     ['a node was heard to hold one', false, () => onFreshBroker(blank()).report('s1')],
     ['a node has another one', false, () => onFreshBroker(blank()).meet('s9')],
     ['it is told that there is none', true, () => blank({ bootstrap: 'new' })],
-    ['it may begin none', false, () => onFreshBroker(blank({ bootstrap: 'never' }))],
+    ['it may bootstrap none', false, () => onFreshBroker(blank({ bootstrap: 'never' }))],
     ['it has one', false, () => onFreshBroker(new ViewHarness().up().requestVotes())],
-    ['it claims none', false, () => onFreshBroker(new ViewHarness({ voters: [] }).up())],
-  ])('waits to begin one when %s: %s', (_, isBootstrapping, create) => {
+    ['it does not campaign', false, () => onFreshBroker(new ViewHarness({ voters: [] }).up())],
+  ])('waits to bootstrap one when %s: %s', (_, isBootstrapping, create) => {
     expect(create().view.isBootstrapping(0)).toBe(isBootstrapping);
   });
 
@@ -86,7 +88,7 @@ describe('a master whose own vote is enough', () => {
     expect(master.candidate.mustAwaitMembers(0)).toBe(false);
   });
 
-  test('gives the members the time to answer a claim that comes late', () => {
+  test('gives the members the time to answer a vote request that comes late', () => {
     const master = new ViewHarness({ voters: VOTERS.slice(0, 1) }).up().requestVotes(LISTENED);
     expect([LISTENED, 2 * LISTENED].map((now) => master.candidate.mustAwaitMembers(now))).toEqual([true, false]);
   });
@@ -136,7 +138,7 @@ describe('a force', () => {
     expect(plan(master)).toMatchObject({ state: 'fetching', from: 's1' });
   });
 
-  test('of a master that reigns without its voters begins with its log, whatever was heard', () => {
+  test('of a master that leads without its voters begins with its log, whatever was heard', () => {
     const master = new ViewHarness()
       .up()
       .lead()
@@ -149,7 +151,7 @@ describe('a force', () => {
     expect([plan(master, LISTENED - 1).state, plan(master).state]).toEqual(['listening', 'ready']);
   });
 
-  test('waits as long for the vote of a node that holds a log, counted from the claim', () => {
+  test('waits as long for the vote of a node that holds a log, counted from the vote request', () => {
     const master = new ViewHarness().up().requestVotes(500).report('s1');
     expect([499, 500].map((ms) => plan(master, LISTENED + ms).state)).toEqual(['listening', 'ready']);
   });
@@ -163,7 +165,7 @@ describe('a force', () => {
     expect(plan(create())).toMatchObject({ state: 'refused', problem });
   });
 
-  test('that is to begin a new log is planned as such', () => {
+  test('that is to bootstrap a new log is planned as such', () => {
     const master = new ViewHarness({ voters: [] }).up().requestVotes();
     expect(master.view.forcePlan(LISTENED, 'new')).toMatchObject({ state: 'ready', from: 'master', lastSeq: 0 });
     master.meet('s9');

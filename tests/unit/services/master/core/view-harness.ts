@@ -15,7 +15,7 @@ import { beat, REIGN, SELF, SETTINGS } from './leadership-harness';
 const CONTROLS = 2;
 /** Entries in the log, all of them durable. */
 export const ENTRIES = 3;
-/** The log, by its first reign. */
+/** The log's id, which is the reign (the random id) of its first epoch. */
 export const LOG = 'r1';
 export const VOTERS: readonly Voter[] = [SELF, { node: 's1', store: 'disk' }, { node: 's2', store: 'disk' }];
 
@@ -75,7 +75,7 @@ export class ViewHarness {
     return this;
   }
 
-  /** It claims an epoch; the claim is durable. */
+  /** The master requests votes for an epoch, and its own vote is durable. */
   requestVotes(now = 0): this {
     const { settings, log, self } = this.state;
     const { secondaries, quorumAppend: needsVotes, heartbeatIntervalMs } = settings;
@@ -86,7 +86,7 @@ export class ViewHarness {
     return this;
   }
 
-  /** It reigns, and waits for a majority to hold its first record. */
+  /** The master leads, and waits for a majority to hold its first record. */
   lead(): this {
     const out: MasterEffect[] = [];
     this.raft.becomeLeader({ epoch: 2, reign: REIGN, log: this.view.identity }, { now: 0, out });
@@ -111,7 +111,7 @@ export class ViewHarness {
     return this;
   }
 
-  /** The member answers this master's claim. */
+  /** The member answers this master's vote request. */
   answer(node: string): this {
     const { campaign } = this.candidate;
     const { voteRequest } = campaign;

@@ -173,7 +173,7 @@ describe('a log that the broker may be told of', () => {
     expect(new ViewHarness({ voters: [] }).view.holdsLog).toBe(false);
   });
 
-  test('is none while the records of its birth are on their way to the store', () => {
+  test('is none while the records of its bootstrap are on their way to the store', () => {
     const { state, raft, view } = new ViewHarness({ voters: [] });
     raft.becomeLeader({ epoch: 1, reign: REIGN, log: null }, { now: 0, out: [] });
     expect(view.outline.newestConfiguration().members).not.toBeNull();
@@ -194,7 +194,7 @@ describe('a write concern', () => {
     expect(openMaster().view.unsatisfiable(writeConcern)).toEqual(exceeds);
   });
 
-  test('is not judged before the reign is open: the members may still change', () => {
+  test('is not judged before the leadership is open: the members may still change', () => {
     expect(new ViewHarness().up().lead().view.unsatisfiable(4)).toBeNull();
   });
 });
@@ -253,7 +253,7 @@ describe('what if nodes were lost', () => {
     expect(view.whatIf(0, ['master', 's1'])).toMatchObject({ atRisk: { from: 1, to: ENTRIES } });
   });
 
-  test('is not known to a master that does not reign', () => {
+  test('is not known to a master that does not lead', () => {
     expect(new ViewHarness().up().view.whatIf(0, ['s1'])).toMatchObject({ outcome: 'refused', problem: 'recovering' });
   });
 });
@@ -262,7 +262,7 @@ test.each<[phase: string, create: () => ViewHarness, epoch: number]>([
   ['recovering', () => new ViewHarness({ hardState: { epoch: 9 } }), 9],
   ['recovering', () => new ViewHarness({ hardState: { epoch: 9 } }).up().lead(), 2],
   ['leader', () => openMaster({ hardState: { epoch: 9 } }), 2],
-])('a master is %s, in the epoch of its reign or the one promised last', (phase, create, epoch) => {
+])('a master is %s, in the epoch of its leadership or of its hard state', (phase, create, epoch) => {
   const { view } = create();
   expect([view.phaseName, view.epoch.epoch]).toEqual([phase, epoch]);
 });
@@ -277,7 +277,7 @@ test.each([
   expect(view.leaderStatus.isSuperseded).toBe(isSuperseded);
 });
 
-test('a master that another process locks out is a standby, though its reign goes on', () => {
+test('a master that another process locks out is a standby, though its leadership goes on', () => {
   const { state, view } = openMaster();
   state.broker.recordOwner({ node: 'other', httpUrl: 'http://o:1', log: LOG });
   expect([view.phaseName, view.otherLeader]).toEqual(['leader', null]);
@@ -289,9 +289,9 @@ test('a master that another process locks out is a standby, though its reign goe
 test.each<[what: string, kept: ConstructorParameters<typeof ViewHarness>[0], identity: string | null]>([
   ['nothing at all', { voters: [] }, null],
   ['the settings', { voters: [], settings: { logId: 'r8' } }, 'r8'],
-  ['its promise', { voters: [], hardState: { identity: 'r7' }, settings: { logId: 'r8' } }, 'r7'],
+  ['its hard state', { voters: [], hardState: { identity: 'r7' }, settings: { logId: 'r8' } }, 'r7'],
   ['its records', { hardState: {} }, LOG],
-  ['a promise of a later branch', { hardState: { identity: 'r1/r2' } }, 'r1/r2'],
+  ['a hard state of a later branch', { hardState: { identity: 'r1/r2' } }, 'r1/r2'],
 ])('a master knows its log by %s', (_, kept, identity) => {
   expect(new ViewHarness(kept).view.identity).toBe(identity);
 });

@@ -81,7 +81,7 @@ test('the seq of an entry that could not be stored belongs to the next one', () 
   expect(master.history.of(2)).toMatchObject({ requestId: 'next' });
 });
 
-test('a new reign knows nothing of what was there before', () => {
+test('a new leadership knows nothing of what was there before', () => {
   master.append(1, 3, 'former');
   master.leadership = null;
   master.step(2, { type: 'locked' });

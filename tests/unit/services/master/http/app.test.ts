@@ -48,7 +48,7 @@ describe('a master over HTTP', () => {
       expect(answer.json()).toMatchObject({ type: `/problems/${problem}`, detail: 'why' });
     });
 
-    it('and a standby that knows who reigns: sent there', async () => {
+    it('and a standby that knows who leads: sent there', async () => {
       const quorum = { required: 2, alive: 1 };
       const refusal = { detail: 'why', retryAfterS: 1, quorum, missing: [] };
       master.onRead = () => ({ outcome: 'refused', problem: 'standby', ...refusal });

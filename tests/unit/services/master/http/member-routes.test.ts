@@ -134,7 +134,7 @@ describe('a node that an operator takes in', () => {
     expect(master.memberList).toEqual([MEMBER]);
   });
 
-  test('is refused with the reason while the list with it cannot be committed', async () => {
+  test('is refused with the reason while the configuration with it cannot be committed', async () => {
     master.admitMember = async () => REFUSED;
     const answer = await admit('{"id":"secondary-2"}');
     expect(answer.status).toBe(503);
@@ -168,7 +168,7 @@ describe('what if nodes were lost', () => {
     expect(answer.json()).toMatchObject({ type: '/problems/invalid-request', detail });
   });
 
-  test('is not known where this node does not reign', async () => {
+  test('is not known where this node does not lead', async () => {
     master.onWhatIf = () => REFUSED;
     expect((await ask('?lose=master')).json()).toMatchObject({ status: 503, type: '/problems/recovering' });
   });
@@ -218,7 +218,7 @@ describe('an operator who forces', () => {
     expect(master.forced).toEqual(['best']);
   });
 
-  test('begins a new log only with the word for that', async () => {
+  test('bootstraps a new log only with the word for that', async () => {
     master.plans.new = { ...READY, lastSeq: 0 };
     const answer = await force('{"log":"new"}');
     expect(answer.status).toBe(202);

@@ -1,6 +1,6 @@
 import { LeadershipLeases } from '#master/leases/leadership-leases';
 
-test('leases end with their reign', () => {
+test('leases end with their leadership', () => {
   const view = { phaseName: 'leader', leadership: {}, refusal: () => ({ outcome: 'refused' }) };
   const leases = new LeadershipLeases(view);
   const renew = (holder) => leases.current().request(performance.now(), { name: 'mailer', holder, mode: 'renew' });

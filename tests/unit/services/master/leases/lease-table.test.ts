@@ -1,6 +1,6 @@
 import { LEASES_MAX, LeaseTable } from '#master/leases/lease-table';
 
-/** Each step is `time holder action answer`, in a reign that opened at 0. */
+/** Each step is `time holder action answer`, in a leadership that opened at 0. */
 test.each([
   ['take displaces a holder', '0 a take granted, 1 b take granted, 2 a renew denied'],
   ['a lease lasts 3,500 ms', '5000 a claim granted, 8499 b claim denied, 8499 b renew denied, 8500 b claim granted'],

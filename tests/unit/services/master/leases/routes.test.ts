@@ -27,7 +27,7 @@ test('a lease is taken, defended and released without an entry', async () => {
   expect(master.node.health().head).toBe(0);
 });
 
-test('claims wait from the opening of the reign, not from the first request', async () => {
+test('claims wait from the opening of the leadership, not from the first request', async () => {
   const now = performance.now.bind(performance);
   jest.spyOn(performance, 'now').mockImplementation(() => now() + 3_500);
   expect(await ask('PUT', 'mailer', { holder: 'b', mode: 'claim' })).toEqual({ status: 200, granted: true });

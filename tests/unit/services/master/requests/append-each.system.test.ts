@@ -1,6 +1,6 @@
 /**
- * Requests with `atomic=false` to a whole master behind its HTTP edge: each line must end as the
- * same append alone would. The broker is one that confirms everything; the test plays the secondary.
+ * Requests with `atomic=false` to a whole master behind its HTTP adapter: each line must end as the same
+ * append alone would. The broker is one that confirms everything; the test plays the secondary.
  */
 import { once } from 'node:events';
 import pino from 'pino';
@@ -132,7 +132,7 @@ const messages = async () => {
   return read.map((bytes) => entryOf(bytes).message);
 };
 
-/** The lines that a promise of an answer brings, and what the same lines as single appends bring. */
+/** Sends the lines in one request and then as single appends, and returns the results of both. */
 async function both(lines: readonly Record<string, unknown>[]) {
   const together = linesOf(await post(lines));
   const alone = [];
@@ -340,7 +340,7 @@ describe('a line of a request with atomic=false', () => {
     socket.destroy();
   });
 
-  it('that waits when the reign ends is told so', async () => {
+  it('that waits when the leadership ends is told so', async () => {
     const { texts, ended } = await stream(['a', { message: 'b', w: 2 }, { message: 'c', w: 2 }]);
     await eventually('the first is there', () => expect(texts).not.toEqual([]));
     depose();
@@ -670,7 +670,7 @@ describe('a large request', () => {
     expect(mostInOneTurn(turns)).toBeLessThanOrEqual(6_144);
   });
 
-  it('that is atomic keeps its place, its request id and its single write', async () => {
+  it('that is atomic keeps its position, its request id and its single write', async () => {
     await start();
     const all = appendUnit(node, { entries: entriesOf(5_000), ...PARAMS, requestId: 'large' }, CLIENT);
     const next = appendUnit(node, { id: null, message: '', ...PARAMS }, CLIENT);

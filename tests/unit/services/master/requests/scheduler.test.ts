@@ -63,7 +63,7 @@ test('a task waits for the one before it with its key, and only while that runs'
   expect(ran).toEqual(['c1']);
 });
 
-test('a task that has waited for its key keeps its place in a backlog', async () => {
+test('a task that has waited for its key keeps its position in a backlog', async () => {
   for (const [name, key] of ['a', 'bp', 'cp', 'dp', 'e', 'f']) scheduler.run(task(name, [], TURN_COST_MAX), key);
   expect(await turns()).toEqual(['a1', 'b1', 'c1', 'd1', 'e1', 'f1']);
 });

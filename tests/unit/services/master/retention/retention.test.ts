@@ -164,7 +164,7 @@ test('it looks every ten seconds until it is stopped, and records a trim that fr
 });
 
 test.each([
-  ['has room', [], 9 + 4 * 29],
+  ['has free space', [], 9 + 4 * 29],
   ['is full', ['m'], 30 * 24 * 60],
 ])(
   'in 30 days of freeing a file each minute, a log whose disk %s writes few trim records',

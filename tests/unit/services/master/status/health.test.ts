@@ -26,7 +26,7 @@ function healthOf(environment: Environment, hindrances: readonly string[] = []) 
   return masterHealth({ view: new MasterView(new Raft(state)), settings, ...found }, 0);
 }
 
-test('health shows what the core, the driver and the broker edge have counted', () => {
+test('health shows what the core, the driver and the broker adapter have counted', () => {
   const health = healthOf({});
   expect(health.counters).toEqual({ resends: 4, electionsStarted: 0, electionsWon: 0, ...counted });
   expect(health).toMatchObject({ young: [], foreign: [], version: expect.stringMatching(/^\d+\.\d+\.\d+/) as string });

@@ -16,7 +16,7 @@ test.each<[string, Outcome, object]>([
     { is: 'appended', seq: 7 },
   ],
   [
-    'the reign ended while it waited',
+    'the leadership ended while it waited',
     { outcome: 'unresolved', problem: 'deposed', stored: 'unknown', ...WAITED },
     { is: 'later' },
   ],

@@ -59,7 +59,7 @@ let intercept: jest.Mock;
 let confirmRead: jest.Mock;
 let attached: ReturnType<QueueBroker['connect']>;
 
-/** A master of a log of three nodes that begins alone. */
+/** A master of a log of three nodes that bootstraps it alone. */
 beforeEach(async () => {
   const settings = readMasterSettings({ SECONDARIES: 's1,s2', QUORUM_APPEND: 'false' });
   const fail = (error: unknown): never => {

@@ -2,7 +2,7 @@ import { nextSeq, tokenIn } from '#master/broker/committed/resume';
 import { type ResumeToken, tokenAt, tokenText } from '#protocol/resume-token';
 import { FakeLogReader } from '#tests/support/fakes/log-reader';
 
-/** A log with these heads of consecutive reigns. */
+/** A log with these heads of consecutive epochs. */
 function logOf(...heads: readonly number[]): FakeLogReader {
   const reader = new FakeLogReader();
   for (const [at, head] of heads.entries()) {

@@ -95,7 +95,7 @@ test('a stream that is deleted begins anew', async () => {
   await untilTaken(11);
 });
 
-test('a master that does not reign, or has another log than its members, publishes nothing', async () => {
+test('a master that does not lead, or has another log than its members, publishes nothing', async () => {
   await endMaster();
   broker = new QueueBroker();
   reader.logHead = null;

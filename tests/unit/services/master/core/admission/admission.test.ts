@@ -11,7 +11,9 @@ import { LeadershipHarness, REIGN } from '../leadership-harness';
 const TS = '2026-01-01T00:00:00.000Z';
 const SITUATION = { quorum: { required: 2, alive: 3, ok: true }, missing: [] };
 
-/** A reign of three nodes that confirm it at once, and a store whose readings end when the test says so. */
+/**
+ * A leadership that its three nodes confirm at once, and a store whose readings end when the test says so.
+ */
 class Desk {
   readonly harness = new LeadershipHarness(['s1', 's2']);
   readonly loads: Extract<MasterEffect, { do: 'load' }>[] = [];
@@ -240,7 +242,7 @@ describe('an append', () => {
     expect(desk.answerTo(repeat)).toMatchObject({ outcome: 'acknowledged', seq: 1 });
   });
 
-  test('with an id that this reign will give is told so', () => {
+  test('with an id that this leadership will give is told so', () => {
     const request = desk.append([{ id: generatedId(REIGN, 1), message: 'x' }]);
     expect(desk.answerTo(request)).toEqual({ outcome: 'id-reserved', lines: [1] });
     expect(desk.lastSeq).toBe(0);
@@ -408,7 +410,7 @@ describe('waiting for an entry that is there', () => {
     expect(desk.answerTo(desk.await(1, 1))).toEqual({ outcome: 'no-such-entry' });
   });
 
-  test('names the entry when its reign ends first', () => {
+  test('names the entry when its leadership ends first', () => {
     desk.stored('a', 'text a');
     const request = desk.await(1, 3);
     desk.loaded();
@@ -424,7 +426,7 @@ describe('while the known entry is read', () => {
     request = desk.append([A], 2, true);
   });
 
-  test('the reign ends: the entry may be kept or cut', () => {
+  test('the leadership ends: the entry may be kept or truncated', () => {
     desk.do((out) => desk.harness.leadership.end('deposed', out));
     desk.leadership = null;
     desk.isRefused = true;
@@ -432,7 +434,7 @@ describe('while the known entry is read', () => {
     expect(desk.answerTo(request)).toMatchObject({ outcome: 'refused', problem: 'standby', stored: 'unknown' });
   });
 
-  test('the reign ends and the entry is cut: another node may have it', () => {
+  test('the leadership ends and the entry is truncated: another node may have it', () => {
     desk.leadership = null;
     desk.isRefused = true;
     desk.isCut = true;
@@ -441,7 +443,7 @@ describe('while the known entry is read', () => {
     expect(desk.answerTo(request)).toMatchObject({ outcome: 'refused', problem: 'standby', stored: 'unknown' });
   });
 
-  test('the entry is cut: it is appended, and stored without waiting for a flush', () => {
+  test('the entry is truncated: it is appended, and stored without waiting for a flush', () => {
     desk.isCut = true;
     desk.truncations += 1;
     desk.loaded();
@@ -449,7 +451,7 @@ describe('while the known entry is read', () => {
     expect(desk.harness.effects.at(-1)).toMatchObject({ do: 'store' });
   });
 
-  test('the log is cut, and another record takes the place: what was read of the former one counts for nothing', () => {
+  test('the log is truncated, and another record takes the position: what was read of the former one counts for nothing', () => {
     const [load] = desk.loads;
     const other = entryRecord(load?.indexes[0] ?? 0, { seq: 1, epoch: 2, id: 'a', ts: TS, message: 'other' });
     desk.truncations += 1;
@@ -551,7 +553,7 @@ describe('an append of several slices', () => {
     expect(places()).toEqual(from(1));
   });
 
-  test('is refused by a gate that closes before its last step', () => {
+  test('is refused if the master becomes unavailable before its last step', () => {
     const request = drafted();
     desk.isRefused = true;
     finish();

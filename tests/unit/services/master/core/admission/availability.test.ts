@@ -37,7 +37,7 @@ interface Condition {
 const CONDITIONS: readonly Condition[] = [
   { name: 'it stops', closed: { isStopping: true }, problem: 'shutting-down', says: /shutting down/ },
   {
-    name: 'another one reigns',
+    name: 'another one leads',
     closed: { phaseName: 'standby', otherLeader: { node: 'other', httpUrl: '', log: null } },
     problem: 'standby',
     says: /^other is the current master/,
@@ -73,12 +73,12 @@ const CONDITIONS: readonly Condition[] = [
   { name: 'too many clients wait', closed: { waiting: 100_000 }, problem: 'overloaded', says: /100000 requests/ },
 ];
 
-/** The first of the gates wins where two of them say the same thing of a master. */
+/** Where two conditions set the same fact about a master, the first one wins. */
 function factsWith(conditions: readonly Condition[]): AvailabilityFacts {
   return Object.assign({}, OPEN, ...conditions.map(({ closed }) => closed).reverse());
 }
 
-test('a master with no gate closed takes appends', () => {
+test('a master that meets every availability condition takes appends', () => {
   expect(refusalOf(OPEN, 0)).toBeNull();
 });
 
@@ -91,7 +91,7 @@ test.each(CONDITIONS.map((condition) => [condition.name, condition] as const))(
   },
 );
 
-test('of several closed gates a client hears of the first', () => {
+test('a client hears of the first of several failed conditions', () => {
   fc.assert(
     fc.property(fc.subarray([...CONDITIONS], { minLength: 1 }), (closed) => {
       const [first] = closed;
@@ -110,13 +110,13 @@ test.each([
   expect(refusalOf({ ...OPEN, inFlightBytes, waiting }, 0)?.problem ?? null).toBe(problem);
 });
 
-test('a standby that has not heard who reigns says that somebody does', () => {
+test('a standby that has not heard who leads says that somebody does', () => {
   expect(refusalOf({ ...OPEN, phaseName: 'standby' }, 0)?.detail).toContain('Another process is the current master');
 });
 
 test.each([
-  ['begins a log and too few are there: who is missing', true, TOO_FEW, 'no-quorum'],
-  ['begins a log and enough are there: what it waits for', true, ENOUGH, 'recovering'],
+  ['bootstraps a log and too few are there: who is missing', true, TOO_FEW, 'no-quorum'],
+  ['bootstraps a log and enough are there: what it waits for', true, ENOUGH, 'recovering'],
   ['looks for votes in a log and too few are there: what it waits for', false, TOO_FEW, 'recovering'],
 ])('one that %s', (_, isBootstrapping, quorum, problem) => {
   const facts = { ...OPEN, phaseName: 'recovering' as const, isBootstrapping: () => isBootstrapping, quorum };

@@ -18,7 +18,7 @@ const PENDING = recordOf(4, 'p', 'text p');
 const IDS: KnownIds = {
   seqOfId: (id) => {
     if (id === 'damaged') return 'unreadable';
-    // The store computes it: the entry with seq 2 is of this reign, and has an id of its client's.
+    // The store computes it: the entry with seq 2 is of this leadership, and has an id of its client's.
     if (id === generatedId(REIGN, 2)) return 2;
     return STORED.find((record) => record.id === id)?.seq ?? null;
   },
@@ -44,7 +44,7 @@ describe('an append is new', () => {
     ['without an id', [':text']],
     ['with an id that the log does not hold', ['c:text']],
     ['when none of its ids is known', ['c:text', ':text', 'd:text']],
-    ['with a generated id of a former reign, whose entry was cut', [`${FORMER}-3:text`]],
+    ['with a generated id of a former leadership, whose entry was truncated', [`${FORMER}-3:text`]],
   ])('%s', (_, lines) => {
     expect(judge(asked(...lines), IDS, new Map())).toEqual({ is: 'new' });
   });
@@ -93,8 +93,8 @@ describe('nothing is appended', () => {
     ['another text', ['a:other'], { is: 'id-conflict', lines: [1], seq: 1 }],
     ['other texts in a bulk append', ['a:x', 'c:y', 'b:z'], { is: 'id-conflict', lines: [1, 3], seq: 1 }],
     ['a conflict before a part that is known', ['a:text a', 'b:z', ':new'], { is: 'id-conflict', lines: [2], seq: 2 }],
-    ['an id that this reign will give', [`${REIGN}-5:x`], { is: 'id-reserved', lines: [1] }],
-    ['an id that this reign would have given', [`${REIGN}-2:text b`], { is: 'id-reserved', lines: [1] }],
+    ['an id that this leadership will give', [`${REIGN}-5:x`], { is: 'id-reserved', lines: [1] }],
+    ['an id that this leadership would have given', [`${REIGN}-2:text b`], { is: 'id-reserved', lines: [1] }],
     ['a reserved id among new ones', ['c:x', `${REIGN}-5:x`], { is: 'id-reserved', lines: [2] }],
     ['a reserved id beside a conflict', [`${REIGN}-5:x`, 'b:z'], { is: 'id-conflict', lines: [1, 2], seq: 2 }],
     ['a given id with another text', [`${REIGN}-3:x`], { is: 'id-conflict', lines: [1], seq: 3 }],

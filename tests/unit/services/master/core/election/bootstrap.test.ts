@@ -38,7 +38,7 @@ function factsOf({ answers = {}, ...changes }: Given): BootstrapFacts {
   return { ...ALONE, ...changes, answered: new Map(Object.entries(answers)) };
 }
 
-/** Each of these begins a log. */
+/** Each of these cases bootstraps a log. */
 const BOOTSTRAPS: Readonly<Record<string, Given>> = {
   auto: { answers: { s1: BLANK, s2: BLANK } },
   new: { mode: 'new', hasListened: true },
@@ -48,16 +48,16 @@ const BOOTSTRAPS: Readonly<Record<string, Given>> = {
   'QUORUM_APPEND=false': { needsVotes: false },
 };
 
-describe.each(Object.entries(BOOTSTRAPS))('where a log begins (%s)', (_, given) => {
+describe.each(Object.entries(BOOTSTRAPS))('where a log is bootstrapped (%s)', (_, given) => {
   test('it does', () => {
     expect(mayBootstrap(factsOf(given))).toBe(true);
   });
 
-  test('none begins beside one that anybody was heard to hold', () => {
+  test('none is bootstrapped beside one that anybody was heard to hold', () => {
     expect(mayBootstrap(factsOf({ ...given, someoneHoldsALog: true }))).toBe(false);
   });
 
-  test('none begins where the own log has a list', () => {
+  test('none is bootstrapped where the own log has a configuration', () => {
     expect(mayBootstrap(factsOf({ ...given, isBlank: false }))).toBe(false);
   });
 });
@@ -66,7 +66,11 @@ test.each<[what: string, expected: boolean, given: Given]>([
   ['nobody has answered', false, {}],
   ['m − 1 of two secondaries have answered, and are blank', true, { answers: { s2: BLANK } }],
   ['the only one that answered holds a log', false, { answers: { s1: HOLDER } }],
-  ['m − 1 are blank beside one that holds a log under this very claim', true, { answers: { s1: HOLDER, s2: BLANK } }],
+  [
+    'm − 1 are blank beside one that holds a log in the epoch of this very vote request',
+    true,
+    { answers: { s1: HOLDER, s2: BLANK } },
+  ],
   ['only nodes have answered that the settings do not name', false, { answers: { s8: BLANK, s9: BLANK } }],
   ['everybody has been silent for long', false, { hasListened: true }],
   ['there are no secondaries', true, { secondaries: [] }],
@@ -97,7 +101,7 @@ test.each<[what: string, given: Given]>([
   ['all are blank and were listened to', { hasListened: true, answers: { s1: BLANK, s2: BLANK } }],
   ['there are no secondaries', { hasListened: true, secondaries: [] }],
   ['no votes are needed', { hasListened: true, needsVotes: false }],
-])('`never` begins nothing, though %s', (_, given) => {
+])('`never` bootstraps nothing, though %s', (_, given) => {
   expect(mayBootstrap(factsOf({ mode: 'never', ...given }))).toBe(false);
 });
 
@@ -113,7 +117,7 @@ test.each<[what: string, expected: boolean, given: Given]>([
   ['one of them is on disk, and could have lost it', false, { answers: { s1: BLANK_IN_MEMORY, s2: BLANK } }],
   ['one of them holds a log', false, { answers: { s1: BLANK_IN_MEMORY, s2: HOLDER_IN_MEMORY } }],
   ['the settings name nobody', true, { secondaries: [] }],
-  ['it is `never` to begin', false, { mode: 'never', answers: { s1: BLANK_IN_MEMORY, s2: BLANK_IN_MEMORY } }],
+  ['the bootstrap mode is `never`', false, { mode: 'never', answers: { s1: BLANK_IN_MEMORY, s2: BLANK_IN_MEMORY } }],
 ])('in memory, on a broker that knows of a log, when %s: %s', (_, expected, given) => {
   expect(mayBootstrap(factsOf({ inMemory: true, freshBroker: false, ...given }))).toBe(expected);
 });
@@ -158,7 +162,7 @@ const facts: fc.Arbitrary<BootstrapFacts> = fc.record({
   needsVotes: fc.boolean(),
 });
 
-test('without an operator, votes needed and a disk, a log begins exactly beside a majority that is blank, and only where nothing speaks of one', () => {
+test('without an operator, votes needed and a disk, a log is bootstrapped exactly beside a majority that is blank, and only where nothing speaks of one', () => {
   const drawn = facts.map((each): BootstrapFacts => {
     const mode = each.mode === 'new' ? 'auto' : each.mode;
     return { ...each, mode, isForced: false, needsVotes: true, inMemory: false };
@@ -175,7 +179,7 @@ test('without an operator, votes needed and a disk, a log begins exactly beside 
   );
 });
 
-describe('a claimant', () => {
+describe('a candidate', () => {
   const SELF = { node: 'master', store: 'M' };
   const REIGN = 'ffffffffffffffff';
   const EPOCH = controlRecord({ index: 1, epoch: 1, seq: 0 }, { control: 'epoch', reign: REIGN, ...SELF });
@@ -183,7 +187,7 @@ describe('a claimant', () => {
     { index: 2, epoch: 1, seq: 0 },
     { control: 'members', voters: [SELF, { node: 's1', store: 'A' }], members: ['s1', 's2'] },
   );
-  /** By then whoever is connected has answered a claim of the moment 0. */
+  /** By then whoever is connected has answered a vote request that was sent at time 0. */
   const SETTLED_MS = 250;
   const SITUATION: BootstrapSituation = {
     mode: 'auto',
@@ -194,7 +198,7 @@ describe('a claimant', () => {
     isForced: false,
   };
 
-  /** One that has promised its claim and got the answer of a blank secondary. */
+  /** A campaign whose own vote is durable, and which has got the answer of a blank secondary. */
   function answered(records: readonly LogRecord[], log: string | null): Campaign {
     const outline = new LogOutline();
     for (const record of records) outline.append(record);
@@ -214,17 +218,17 @@ describe('a claimant', () => {
     expect(answered([], null).verdict(0, SITUATION)).toBe('pending');
   });
 
-  test('without records begins a log', () => {
+  test('without records bootstraps a log', () => {
     expect(answered([], null).verdict(SETTLED_MS, SITUATION)).toBe('won');
   });
 
-  test('of a first write that was torn behind its first record begins under the id that this record gave', () => {
+  test('of a first write that was torn behind its first record bootstraps under the id that this record gave', () => {
     expect(answered([EPOCH], REIGN).verdict(SETTLED_MS, SITUATION)).toBe('won');
     expect(answered([EPOCH], REIGN).verdict(SETTLED_MS, { ...SITUATION, freshBroker: false })).toBe('pending');
     expect(answered([EPOCH], REIGN).verdict(SETTLED_MS, { ...SITUATION, someoneHoldsALog: true })).toBe('pending');
   });
 
-  test('that has a list begins nothing: it is elected, or waits', () => {
+  test('that has a configuration bootstraps nothing: it is elected, or waits', () => {
     expect(answered([EPOCH, LIST], REIGN).verdict(SETTLED_MS, SITUATION)).toBe('pending');
   });
 
@@ -232,14 +236,14 @@ describe('a claimant', () => {
     ['by itself', {}],
     ['by the word of an operator', { isForced: true, hasListened: true }],
     ['as `new`', { mode: 'new', hasListened: true }],
-  ])('that belongs to a log which it does not hold begins none: %s', (_, changes) => {
+  ])('that belongs to a log which it does not hold bootstraps none: %s', (_, changes) => {
     expect(answered([], 'aaaaaaaaaaaaaaaa').verdict(SETTLED_MS, { ...SITUATION, ...changes })).toBe('pending');
     expect(answered([EPOCH], `${REIGN}/aaaaaaaaaaaaaaaa`).verdict(SETTLED_MS, { ...SITUATION, ...changes })).toBe(
       'pending',
     );
   });
 
-  test('says that it is beginning only while there is no word of a log, nor any list here', () => {
+  test('says that it is bootstrapping only while there is no word of a log, nor any configuration here', () => {
     const isBootstrapping = (records: readonly LogRecord[], changes: Partial<BootstrapSituation> = {}) =>
       answered(records, null).isBootstrapping({ ...SITUATION, ...changes });
     expect(isBootstrapping([])).toBe(true);

@@ -18,8 +18,8 @@ import {
   VOTE_REQUEST,
 } from './candidate';
 
-describe('a claim', () => {
-  test('is not sent before its promise is durable, nor won, although nobody else votes', () => {
+describe('a vote request', () => {
+  test('is not sent before the hard state is durable, nor won, although nobody else votes', () => {
     const candidate = new Candidate({ records: logOf([SELF]) });
     const out = candidate.tick(0);
     candidate.campaign.sendVoteRequest(0, out);
@@ -28,7 +28,7 @@ describe('a claim', () => {
     expect(candidate.hardState().verdict()).toBe('won');
   });
 
-  test('goes to all nodes once it is promised, with the end of the log and the store', () => {
+  test('goes to all nodes once the hard state is durable, with the end of the log and the store', () => {
     const { campaign } = new Candidate({});
     const out: MasterEffect[] = [];
     campaign.recordOwnVoteDurable(0, out);
@@ -56,7 +56,7 @@ describe('a claim', () => {
     expect(candidate.verdict()).toBe('won');
   });
 
-  test('is not won for a log that has changed since, as the votes are about the claimed one', () => {
+  test('is not won for a log that has changed since, as the votes are about the log that it described', () => {
     const candidate = new Candidate({}).hardState();
     candidate.log.append(entry(5));
     candidate.hear(S2);
@@ -64,8 +64,8 @@ describe('a claim', () => {
   });
 
   test.each([
-    ['an earlier branch than the claimed one', 'r1/r4'],
-    ['another log than the claimed one', 'r9'],
+    ['an earlier branch than the one in the vote request', 'r1/r4'],
+    ['another log than the one in the vote request', 'r9'],
   ])('is not won with the records of %s', (_, log) => {
     const candidate = new Candidate({ log }).hardState();
     candidate.hear(S2, { log });
@@ -74,7 +74,7 @@ describe('a claim', () => {
 });
 
 describe('a candidate that is behind', () => {
-  test('fetches from the node that refused, stores, and claims anew', () => {
+  test('fetches from the node that refused, stores, and campaigns again', () => {
     const candidate = new Candidate({}).hardState();
     const asked = candidate.hear(S1, BEHIND);
     expect(asked).toMatchObject([
@@ -95,7 +95,7 @@ describe('a candidate that is behind', () => {
     expect(candidate.verdict()).toBe('pending');
   });
 
-  test('claims anew when the source stays silent for three seconds', () => {
+  test('campaigns again when the source stays silent for three seconds', () => {
     const candidate = behind();
     candidate.tick(2_999);
     expect(candidate.verdict(2_999)).toBe('pending');
@@ -133,7 +133,7 @@ describe('a candidate that is behind', () => {
   test.each([
     ['epoch', { epoch: 4 }],
     ['reign', { reign: 'other' }],
-  ])('ignores an answer to the claim of another %s', (_, other) => {
+  ])('ignores an answer to the vote request of another %s', (_, other) => {
     const candidate = behind();
     expect(candidate.receive({ ...FOLLOWING, ...other })).toEqual([]);
     expect([candidate.log.outline.lastIndex, candidate.campaign.progress]).toEqual([4, 0]);
@@ -142,7 +142,7 @@ describe('a candidate that is behind', () => {
 
 test.each<[what: string, said: Partial<MessageOf<'vote'>>, replyTo: string | null]>([
   ['whose queue is not known', BEHIND, null],
-  ['which refuses another claim', { ...BEHIND, epoch: 4, reign: 'r4' }, 'q-s1'],
+  ['which refuses another vote request', { ...BEHIND, epoch: 4, reign: 'r4' }, 'q-s1'],
   ['which is not ahead', { granted: false }, 'q-s1'],
   ['of another log', { ...BEHIND, log: 'r9', lastLog: 'r9' }, 'q-s1'],
 ])('nothing is fetched from a node %s', (_, said, replyTo) => {
@@ -159,7 +159,7 @@ test('a candidate that is elected fetches nothing from a node that is ahead', ()
 });
 
 describe('an operator’s force', () => {
-  test('reigns without votes, after two intervals in which a node that is ahead can answer', () => {
+  test('leads without votes, after two intervals in which a node that is ahead can answer', () => {
     const candidate = new Candidate({ forced: true }).hardState();
     expect(candidate.verdict(2 * INTERVAL_MS - 1)).toBe('pending');
     expect(candidate.verdict(2 * INTERVAL_MS)).toBe('won');
@@ -170,7 +170,7 @@ describe('an operator’s force', () => {
     expect(new Candidate({ forced: true, log: 'r1/r4' }).hardState().verdict(60_000)).toBe('won');
   });
 
-  test('may come during the claim', () => {
+  test('may come during the campaign', () => {
     const candidate = new Candidate({}).hardState();
     expect(candidate.verdict(60_000)).toBe('pending');
     candidate.campaign.force();
@@ -180,23 +180,23 @@ describe('an operator’s force', () => {
   test.each<[what: string, candidate: () => Candidate]>([
     ['a candidate that is fetching a log that is ahead', () => behind({ forced: true })],
     ['a candidate without a log', () => new Candidate({ forced: true, records: [] }).hardState()],
-    ['a claim that is not promised', () => new Candidate({ forced: true })],
+    ['a campaign whose own vote is not durable', () => new Candidate({ forced: true })],
   ])('does not help %s', (_, candidate) => {
     expect(candidate().verdict(60_000)).toBe('pending');
   });
 });
 
 describe('a master that needs no votes', () => {
-  test('reigns at once over the log that it has', () => {
+  test('leads at once with the log that it has', () => {
     expect(new Candidate({ needsVotes: false }).hardState().verdict()).toBe('won');
   });
 
-  test('does not begin a log by that where the broker knows of one', () => {
+  test('does not bootstrap a log by that where the broker knows of one', () => {
     const blank = new Candidate({ needsVotes: false, records: [], log: null }).hardState();
     expect(blank.verdict(60_000, NOWHERE)).toBe('pending');
   });
 
-  test('does not reign over a log without a configuration while another node holds one', () => {
+  test('does not lead a log without a configuration while another node holds one', () => {
     const torn = new Candidate({ needsVotes: false, records: logOf([SELF]).slice(0, 1) }).hardState();
     expect(torn.verdict(60_000)).toBe('pending');
   });

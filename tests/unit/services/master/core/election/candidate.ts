@@ -1,4 +1,4 @@
-/** A candidacy for the tests: what a master would do around it. */
+/** A campaign for the tests: what a master would do around it. */
 import { type BootstrapSituation, Campaign } from '#master/core/election/campaign';
 import type { MasterEffect } from '#master/core/events';
 import { LogOutline } from '#protocol/log/outline';
@@ -12,7 +12,7 @@ export const S2: Voter = { node: 's2', store: 'B' };
 export const INTERVAL_MS = 500;
 const TS = '2026-01-01T00:00:00.000Z';
 export const VOTE_REQUEST = { epoch: 5, reign: 'r5', log: 'r1' };
-/** A broker that knows of the log, and nothing that speaks for a birth. */
+/** A broker that knows of the log, and nothing that speaks for a bootstrap. */
 export const SITUATION: BootstrapSituation = {
   mode: 'auto',
   inMemory: false,
@@ -38,7 +38,7 @@ export function logOf(voters: readonly Voter[]): LogRecord[] {
   return [...controls, entry(3), entry(4)];
 }
 
-/** What a candidacy begins with. */
+/** What a campaign begins with. */
 export interface Given {
   readonly records?: readonly LogRecord[];
   readonly commit?: number;
@@ -47,7 +47,7 @@ export interface Given {
   readonly forced?: boolean;
 }
 
-/** A candidacy of the moment 0, with the log that it is about. */
+/** A campaign that starts at time 0, with the log that it is about. */
 export class Candidate {
   readonly log: ReplicaLog;
   readonly campaign: Campaign;
@@ -75,7 +75,7 @@ export class Candidate {
     return this.campaign.verdict(now, bootstrap);
   }
 
-  /** Takes a vote; by default it is granted to this claim. */
+  /** Takes a vote; by default it is granted to this candidate. */
   hear(from: Voter, said: Partial<MessageOf<'vote'>> = {}, replyTo: string | null = `q-${from.node}`): MasterEffect[] {
     const end = { lastIndex: 4, lastEpoch: 1, lastReign: 'r1', lastLog: 'r1', lastSeq: 2 };
     const about = { granted: true, claimed: VOTE_REQUEST.epoch, storeKind: 'disk', voters: [] as Voter[] } as const;

@@ -43,9 +43,8 @@ function catchUpOf(own: readonly LogRecord[], source: readonly LogRecord[], comm
 const epochs = fc.array(fc.integer({ min: 1, max: 6 }), { maxLength: 20 }).map((all) => all.sort((a, b) => a - b));
 
 /**
- * Two logs that may be: epochs written by one reign each, so what follows the first record of an
- * epoch in one log is what follows it in the other (log matching); here they share a beginning and
- * no epoch after it.
+ * Two logs that may be: epochs written by one leader each, so what follows the first record of an epoch in
+ * one log is what follows it in the other (log matching); here they share a beginning and no epoch after it.
  */
 const logs = fc
   .record({ shared: epochs, own: epochs, source: epochs })
@@ -119,7 +118,7 @@ test('a source that has nothing to give is given up', () => {
   expect(catchUp.isStalled(3_000)).toBe(true);
 });
 
-test('what is committed is never cut', () => {
+test('what is committed is never truncated', () => {
   const { outline, catchUp } = catchUpOf(logOf([1, 1, 1]), logOf([1, 2]), 2);
   const out: MasterEffect[] = [];
   const parting = { type: 'diverged', ...VOTE_REQUEST, endEpoch: 1, endReign: 'r1', endIndex: 1 } as const;
@@ -129,7 +128,7 @@ test('what is committed is never cut', () => {
   expect(out).toMatchObject([{ do: 'trace', level: 'error', facts: { source: 's1' } }]);
 });
 
-test('what is above the commit index is cut, and what follows is asked for', () => {
+test('what is above the commit index is truncated, and what follows is asked for', () => {
   const { outline, catchUp } = catchUpOf(logOf([1, 1, 1]), logOf([1, 2]), 1);
   const out: MasterEffect[] = [];
   const parting = { type: 'diverged', ...VOTE_REQUEST, endEpoch: 1, endReign: 'r1', endIndex: 1 } as const;

@@ -30,7 +30,7 @@ function vote(from: Voter, changes: Partial<MessageOf<'vote'>> = {}): MessageOf<
   };
 }
 
-test('a voter that claims has its own vote, and one more of three makes a majority', () => {
+test('a voter that campaigns has its own vote, and one more of three makes a majority', () => {
   const election = electionOf([MASTER, S1, S2]);
   expect(election.won).toBe(false);
   expect(election.missing).toEqual({ votes: 1, from: ['s1', 's2'] });
@@ -39,17 +39,17 @@ test('a voter that claims has its own vote, and one more of three makes a majori
   expect(election.missing.votes).toBe(0);
 });
 
-test('alone in the list it has won at once', () => {
+test('alone in the configuration it has won at once', () => {
   expect(electionOf([MASTER]).won).toBe(true);
 });
 
-test('without a list nobody wins', () => {
+test('without a configuration nobody wins', () => {
   const election = electionOf([]);
   election.recordVote(vote(S1), null);
   expect(election.won).toBe(false);
 });
 
-test('with another store than the list names it has no vote of its own and needs a majority of the others', () => {
+test('with another store than the configuration names it has no vote of its own and needs a majority of the others', () => {
   const election = electionOf([MASTER, S1, S2], { self: voter('master', 'wiped') });
   election.recordVote(vote(S1), null);
   expect(election.won).toBe(false);
@@ -62,8 +62,8 @@ const uncounted: [why: string, message: MessageOf<'vote'>][] = [
   ['a refusal', vote(S1, { granted: false })],
   ['a vote of a member with a new store', vote(voter('s1', 'new'))],
   ['a vote of one that is no voter', vote(voter('s9'))],
-  ['a vote on an older claim', vote(S1, { claimed: 4 })],
-  ['a vote on a claim of the same epoch by another reign', vote(S1, { reign: 'other' })],
+  ['a vote on an older vote request', vote(S1, { claimed: 4 })],
+  ['a vote on a vote request of the same epoch with another reign', vote(S1, { reign: 'other' })],
 ];
 test.each(uncounted)('%s does not count', (_, message) => {
   const election = electionOf([MASTER, S1, S2]);
@@ -98,7 +98,7 @@ test('one that refuses with a log no farther than the own one is not worth a fet
 
 test.each([
   ['of another log', { log: 'r9', lastLog: 'r9' }],
-  ['of a later branch, which is no part of the claimed log', { log: 'r1/r4', lastLog: 'r1/r4' }],
+  ['of a later branch, which is no part of the log in the vote request', { log: 'r1/r4', lastLog: 'r1/r4' }],
   ['that is blank', { log: null, lastLog: null }],
   ['whose last epoch is the own one under another reign', { lastReign: 'other' }],
 ])('a node %s is not ahead, however long its log is', (_, changes) => {
@@ -107,7 +107,7 @@ test.each([
   expect(election.mostUpToDate).toBeNull();
 });
 
-describe('who answers a claim', () => {
+describe('who answers a vote request', () => {
   const BLANK = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0 };
 
   test('is remembered with what it holds and how it keeps that', () => {
@@ -138,7 +138,7 @@ describe('who answers a claim', () => {
     ['a higher epoch', { epoch: 9 }],
     ['a lower epoch', { epoch: 4 }],
     ['another reign of the same epoch', { reign: 'other' }],
-  ])('has not answered it when it has promised %s', (_, changes) => {
+  ])('has not answered it when it has adopted %s', (_, changes) => {
     const election = electionOf([MASTER, S1, S2]);
     election.recordVote(vote(S1, { granted: false, ...changes }), null);
     expect(election.hasHeard('s1')).toBe(false);

@@ -22,7 +22,7 @@ test.each<[string, Control]>([
   ['the addition of member c', { ...CONFIGURATION, members: ['b', 'c'] }],
   ['the removal of member b', { ...CONFIGURATION, members: [], removed: ['b'] }],
   ['the upgrade to format 3', { control: 'format', format: 3 }],
-])('a plan names %s only if it cuts that off', (words, control) => {
+])('a plan names %s only if it truncates that record', (words, control) => {
   const cutting = planWithout(holeBetween([CONFIGURATION], [control]), LEADING);
   const keeping = planWithout(holeBetween([CONFIGURATION, control], []), LEADING);
   expect(cutting).toMatchObject({ state: 'ready', detail: expect.stringContaining(`undoes ${words}.`) });

@@ -33,7 +33,7 @@ test('each further request extends the minute', () => {
 });
 
 describe.each(ORDERS)('an order (%s)', (order) => {
-  test('is given until a reign begins with it, which ends the preparation, too', () => {
+  test('is given until a leadership begins with it, which ends the preparation, too', () => {
     const force = given(order);
     force.prepare(0);
     expect(force.isGiven).toBe(true);

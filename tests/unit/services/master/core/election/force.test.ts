@@ -116,7 +116,7 @@ describe('an operator who gives a lost majority up', () => {
 
   test.each<[what: string, facts: ForceFacts]>([
     ['a torn first write', { ...WAITING, identity: LOG, own: endAt(1) }],
-    ['records without a list at somebody else', { ...WAITING, best: heard('s1', endAt(1)) }],
+    ['records without a configuration at somebody else', { ...WAITING, best: heard('s1', endAt(1)) }],
   ])('never begins from %s', (_, facts) => {
     expect(planForce(facts)).toMatchObject({ state: 'refused', problem: 'nothing-to-force' });
   });
@@ -134,7 +134,7 @@ describe('an operator who gives a lost majority up', () => {
     expect(planForce({ ...WAITING, hasListened: false })).toMatchObject({ state: 'listening' });
   });
 
-  test('fetches nothing when the master reigns: its log has all that is committed, once nobody was heard of a later reign', () => {
+  test('fetches nothing when the master leads: its log has all that is committed, once nobody was heard of a later epoch', () => {
     const facts = { ...STUCK, isLeader: true, best: heard('s1', endAt(99)) };
     expect(planForce(facts)).toMatchObject({ state: 'ready', from: 'master', lastSeq: 7 });
     expect(planForce({ ...facts, hasListened: false })).toMatchObject({ state: 'listening' });
@@ -167,17 +167,17 @@ describe('an operator who gives a lost majority up', () => {
 });
 
 describe('an operator who wants a new log', () => {
-  test('begins one where nobody was heard to hold any', () => {
+  test('bootstraps one where nobody was heard to hold any', () => {
     expect(planNew(WAITING)).toMatchObject({ state: 'ready', from: 'master', lastSeq: 0 });
     expect(planNew({ ...WAITING, heard: [heard('s1', EMPTY)] })).toMatchObject({ state: 'ready', lastSeq: 0 });
   });
 
-  test('begins again what was torn behind its first record', () => {
+  test('bootstraps again what was torn behind its first record', () => {
     const torn = { ...WAITING, identity: LOG, own: endAt(1, 1) };
     expect(planNew(torn)).toMatchObject({ state: 'ready', from: 'master' });
   });
 
-  test('begins again what was torn where others have only followed that', () => {
+  test('bootstraps again what was torn where others have only followed that', () => {
     const torn = { ...WAITING, identity: LOG, own: endAt(1, 1), heard: [heard('s1', EMPTY, LOG)] };
     expect(planNew(torn)).toMatchObject({ state: 'ready', from: 'master' });
     expect(planNew({ ...torn, heard: [heard('s1', EMPTY, OTHER)] })).toMatchObject({ problem: 'log-exists' });

@@ -59,7 +59,7 @@ describe('what a node says of its log', () => {
     expect(heardFrom(join('s1/A', said)).all(0)).toEqual([{ ...expected, voters: [] }]);
   });
 
-  test('is known by a sign of life alone, but not where its log ends: nothing is fetched from it, and no list is taken for its', () => {
+  test('is known by a sign of life alone, but not where its log ends: nothing is fetched from it, and no configuration is taken for its', () => {
     const heard = heardFrom(beat('s1/A', 'r1'));
     const end = { index: 0, epoch: 0, reign: '', log: null };
     expect(heard.all(0)).toEqual([{ node: 's1', store: 'A', log: 'r1', end, lastSeq: 7, voters: [] }]);
@@ -166,12 +166,17 @@ describe('a log is adopted', () => {
       [vote('s1/A', { log: 'r1', voters: THREE }), vote('s8/A', { log: 'r1', voters: THREE })],
     ],
     [
-      'by the list of one who said it, though another one that is ahead did not',
+      'by the configuration of one who said it, though another one that is ahead did not',
       null,
       'r1',
       [vote('s1/A', { log: 'r1', index: 3, voters: ['s1/A', 's2/B'] }), vote('s2/B', { log: 'r1', index: 9 })],
     ],
-    ['not when its list was not heard', null, null, [vote('s1/A', { log: 'r1' }), vote('s2/B', { log: 'r1' })]],
+    [
+      'not when its configuration was not heard',
+      null,
+      null,
+      [vote('s1/A', { log: 'r1' }), vote('s2/B', { log: 'r1' })],
+    ],
     [
       'by the voters of the most up-to-date holder, not of one that lags',
       null,

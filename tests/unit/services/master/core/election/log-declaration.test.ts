@@ -1,22 +1,22 @@
 import { LogDeclaration } from '#master/core/election/log-declaration';
 
-/** A declaration after one session of a reign that is not yet founded. */
+/** A declaration after one session of a leadership whose first configuration is not durable yet. */
 function inSession(isBrokerFresh: boolean): LogDeclaration {
   const declaration = new LogDeclaration();
   declaration.recordSession(isBrokerFresh, false);
   return declaration;
 }
 
-test('before any reign nothing is to be declared', () => {
+test('before any leadership nothing is to be declared', () => {
   const declaration = new LogDeclaration();
   expect([declaration.isDone, declaration.take()]).toEqual([true, false]);
 });
 
 test.each<[what: string, isDue: boolean, given: { isBrokerFresh: boolean; isBootstrap: boolean }]>([
-  ['a log begins on a fresh broker', true, { isBrokerFresh: true, isBootstrap: true }],
-  ['a log begins where the broker knows of an older one', true, { isBrokerFresh: false, isBootstrap: true }],
-  ['a reign finds a broker that has lost its memory', true, { isBrokerFresh: true, isBootstrap: false }],
-  ['a reign finds a broker that knows of the log', false, { isBrokerFresh: false, isBootstrap: false }],
+  ['a log is bootstrapped on a fresh broker', true, { isBrokerFresh: true, isBootstrap: true }],
+  ['a log is bootstrapped where the broker knows of an older one', true, { isBrokerFresh: false, isBootstrap: true }],
+  ['a leader finds a broker that has lost its memory', true, { isBrokerFresh: true, isBootstrap: false }],
+  ['a leader finds a broker that knows of the log', false, { isBrokerFresh: false, isBootstrap: false }],
 ])('when %s, the exchange is to be declared: %s', (_, isDue, { isBrokerFresh, isBootstrap }) => {
   const declaration = inSession(isBrokerFresh);
   declaration.recordLeadership(isBootstrap);
@@ -32,7 +32,7 @@ test('the log is declared once, and the master leads only after the confirmation
   expect([declaration.isDone, declaration.isBrokerFresh]).toEqual([true, false]);
 });
 
-test('after the confirmation the next reign has nothing to declare', () => {
+test('after the confirmation the next leadership has nothing to declare', () => {
   const declaration = inSession(true);
   declaration.recordLeadership(true);
   declaration.take();
@@ -48,7 +48,7 @@ test('a connection that is lost before the configuration is durable leaves the d
   expect([declaration.isDone, declaration.take()]).toEqual([false, true]);
 });
 
-test('a session of a founded reign has declared the exchange itself, whatever was due or unconfirmed', () => {
+test('a session of a bootstrapped leadership has declared the exchange itself, whatever was due or unconfirmed', () => {
   for (const wasTaken of [false, true]) {
     const declaration = inSession(true);
     declaration.recordLeadership(true);

@@ -10,7 +10,7 @@ import { LeadershipHarness, leadershipOfThree, REIGN, SELF } from '../leadership
 const INTERVAL_MS = 500;
 const TS = '2026-01-01T00:00:00.000Z';
 
-/** The announcer of a reign; left out: of one with two members that begins. */
+/** The announcer of a leadership. The default is a new leadership with two members. */
 function announcing(harness = new LeadershipHarness(['s1', 's2']), stalls: { said: object } | null = null) {
   const members = { members: ['s1', 's2'], removed: [] as string[], learners: null };
   const adapter = { httpUrl: '' };
@@ -34,7 +34,7 @@ function announcing(harness = new LeadershipHarness(['s1', 's2']), stalls: { sai
   return { harness, members, adapter, announcer, announce, tick };
 }
 
-test('nothing is sent before the configuration of the reign is durable', () => {
+test('nothing is sent before the configuration of the leadership is durable', () => {
   const { harness, announcer, announce } = announcing();
   const toOne: MasterEffect[] = [];
   harness.do((out) => harness.leadership.begin(harness.members, out));
@@ -117,7 +117,7 @@ test('a silent member is sent 100 announcements, and more once it is heard again
   expect(countOf('q2')).toBe(101);
 });
 
-test('it names the reign, its log, the node and its edge, and the nodes that were removed', () => {
+test('it names the leadership, its log, the node and its adapter, and the nodes that were removed', () => {
   const { harness, members, adapter, announcer, announce } = announcing();
   harness.begin();
   members.removed.push('s9');
@@ -205,7 +205,7 @@ test('the checksum at the head is added where it is known, and left out where it
   expect(out[1]).not.toHaveProperty('message.checksum');
 });
 
-test('once a successor is named, the later announcements of the reign name it too', () => {
+test('once a successor is named, the later announcements of the leadership name it too', () => {
   const { harness, announcer, announce } = announcing(leadershipOfThree());
   announcer.announceSuccessor('s2', harness.leadership, []);
   expect(announce()).toMatchObject([{ message: { successor: 's2' } }]);

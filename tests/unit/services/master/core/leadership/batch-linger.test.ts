@@ -1,4 +1,4 @@
-/** When a batch waits for the clients that were just answered: a real reign behind a real publisher. */
+/** When a batch waits for the clients that were just answered: a real leadership behind a real publisher. */
 import { BrokerLink } from '#master/core/broker-link';
 import { noCounts } from '#master/core/counters';
 import { Publisher } from '#master/core/leadership/publisher';
@@ -74,7 +74,7 @@ test.each([
   ['a lone caller', () => append(2, { requestId: 'lone' })],
   ['a large batch', () => append(2, { message: 'x'.repeat(150_000) })],
   ['a master that stops', () => [append(2), publisher.hurry()]],
-])('%s does not wait for a crowd', (_, act) => {
+])('%s does not linger', (_, act) => {
   expect(round(20)).toEqual(['wake 8']);
   act();
   expect(step()).toEqual([2]);

@@ -21,7 +21,7 @@ test('it is given up after five seconds, and appends are accepted again', () => 
   expect(handover.successor).toBeNull();
 });
 
-test('there is one at a time, and its request is told when the reign ends', () => {
+test('there is one at a time, and its request is told when the leadership ends', () => {
   const handover = new Handover();
   handover.begin(0, { request: 7, to: TO });
   expect(handover.begin(0, { request: 8, to: TO })).toBe(false);

@@ -1,6 +1,6 @@
 import { LeadershipHarness, leadershipOfThree } from '../leadership-harness';
 
-describe('a change of the list', () => {
+describe('a change of the configuration', () => {
   test('comes one at a time, each after the last is committed', () => {
     const harness = new LeadershipHarness(['s1', 's2']);
     const change = (): boolean => {

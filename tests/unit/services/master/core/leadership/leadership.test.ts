@@ -3,7 +3,7 @@ import type { WriteConcern } from '#protocol/write-concern';
 import { LeadershipHarness, leadershipOfThree, REIGN, SELF } from '../leadership-harness';
 
 describe('the beginning', () => {
-  test('the first reign ever begins with its own record and a list of this master alone', () => {
+  test('the first leadership ever begins with its own record and a configuration of this master alone', () => {
     const harness = new LeadershipHarness(['s1', 's2']);
     harness.begin();
     expect(harness.stored.map(({ control }) => control)).toEqual([
@@ -22,7 +22,7 @@ describe('the beginning', () => {
     expect(harness.leadership.open).toBe(true);
   });
 
-  test('a later reign is open when a majority of the voters holds its first record', () => {
+  test('a later leadership is open when a majority of the voters holds its first record', () => {
     const harness = leadershipOfThree();
     harness.succeed(2);
     harness.begin();
@@ -130,7 +130,7 @@ describe('answers', () => {
     expect(requests.map((request) => harness.outcomeOf(request))).toEqual(['acknowledged', 'acknowledged']);
   });
 
-  test('a lost ack is mended by the next one, and nobody is answered twice', () => {
+  test('a lost ack is repaired by the next one, and nobody is answered twice', () => {
     const harness = leadershipOfThree();
     const first = harness.append('a', 'all');
     const second = harness.append('b', 'all');
@@ -218,7 +218,7 @@ describe('a client that gives up', () => {
   });
 });
 
-test('at the end of a reign everyone who waits hears that it is not known whether the entry stays', () => {
+test('at the end of a leadership everyone who waits hears that it is not known whether the entry stays', () => {
   const harness = leadershipOfThree();
   const requests = [harness.append('durable', 3), harness.append('not yet', 1)];
   harness.do((out) => harness.leadership.end('deposed', out));

@@ -84,7 +84,7 @@ test('the opposite change supersedes every earlier request for that node, and on
 });
 
 test.each(['shutting-down', 'deposed'] as const)(
-  'a reign that ends (%s) refuses the open requests, once',
+  'a leadership that ends (%s) refuses the open requests, once',
   (problem) => {
     const changes = new PendingChanges();
     changes.add(remove('s1', 1), true, []);

@@ -15,7 +15,7 @@ test('an id is known until its record is durable, or is dropped', () => {
   expect(['id-2', 'id-3'].map((id) => pending.get(id))).toEqual([null, null]);
 });
 
-test('a reign adds the ids that clients give, and none of the ids that it makes', () => {
+test('a leadership adds the ids that clients give, and none of the ids that it makes', () => {
   const harness = new LeadershipHarness([]);
   harness.begin();
   harness.append('text', 1, 'order-1');

@@ -221,7 +221,7 @@ test('every record leaves once, in order, none is skipped, and the bytes retaine
   );
 });
 
-test('dropped records are not published again, and their batches keep their places', () => {
+test('dropped records are not published again, and their batches keep their slots', () => {
   const window = new PublishWindow();
   const ids = [1, 2, 3, 4].map((index) => {
     window.add([record(index, 100)]);

@@ -10,7 +10,7 @@ import { RecordSource } from '#tests/contract/log-records';
 const IN_FLIGHT_BYTES_MAX = 2 ** 26;
 
 /**
- * A publisher whose reign is nothing but a majority index, and whether somebody waits for other nodes.
+ * A publisher whose leadership is nothing but a majority index, and whether somebody waits for other nodes.
  * `backlog`: further durable records, as under load.
  */
 function publisherUp({ isAwaited = true, inFlightBytesMax = IN_FLIGHT_BYTES_MAX, backlog = 10 } = {}) {

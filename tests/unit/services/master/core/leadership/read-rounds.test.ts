@@ -58,7 +58,7 @@ test('the answer of a former store is none of the voter', () => {
   expect(take()).toEqual([]);
 });
 
-test('reads that have waited too long are given up, and the others with the reign', () => {
+test('reads that have waited too long are given up, and the others with the leadership', () => {
   begin(1, 100);
   begin(2, 200);
   const out: MasterEffect[] = [];

@@ -66,7 +66,7 @@ test('a beat at index 0 teaches the store and nothing else', () => {
   expect(tracker.storeOf('s1')).toBe('disk');
 });
 
-test('in a new reign nobody holds anything, but the stores are known', () => {
+test('in a new leadership nobody holds anything, but the stores are known', () => {
   const tracker = trackerOf('s1');
   tracker.recordAck(ack('s1', 7));
   tracker.reset();

@@ -5,7 +5,7 @@ import { includesVoter, isMajority } from '#protocol/voters';
 
 const SELF: Voter = { node: 'master', store: 'M' };
 
-/** A list in which `node/store` are the voters. */
+/** A configuration in which `node/store` are the voters. */
 function list(voters: readonly string[], members: readonly string[]): MembersControl {
   return { control: 'members', voters: voters.map(voterOf), members };
 }
@@ -38,7 +38,7 @@ function stepsFrom(now: MembersControl, wished: Wished): MembersControl[] {
   return steps;
 }
 
-test('a list that names all members with their stores is left alone', () => {
+test('a configuration that names all members with their stores is left alone', () => {
   const all = list(['master/M', 's1/A', 's2/B'], ['s1', 's2']);
   expect(next(all, { up: ['s1/A', 's2/B'] })).toBeNull();
   expect(next(all, {})).toBeNull();
@@ -49,7 +49,7 @@ test('new members are named first, and voters stay as they are', () => {
   expect(step).toEqual(list(['master/M'], ['s1', 's2']));
 });
 
-test('beside a single voter all that have caught up become voters at once: no list of two can get stuck', () => {
+test('beside a single voter all that have caught up become voters at once: no configuration of two can get stuck', () => {
   const steps = stepsFrom(list(['master/M'], ['s1', 's2']), { up: ['s1/A', 's2/B'] });
   expect(steps.map(votersOf)).toEqual([['master/M', 's1/A', 's2/B']]);
   const four = stepsFrom(list(['master/M'], ['s1', 's2', 's3', 's4']), { up: ['s1/A', 's2/B', 's3/C'] });
@@ -94,7 +94,7 @@ test('a lost store leaves before a master that stands by, who can still take ove
   expect(step).toEqual(list(['other/O', 's1/A', 's3/C'], ['s1', 's2', 's3']));
 });
 
-test('nobody leaves a list that those who are left could not commit', () => {
+test('nobody leaves a configuration that those who are left could not commit', () => {
   const now = list(['other/O', 's1/A', 's2/lost', 's3/C', 's4/lost'], ['s1', 's2', 's3', 's4']);
   expect(next(now, { up: ['s1/A', 's3/C'] })?.voters.map(({ node }) => node)).not.toEqual(['s1', 's2', 's3', 's4']);
 });
@@ -137,7 +137,7 @@ describe('the nodes that an operator has removed', () => {
     expect(admitted).toEqual({ ...list(['master/M', 's2/B'], ['s2', 's1']), removed: ['s9'] });
   });
 
-  test('leave no trace in the list once the last of them is taken in again', () => {
+  test('leave no trace in the configuration once the last of them is taken in again', () => {
     const now = { ...list(['master/M', 's2/B'], ['s2']), removed: ['s1'] };
     expect(next(now, { members: ['s2', 's1'], up: ['s2/B'] })).toEqual(list(['master/M', 's2/B'], ['s2', 's1']));
   });
@@ -155,16 +155,16 @@ test('a member is not removed while those who are left could not commit without 
   expect(repaired?.voters).not.toContainEqual({ node: 's1', store: 'lost' });
 });
 
-test('the last voter is not removed before the master is one: an empty list could commit nothing any more', () => {
+test('the last voter is not removed before the master is one: an empty configuration could commit nothing any more', () => {
   const steps = stepsFrom(list(['s1/A'], ['s1', 's2']), { members: ['s2'], up: ['s2/B'] });
   expect(steps.map(votersOf)).toEqual([['s1/A', 'master/M'], ['master/M'], ['master/M', 's2/B']]);
 });
 
-test('a voter whose node is no part of this log any more leaves the list', () => {
+test('a voter whose node is no part of this log any more leaves the configuration', () => {
   expect(next(list(['gone/A', 'master/M'], ['s1']), {})).toEqual(list(['master/M'], ['s1']));
 });
 
-test('only a list that an operator began is marked as forced, not the one after it', () => {
+test('only a configuration that an operator began is marked as forced, not the one after it', () => {
   const forced = { ...list(['master/M'], ['s1']), forced: true } as const;
   expect(next(forced, { up: ['s1/A'] })).toEqual(list(['master/M', 's1/A'], ['s1']));
 });
@@ -196,7 +196,7 @@ const place = fc.record({
   up: fc.uniqueArray(fc.tuple(fc.constantFrom(...nodes), fc.constantFrom(...stores)), { selector: ([node]) => node }),
 });
 
-test('no step but the one from this node alone changes more than one voter, none empties the list, and the way comes to an end', () => {
+test('no step but the one from this node alone changes more than one voter, none empties the configuration, and the way comes to an end', () => {
   fc.assert(
     fc.property(place, ({ members, voters, wished, up }) => {
       const start = list(
@@ -222,7 +222,7 @@ test('no step but the one from this node alone changes more than one voter, none
   );
 });
 
-test('with every member up, and a list that they can commit, the way ends at all of them and their present stores', () => {
+test('with every member up, and a configuration that they can commit, the way ends at all of them and their present stores', () => {
   fc.assert(
     fc.property(place, ({ members, voters, wished }) => {
       const up = wished.map((node) => `${node}/now`);

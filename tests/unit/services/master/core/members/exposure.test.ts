@@ -6,7 +6,7 @@ test('entries above the farthest member are on the master alone', () => {
   expect(exposure(POSITIONS)).toEqual({ masterOnly: 2, belowMajority: 4, oldestMs: 40 });
 });
 
-test('a new reign knows no positions yet, but what is committed is held by others', () => {
+test('a new leadership knows no positions yet, but what is committed is held by others', () => {
   expect(exposure({ ...POSITIONS, acked: [0, 0] })).toMatchObject({ masterOnly: 4, belowMajority: 4 });
 });
 

@@ -141,7 +141,7 @@ describe('a member holds another log', () => {
     expect(book.tracker.holdersOf(1)).toEqual(agrees ? ['s1'] : []);
   });
 
-  test('is told again only when the place becomes known, and stays said though a later beat is equal', () => {
+  test('is told again only when the position becomes known, and stays said though a later beat is equal', () => {
     const book = bookWithAcks(7, 's1');
     const compare = (message: Partial<MessageOf<'heartbeat'>>) =>
       said((out) => book.compare(beat('s1', message), 1, out)).length;

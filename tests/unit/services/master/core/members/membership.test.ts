@@ -8,7 +8,7 @@ import { beat, LeadershipHarness, leadershipOfThree, SELF, SETTINGS } from '../l
 
 type Configuration = Partial<Pick<MembersControl, 'voters' | 'members' | 'removed'>>;
 
-/** A log with this list; null: an empty log. */
+/** A log with this configuration; null: an empty log. */
 function membershipOf(secondaries: readonly string[], list: Configuration | null, more = {}): Membership {
   const outline = new LogOutline();
   const opening = { control: 'epoch', reign: 'r1', ...SELF } as const;
@@ -34,7 +34,7 @@ function change(harness: LeadershipHarness, type: ChangeMember['type'], node: st
   return 'done';
 }
 
-/** The only voter is the master itself, so a list is committed as it is stored. */
+/** The only voter is the master itself, so a configuration is committed as it is stored. */
 function newLeadership(settings: Partial<MasterCoreSettings> = {}): LeadershipHarness {
   const harness = new LeadershipHarness(['s1', 's2'], settings);
   harness.begin();
@@ -43,7 +43,7 @@ function newLeadership(settings: Partial<MasterCoreSettings> = {}): LeadershipHa
 
 const VOTERS = [SELF, { node: 's1', store: 'disk' }];
 
-test('the founder is not young for a promoted node, although SECONDARIES omits it', () => {
+test('the bootstrap node is not young for a promoted node, although SECONDARIES omits it', () => {
   const configuration = { voters: [...VOTERS, { node: 'founder', store: 'disk' }], members: ['founder', 's1'] };
   expect(membershipOf(['s1'], configuration, { promotable: true, bootstrap: 'never' }).young).toEqual([]);
   expect(membershipOf(['s1'], configuration, { promotable: true, bootstrap: 'auto' }).young).toEqual(['founder']);
@@ -51,19 +51,19 @@ test('the founder is not young for a promoted node, although SECONDARIES omits i
 
 describe.each<[what: string, secondaries: string[], list: Configuration | null, expected: Record<string, string[]>]>([
   [
-    'before there is a list',
+    'before there is a configuration',
     ['s1', 's2'],
     null,
     { members: ['s1', 's2'], wanted: ['s1', 's2'], young: ['s1', 's2'], voters: [] },
   ],
   [
-    'of a list that is as the settings say',
+    'of a configuration that is as the settings say',
     ['s1'],
     { members: ['s1'], voters: VOTERS },
     { members: ['s1'], wanted: ['s1'], young: [], voters: ['master', 's1'] },
   ],
   [
-    'of a list that names another node',
+    'of a configuration that names another node',
     ['s1'],
     { members: ['s1', 's2'], voters: VOTERS },
     { members: ['s1', 's2'], wanted: ['s1', 's2'], young: ['s2'], voters: ['master', 's1'] },
@@ -86,7 +86,7 @@ describe.each<[what: string, secondaries: string[], list: Configuration | null, 
   });
 });
 
-test('wanted is everybody of settings and list whom nobody removed, each once', () => {
+test('wanted is everybody of settings and configuration whom nobody removed, each once', () => {
   const nodes: readonly string[] = ['s1', 's2', 's3', 's4', 's5'];
   const some = fc.uniqueArray(fc.constantFrom(...nodes));
   fc.assert(
@@ -119,7 +119,7 @@ describe('a node that wants to be a member', () => {
     expect(membership.wanted).toEqual(['s1', 's2']);
   });
 
-  test('is asked for once, though the list cannot change yet', () => {
+  test('is asked for once, though the configuration cannot change yet', () => {
     const harness = new LeadershipHarness(['s1', 's2'], { openMembership: true });
     expect(harness.membership.admit('s3')).toBe(true);
     expect(harness.membership.admit('s3')).toBe(false);
@@ -145,7 +145,7 @@ describe('an operator', () => {
     expect(isThere).toBe(type === 'admit' && answer !== 'own-node');
   });
 
-  test('removes for good: neither a join nor the next reign brings the node back, an operator does', () => {
+  test('removes for good: neither a join nor the next leadership brings the node back, an operator does', () => {
     const harness = newLeadership({ openMembership: true });
     const { membership } = harness;
     change(harness, 'remove', 's2');
@@ -174,7 +174,7 @@ describe('of two secondaries', () => {
   });
 });
 
-/** Knows the list of three voters, and has heard of these members. */
+/** Knows the configuration of three voters, and has heard of these members. */
 function votersOf(up: readonly string[], settings: Partial<MasterCoreSettings> = {}): Membership {
   const membership = new Membership({ ...SETTINGS, ...settings }, leadershipOfThree().log.outline);
   for (const node of up) {

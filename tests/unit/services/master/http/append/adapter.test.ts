@@ -1,6 +1,6 @@
 /**
- * The append passes no router, and its answer is not written by Koa. Everything that holds for any
- * request holds for it all the same.
+ * The append passes no router, and its response is not written by Koa. Everything that holds for any request
+ * holds for it all the same.
  */
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
@@ -62,7 +62,7 @@ interface Reply {
   readonly body: string;
 }
 
-/** Splits answers by their length, so a wrong length fails the test. */
+/** Splits responses by their length, so a wrong length fails the test. */
 function repliesIn(text: string): readonly Reply[] {
   if (text === '') return [];
   const [head = ''] = text.split('\r\n\r\n', 1);
@@ -225,7 +225,7 @@ describe('an append that waits', () => {
   });
 });
 
-it('a client that takes nothing of its answers is cut off', async () => {
+it('a client that takes nothing of its responses is cut off', async () => {
   await serve({ stalledMs: 100 });
   const message = 'x'.repeat(1_000_000);
   const socket = await service.connect();

@@ -8,7 +8,7 @@ import { type HttpService, LogLines } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
 
 /** Every row of the status table: an outcome of the master, and what its client is told. */
-describe('the answer to an append', () => {
+describe('the response to an append', () => {
   const log = new LogLines();
   let master: FakeMaster;
   let service: HttpService;
@@ -28,7 +28,7 @@ describe('the answer to an append', () => {
     return service.send('POST', '/messages', { message: 'hi' });
   };
 
-  it('is 201 with the entry, its place, and who holds it', async () => {
+  it('is 201 with the entry, its location, and who holds it', async () => {
     const answer = await service.send('POST', '/messages', { message: 'hi', id: 'a' });
     expect(answer.status).toBe(201);
     expect(answer.headers.location).toBe('/messages/1');

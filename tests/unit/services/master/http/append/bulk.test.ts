@@ -189,7 +189,7 @@ describe('a bulk append', () => {
   });
 });
 
-describe('the answer to a bulk append', () => {
+describe('the response to a bulk append', () => {
   const answerTo = (outcome: Outcome) => {
     master.onBulk = () => outcome;
     return post('\n"a"\n\n"b"\n');

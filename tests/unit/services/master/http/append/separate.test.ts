@@ -1,4 +1,4 @@
-/** What a request with `atomic=false` is told as a whole, and how the answers of its lines are sent. */
+/** What a request with `atomic=false` is told as a whole, and how the responses to its lines are sent. */
 
 import type { Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
@@ -212,7 +212,7 @@ describe('a request with atomic=false', () => {
     socket.destroy();
   });
 
-  it('keeps no answers for a client that does not read, and cuts it off', async () => {
+  it('keeps no responses for a client that does not read, and cuts it off', async () => {
     // More than the kernel buffers of one connection take, in runs of one line.
     const text = 'x'.repeat(2 ** 21);
     master.reader.messageOf = () => text;

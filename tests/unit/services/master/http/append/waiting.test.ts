@@ -83,7 +83,7 @@ describe('a client that waits for its write concern', () => {
     expect(client?.hasLeft).toBe(true);
   });
 
-  it('is not taken for gone once it has its answer', async () => {
+  it('is not taken for gone once it has its response', async () => {
     const answer = post(3);
     await master.whenWaiting(1);
     master.releaseAll(held);
@@ -113,7 +113,7 @@ describe('a client that waits for its write concern', () => {
     for (const client of clients) client.destroy();
   });
 
-  it('gets its answer when the server stops, on a connection that then ends', async () => {
+  it('gets its response when the server stops, on a connection that then ends', async () => {
     const socket = await postOver(await service.connect(), 'm');
     const text = readToEnd(socket);
     await master.whenWaiting(1);
