@@ -1,10 +1,10 @@
 /**
- * Creates, reads and removes the one-time permission to begin a log: a file `begin` in a node's
- * data folder. A node with the permission may begin one log, after it has listened and heard of no
- * node that holds one, and it removes the file before it begins.
+ * Creates, reads and removes the one-time permission to bootstrap a log: a file `begin` in a node's data
+ * folder. A node with the permission may bootstrap one log, after it has listened and heard of no node that
+ * holds one, and it removes the file before it bootstraps.
  *
- * The permission lies on the disk that the log will be on. A node that loses the disk has lost the
- * permission too, so no restart with an empty folder can begin a second log.
+ * The permission lies on the disk that the log will be on. A node that loses the disk has lost the permission
+ * too, so no restart with an empty folder can bootstrap a second log.
  */
 import { join } from 'node:path';
 import type { FileSystem } from './disk/io/file-system';

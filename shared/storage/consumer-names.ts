@@ -34,7 +34,7 @@ const UNKNOWN: ConsumerFacts = { input: null, isRetired: false, since: 0 };
 export class ConsumerNames {
   /** The entries up to this one have not been searched for names. */
   unknownTo = 0;
-  /** The last entry whose name found no room. */
+  /** The last entry whose name did not fit. */
   omittedTo = 0;
   /** Called with the bytes that a search has read. */
   onSearched: (bytes: number) => void = () => undefined;

@@ -1,7 +1,7 @@
 /**
- * Reports what the folder of a disk store holds without changing it: it takes no lock, cuts no torn
- * tail and makes no file. So it works on the folder of a running node, on a read-only one and on a
- * damaged one; everything up to the damage is reported, and the intact entries beyond it are read too.
+ * Reports what the folder of a disk store holds without changing it: it takes no lock, truncates no torn tail
+ * and makes no file. So it works on the folder of a running node, on a read-only one and on a damaged one;
+ * everything up to the damage is reported, and the intact entries beyond it are read too.
  *
  * It calls damage what an open would call damage (disk/segments/log-scan.ts). The files of a running node are
  * read one after the other, so the newest records may be missing or look torn. A purge can also remove
@@ -61,7 +61,7 @@ const SCANS_MAX = 20;
 export interface Inspection {
   readonly directory: string;
   /**
-   * Identity of the log: its id, followed by the reigns of its forced lists; null when the store is
+   * Identity of the log: its id, followed by the reigns of its forced configurations; null when the store is
    * blank.
    */
   readonly identity: Identity | null;
@@ -69,7 +69,7 @@ export interface Inspection {
   readonly logId: string | null;
   readonly logName: string | null;
   readonly storeId: string | null;
-  /** The node id that the log's lists or epochs have for this store; null when they have none. */
+  /** The node id that the log's configurations or epochs have for this store; null when they have none. */
   readonly node: string | null;
   /** The hard state. `rlog inspect --json` prints it under this key. */
   readonly promised: Omit<HardState, 'identity'> | null;
@@ -87,14 +87,16 @@ export interface Inspection {
   /** Seqs of the atomic append inside which the log ends; null: it ends between units. */
   readonly incompleteUnit: { readonly first: number; readonly last: number } | null;
   readonly epochs: readonly EpochInspection[];
-  /** The newest configuration, or null if the log has none. `rlog inspect --json` prints it under this key. */
+  /**
+   * The newest configuration, or null if the log has none. `rlog inspect --json` prints it under this key.
+   */
   readonly list: ConfigurationInspection | null;
   /** The commit index that the store knows, and the seq of the last entry up to it. */
   readonly commit: { readonly index: number; readonly seq: number };
   /** Total size of the segment files. */
   readonly bytes: number;
   readonly segments: number;
-  /** Bytes after the last record that the next open cuts off: a write that did not finish. */
+  /** Bytes after the last record that the next open truncates: a write that did not finish. */
   readonly tornBytes: number;
   readonly damages: readonly DamageFound[];
   /**

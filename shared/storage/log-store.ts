@@ -105,7 +105,7 @@ export interface SnapshotProgress {
 }
 
 /**
- * The log of one node, with its promise. Positions are indexes unless they are called seq. The stream
+ * The log of one node, with its hard state. Positions are indexes unless they are called seq. The stream
  * lookups throw like `seqOfId`.
  */
 export interface LogStore extends StreamLookups {
@@ -122,16 +122,19 @@ export interface LogStore extends StreamLookups {
   /** `part` of the last record when the store was opened; undefined: it has none, or was dropped. */
   readonly openedPart: LogRecord['part'];
   /**
-   * The promise as last saved. At open its identity is the longer of the saved one and that of the
+   * The hard state as last saved. At open its identity is the longer of the saved one and that of the
    * records.
    */
   readonly hardState: HardState;
   /**
-   * An operator has permitted this node to begin a log (begin-permission.ts), and the store held no
-   * list of members when it was opened.
+   * An operator has permitted this node to bootstrap a log (begin-permission.ts), and the store held no
+   * configuration when it was opened.
    */
   readonly mayBootstrap: boolean;
-  /** Null while there is room. Only entries are refused; promises and control records are taken. */
+  /**
+   * The shortage is null while the disk has enough free space. During a shortage only entries are refused;
+   * the hard state and control records are still written.
+   */
   readonly shortage: Shortage | null;
   /** What corruption has taken from this store and no repair has brought back, as sentences for the operator. */
   readonly losses: readonly string[];
@@ -173,16 +176,15 @@ export interface LogStore extends StreamLookups {
    * Lookups of ids and streams see the records at once. After a call with more than
    * `BATCH_RECORDS_MAX` records they may miss those and later ones until they are durable.
    *
-   * @param mayUseReserve the log has accepted these entries and cannot commit without them, so they are
-   *   taken during a `shortage` too, as far as `Room.take` allows
+   * @param mayUseReserve the log has accepted these entries and cannot commit without them, so they are taken
+   *   during a `shortage` too, as far as `DiskSpace.take` allows
    */
   append(records: readonly LogRecord[], mayUseReserve?: boolean): Promise<void>;
 
   /**
-   * Makes the promise durable, its identity first. Resolves when it is. Its commit must not be
-   * above `durableIndex`: a store that ends below its commit counts as rolled back. Rejects with a
-   * `StorageError`, or with a plain `Error` when the identity is neither the one saved before nor a
-   * later branch of it.
+   * Makes the hard state durable, its identity first. Resolves when it is. Its commit must not be above
+   * `durableIndex`: a store that ends below its commit counts as rolled back. Rejects with a `StorageError`,
+   * or with a plain `Error` when the identity is neither the one saved before nor a later branch of it.
    */
   saveHardState(hardState: HardState): Promise<void>;
 
@@ -202,7 +204,7 @@ export interface LogStore extends StreamLookups {
   /** Reads the holes from this node's disk again, and fills what it finds intact. Rejects like `patch`. */
   reread(): Promise<void>;
 
-  /** Removes the permission to begin a log, durably; without one it only resolves. */
+  /** Removes the permission to bootstrap a log, durably; without one it only resolves. */
   consumePermission(): Promise<void>;
 
   /**
@@ -213,12 +215,11 @@ export interface LogStore extends StreamLookups {
   truncateAfter(index: number): Promise<void>;
 
   /**
-   * Drops records from the beginning of the log up to `index`. Unless `isExact`, it may drop fewer,
-   * because it only removes whole files. An exact drop also erases those entries from what repairs have set aside,
-   * even if `index` is not above the base.
-   * The log keeps its outline, its checksums and the ids of all entries. Resolves when it is
-   * durable. Rejects with a `StorageError`, or with a plain `Error` when the saved promise does not
-   * say that `index` is committed.
+   * Drops records from the beginning of the log up to `index`. Unless `isExact`, it may drop fewer, because
+   * it only removes whole files. An exact drop also erases those entries from what repairs have set aside,
+   * even if `index` is not above the base. The log keeps its outline, its checksums and the ids of all
+   * entries. Resolves when it is durable. Rejects with a `StorageError`, or with a plain `Error` when the
+   * saved hard state does not say that `index` is committed.
    */
   dropUpTo(index: number, isExact?: boolean): Promise<void>;
 
@@ -263,10 +264,10 @@ export interface LogStore extends StreamLookups {
 
   /**
    * Seq of the last appended entry with this id; null when there is none, or when the committed trims say
-   * that its id is forgotten (`TrimControl.idsFrom`). A generated id is never forgotten. It is not looked
-   * up but computed: when its reign wrote the entry at its seq, that seq is the answer, and the
-   * caller compares the entry's id. Throws a `StorageError` `damaged` when the id index does not
-   * match its checksums, or `lost` when that cannot be repaired.
+   * that its id is forgotten (`TrimControl.idsFrom`). A generated id is never forgotten. It is not looked up
+   * but computed: when the epoch of its reign wrote the entry at its seq, that seq is the answer, and the
+   * caller compares the entry's id. Throws a `StorageError` `damaged` when the id index does not match its
+   * checksums, or `lost` when that cannot be repaired.
    */
   seqOfId(id: string): number | null;
 
@@ -308,8 +309,8 @@ export interface LogStore extends StreamLookups {
   takeSnapshot(piece: SnapshotPiece): Promise<SnapshotProgress>;
 
   /**
-   * Makes the next open begin with the snapshot that was taken, in the place of the present log, under
-   * the same store id and promise. Resolves when the request is durable.
+   * Makes the next open begin with the snapshot that was taken, in the place of the present log, under the
+   * same store id and hard state. Resolves when the request is durable.
    */
   installSnapshot(): Promise<void>;
 
@@ -343,7 +344,7 @@ export class TrimmedError extends Error {
 }
 
 /**
- * - `full`: nothing was written; it works again when there is room, or a free file descriptor.
+ * - `full`: nothing was written; it works again when there is free space, or a free file descriptor.
  *   `failed`: a file operation failed.
  * - `locked`: another process has the folder. `closed`: this store is closed.
  * - `damaged`: a file does not match its checksums. `rolled-back`: the log ends below its commit.

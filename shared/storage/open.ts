@@ -45,7 +45,7 @@ interface LogStoreOptions {
   readonly onProgress?: (progress: ScanProgress) => void;
   /** Rate of the scrub. Left out or 0: there is none. */
   readonly scrubBytesPerSecond?: number;
-  /** Pause between two passes. Left out: as after one that found no room. */
+  /** The pause between two passes of the scrub. The default is the pause after a pass that found no space. */
   readonly scrubIntervalMs?: number;
   /** Called when the first pass of the scrub is complete. */
   readonly onVerified?: (facts: { readonly bytes: number; readonly elapsedMs: number }) => void;
@@ -54,7 +54,7 @@ interface LogStoreOptions {
   readonly onRepair?: RepairReport;
   /** Free bytes of the disk below which no entry is taken; 0 for no such bound. Left out: no ballast either. */
   readonly freeBytesMin?: number;
-  /** Called when a shortage of room begins, and with null when it ends. */
+  /** Called when a shortage of space begins, and with null when it ends. */
   readonly onShortage?: (shortage: Shortage | null) => void;
   /** How the folder's lock reports a wait and its loss. */
   readonly lock?: LockOptions;
@@ -74,7 +74,7 @@ interface LogStoreOptions {
 interface OpenReport {
   readonly records: number;
   readonly segments: number;
-  /** Bytes of a torn write that were cut from the end; 0 when the log ended well. */
+  /** Bytes of a torn write that were truncated from the end; 0 when the log ended well. */
   readonly tornBytes: number;
   /** Bytes of the log that a checkpoint covers, and that are verified after the start. */
   readonly unreadBytes: number;
@@ -103,7 +103,7 @@ const OPENERS: Readonly<Record<StoreKind, (options: LogStoreOptions) => Promise<
 const SEGMENT_BYTES = 64 * 1024 * 1024;
 
 /**
- * Room for some hundred small groups, so that the cost of a new file size, a write to the file
+ * This is enough for some hundred small groups, so that the cost of a new file size, a write to the file
  * system's journal, is paid once for all of them.
  */
 const AHEAD_BYTES = 256 * 1024;
@@ -126,7 +126,7 @@ const REPAIR_WAIT_MS = 2_000;
 
 /** The scrub begins when the node has had time to join the others. */
 const SCRUB_AFTER_MS = 2_000;
-/** After a pass that found no room, or no free descriptor. */
+/** The scrub pauses this long after a pass that found no space, or no free descriptor. */
 const SCRUB_RETRY_MS = 10_000;
 
 const REPLACED_BECAUSE = {

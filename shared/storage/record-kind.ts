@@ -33,7 +33,7 @@ export function takeRecords(outline: LogOutline, records: readonly LogRecord[]):
   return kinds;
 }
 
-/** @param reign that wrote the record */
+/** @param reign the reign of the epoch that wrote the record */
 export function kindOf({ id, seq }: LogRecord, reign: string): number {
   if (id === null) return FrameKind.control;
   // The reign of an epoch without its control record is not known: all ids of its entries are
@@ -52,8 +52,8 @@ export function seqOfNamed(outline: LogOutline, index: number, committed: number
 }
 
 /**
- * The seq in a generated id, when its reign wrote the entry at that seq; null when the id has to be
- * looked up in the index.
+ * The seq in a generated id, when the epoch of its reign wrote the entry at that seq; null when the id has to
+ * be looked up in the index.
  */
 export function seqOfGeneratedId(outline: LogOutline, id: string): number | null {
   const parsed = parseGeneratedId(id);

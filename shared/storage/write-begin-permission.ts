@@ -1,6 +1,6 @@
 /**
- * Writes the permission to begin a log into a node's folder: what an operator does before the first
- * start of a node that is to begin a log.
+ * Writes the permission to bootstrap a log into a node's folder: what an operator does before the first start
+ * of a node that is to bootstrap a log.
  */
 import { createBeginPermission } from './begin-permission';
 import { nodeFileSystem } from './disk/io/file-system';
@@ -16,9 +16,9 @@ class PermissionRefused extends Error {
 }
 
 /**
- * Permits the node with this folder to begin one log. The folder is made when it does not exist; an
- * existing permission stays. Rejects with a `PermissionRefused` or a `StorageError`. A node that is
- * running sees the permission at its next start.
+ * Permits the node with this folder to bootstrap one log. The folder is made when it does not exist; an
+ * existing permission stays. Rejects with a `PermissionRefused` or a `StorageError`. A node that is running
+ * sees the permission at its next start.
  */
 export async function writeBeginPermission(directory: string): Promise<void> {
   const found = await inspectStore(nodeFileSystem, directory);

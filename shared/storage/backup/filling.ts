@@ -67,9 +67,9 @@ export class Filling implements RecordSink {
   }
 
   /**
-   * Begins a new log, as a master does. One that was trimmed has begun with its snapshot, which lacks the
-   * last reign when that had no entry yet.
-   * @param after the place in the former log where its records begin
+   * Bootstraps a new log, as a master does. A trimmed log already starts with its snapshot, which lacks the
+   * last epoch if that epoch had no entry yet.
+   * @param after the position in the former log after which the backup's records begin
    */
   async begin({ epoch, reign }: BackupPosition): Promise<void> {
     if (this.options.sameLog) return;
@@ -125,7 +125,10 @@ export class Filling implements RecordSink {
     } else if (trim !== null && this.isTrimDue) await this.appendControls([trim]);
   }
 
-  /** What a node with these records has promised: an epoch of its own log is never above it. */
+  /**
+   * Returns the hard state of a node with these records. No epoch of the node's own log is above the epoch in
+   * it.
+   */
   hardState(identity: Identity): HardState {
     const { lastEpoch: epoch, lastReign: reign, lastIndex: commit } = this.store.opened;
     return { epoch, reign, votedFor: this.votedFor, log: identity, identity, commit };
@@ -154,7 +157,7 @@ export class Filling implements RecordSink {
     else if (control !== null) this.records.push(controlRecord(position, control));
   }
 
-  /** The place in a new log of the next record, which had this epoch. */
+  /** Returns the position of the next record in a new log. `epoch` is its epoch in the former log. */
   private nextPosition(epoch: number): { readonly index: number; readonly epoch: number } {
     return { index: this.store.opened.lastIndex + this.records.length + 1, epoch: epoch + 1 };
   }

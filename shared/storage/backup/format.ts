@@ -6,13 +6,13 @@
  *     frames                                     the records as segment files have them (format/frame.ts)
  *     {"records":…,"end":{…}}                    what must have come; a checked line after a line feed
  *
- * The running checksum goes on from frame to frame, the header and the end have their own, so every
- * changed byte is noticed. A backup that was cut has no end, and one whose records were trimmed while they
- * were copied has {"stopped":"trimmed"} in its place.
+ * The running checksum goes on from frame to frame, the header and the end have their own, so every changed
+ * byte is noticed. A backup that was truncated has no end, and one whose records were trimmed while they were
+ * copied has {"stopped":"trimmed"} in its place.
  *
- * An increment holds the records after a *place*, the end of an earlier backup. Two logs that have a
- * record of one index, epoch and reign are equal up to it (Raft: log matching), so these three prove
- * that both backups are of one history; the checksum proves it once more when they are put together.
+ * An increment holds the records after a *position*, the end of an earlier backup. Two logs that have a
+ * record of one index, epoch and reign are equal up to it (Raft: log matching), so these three prove that
+ * both backups are of one history; the checksum proves it once more when they are put together.
  */
 
 import { z } from 'zod';
@@ -36,7 +36,7 @@ export const SIZE_HEADER = 'Rlog-Size';
 /** Longest header and longest end, in bytes: an identity has at most 1,024 characters. */
 export const LINE_BYTES_MAX = 8 * 1024;
 
-/** The place after a record of a log; all is 0 or '' before the first one. */
+/** The position after a record of a log. Before the first record, every field is 0 or ''. */
 export interface BackupPosition {
   readonly index: number;
   /** Seq of the last entry up to there. */
@@ -56,7 +56,7 @@ export interface BackupHeader {
   readonly node: string;
   /** Time at which it was asked for, ISO 8601 in UTC. */
   readonly madeAt: string;
-  /** It holds the records after this place. */
+  /** The backup holds the records after this position. */
   readonly after: BackupPosition;
   /** Bytes of the snapshot of the records up to `after`; left out: it has none. */
   readonly snapshotBytes?: number;
@@ -118,7 +118,7 @@ export function decodeHeader(
   return HEADER.safeParse(header).success ? { header: header as unknown as BackupHeader, size } : null;
 }
 
-/** Decodes the end of a backup at the end of `bytes`; null when it is damaged, or was cut off. */
+/** Decodes the end of a backup at the end of `bytes`; null when it is damaged, or truncated. */
 export function decodeEnd(bytes: Buffer): { readonly end: BackupEnd | Stopped; readonly size: number } | null {
   const lineEnd = bytes.lastIndexOf('\n', -2);
   const start = lineEnd < 1 ? -1 : bytes.lastIndexOf('\n', lineEnd - 1);
@@ -127,7 +127,7 @@ export function decodeEnd(bytes: Buffer): { readonly end: BackupEnd | Stopped; r
   return { end: read.value as BackupEnd | Stopped, size: bytes.length - start };
 }
 
-/** What an increment is asked for with: the place in a word. */
+/** Encodes a position as the single word with which an increment is requested. */
 export function sinceText({ index, epoch, reign }: Omit<BackupPosition, 'seq' | 'checksum'>): string {
   return `${index}.${epoch}.${reign}`;
 }

@@ -8,7 +8,7 @@ const COMMA = 0x2c;
 const EPOCH_KEY = ',"epoch":';
 
 /**
- * The record of the same entry at another place, where the log has another epoch. `line`, which is
+ * Returns the record of the same entry at another position, where the log has another epoch. `line`, which is
  * copied, must come from a record that has been decoded; `epoch` is what it says.
  */
 export function movedEntry(

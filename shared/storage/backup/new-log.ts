@@ -1,7 +1,7 @@
 /**
  * Makes of the snapshot of a trimmed log that of a new log, which begins at the same seq:
  *
- *     record 1     the new reign, which gives the log its id
+ *     record 1     the new epoch, whose reign gives the log its id
  *     record 2     the configuration, with this store as the only voter
  *     then         the format record and the last trim up to there, where the former log has them
  *     then         the entries, in the epochs and reigns of the former log

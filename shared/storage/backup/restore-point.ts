@@ -91,7 +91,7 @@ export class RestorePoint {
     this.isOver ||= until !== null && 'seq' in until && seq >= until.seq;
     if (this.isOver) return;
     this.held.push(record);
-    // The records before the first entry begin the log, which no restore can do without.
+    // The records before the first entry bootstrap the log, so every restore needs them.
     if (until === null || 'seq' in until || seq === 0 || this.wasMadeBefore(backup)) this.release(sink);
   }
 

@@ -1,10 +1,10 @@
 /**
  * Makes the data folder of a node from backups, through the store that a node uses.
  *
- * A *new log* (the default) begins like any other: the epoch record of a new reign, which gives the log
- * its id, and a configuration in which this node with this store is the only voter. The entries follow
- * with their seqs, ids, times and messages, in the reigns of the former log, each one epoch later and as
- * if this node had been its master. So no rule needs an exception: the node elects itself, blank nodes
+ * A *new log* (the default) is bootstrapped like any other, with an epoch record whose new reign gives the
+ * log its id, and with a configuration in which this node with this store is the only voter. The entries
+ * follow with their seqs, ids, times and messages, in the reigns of the former log, each one epoch later and
+ * as if this node had been its master. So no rule needs an exception: the node elects itself, blank nodes
  * fetch the log from it, and an id that a master made is known by its reign (../record-kind.ts).
  *
  * *The same log* has the records as they were. Its voters are the lost nodes, so an operator has to force

@@ -46,9 +46,9 @@ interface SourceParts {
 type Since = Pick<BackupPosition, 'index' | 'epoch' | 'reign'>;
 
 /**
- * `nothing`: no record is known to be committed here yet. `behind`: this log ends before the place
- * of an increment. `parted`: it has another record there, so the backup before is of another history.
- * `trimmed`: the records after that place were dropped.
+ * `nothing`: no record is known to be committed here yet. `behind`: this log ends before the position at
+ * which an increment starts. `parted`: it has another record there, so the backup before is of another
+ * history. `trimmed`: the records after that position were dropped.
  */
 export type Refusal = { readonly refused: 'nothing' | 'behind' | 'parted' | 'trimmed' };
 
@@ -85,8 +85,9 @@ export class BackupSource {
   }
 
   /**
-   * Begins a backup; `asked` null: of all records; `commit`: of none, for its header. Resolves with its bytes, which reject with a
-   * `StorageError`, or with an `Error` when the log was truncated meanwhile.
+   * Begins a backup. If `asked` is null, the backup has all records. If it is `commit`, the backup has none
+   * and serves only for its header. Resolves with the backup's bytes, which reject with a `StorageError`, or
+   * with an `Error` when the log was truncated meanwhile.
    */
   async begin(asked: Since | 'commit' | null, now: Date): Promise<Refusal | Begun> {
     const { store } = this.parts;

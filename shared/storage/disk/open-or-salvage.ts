@@ -140,7 +140,7 @@ async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | 
   }
 }
 
-/** If the disk refuses a write, `work` is repeated with the room of the ballast. */
+/** If the disk refuses a write, `work` is repeated with the space of the ballast. */
 function withBallast<T>({ space }: DiskOptions, work: () => Promise<T>): Promise<T> {
   const classified = (cause: unknown): never => {
     const fault = storageFault('the store could not be repaired', cause);

@@ -89,7 +89,7 @@ export interface OpenedDiskStore {
   readonly segments: number;
   /** Bytes that a checkpoint covers: `store.verify` reads them. */
   readonly unreadBytes: number;
-  /** Bytes of a torn write that were cut from the end of the log; 0 for none. */
+  /** Bytes of a torn write that were truncated from the end of the log; 0 for none. */
   readonly tornBytes: number;
 }
 
@@ -223,8 +223,7 @@ async function lastPartOf(log: SegmentedLog, outline: LogOutline): Promise<Part 
 }
 
 /**
- * Throws unless the recovered log is the one of store.json and reaches the commit index of the
- * promise.
+ * Throws unless the recovered log is the one of store.json and reaches the commit index of the hard state.
  */
 function checkLog(
   { directory }: DiskOptions,

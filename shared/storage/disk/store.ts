@@ -7,7 +7,7 @@
  *               damage is found ─────┤  └── patched, or dropped ── open with holes (repair/holes.ts)
  *                                    └──▶ if it is no hole: the node closes the store, and the open repairs it
  *
- * An open store may also be short of room (io/disk-space.ts), or have a lossy index (indexes/key-index.ts).
+ * An open store may also be short of space (io/disk-space.ts), or have a lossy index (indexes/key-index.ts).
  *
  * Invariants:
  * 1. The *appended* view (outline, tail cache, indexes) changes within the call, except for the indexes
@@ -16,7 +16,7 @@
  * 2. The cache holds every record that is not durable.
  * 3. base ≤ saved commit index ≤ durable index. Nothing up to the commit index is ever truncated, and
  *    only such records are dropped, moved by a split, or patched.
- * 4. The runs reach the base, and hold no place from the first gap on (indexes/indexes.ts).
+ * 4. The runs reach the base, and hold no posting from the first gap on (indexes/indexes.ts).
  *
  * These operations span several files. Each leaves a note, from which the next open resumes it, in this order:
  *
@@ -84,7 +84,7 @@ import type { StoreParts } from './store-parts';
 
 export interface DiskLogStoreParts extends StoreParts {
   readonly syncs: SyncCount;
-  /** The node has the permission to begin a log, and the store holds no log. */
+  /** The node has the permission to bootstrap a log, and the store holds no log. */
   readonly mayBootstrap: boolean;
   /** A copy of the outline, for the store's owner. */
   readonly opened: LogOutline;
@@ -317,7 +317,7 @@ export class DiskLogStore implements LogStore {
     await this.parts.space.spend(drop, isExact && index > this.baseIndex);
   }
 
-  /** An exact drop that is not repeated after a fault that passes. */
+  /** An exact drop that is not repeated after a transient fault. */
   async tryDrop(index: number): Promise<void> {
     await this.dropUpTo(index, true).catch((error: unknown) => {
       if (!isTransient(error)) throw error;
@@ -463,7 +463,7 @@ export class DiskLogStore implements LogStore {
   }
 }
 
-/** Whether the hard state only says that further entries are committed, which can wait for room. */
+/** Whether the hard state only says that further entries are committed, which can wait for free space. */
 function differsInEntriesOnly(saved: HardState, next: HardState, outline: LogOutline): boolean {
   const withControls = ({ commit, ...rest }: HardState) => ({ ...rest, controls: commit - outline.seqAt(commit) });
   return isDeepStrictEqual(withControls(saved), withControls(next));

@@ -4,10 +4,9 @@
  * and the running checksum, so a log with a base tells an epoch, a seq, the newest configuration
  * and where two logs part as if it were whole.
  *
- * A base is the end of a segment. It is durable before the files of the segments up to it are
- * removed; what a crash leaves of them is removed by the next open (segments/recovery.ts). The
- * records up to a base are committed, and the promise says so before the base is written. So no
- * truncation can reach it.
+ * A base is the end of a segment. It is durable before the files of the segments up to it are removed; what a
+ * crash leaves of them is removed by the next open (segments/recovery.ts). The records up to a base are
+ * committed, and the hard state says so before the base is written. So no truncation can reach it.
  *
  * No record can be understood without the base, so a spare copy lies beside it.
  */
@@ -91,7 +90,7 @@ export async function encodeBase({ running, outline, salt }: LogBase): Promise<B
 }
 
 /**
- * Makes the base durable. On a full disk it takes the room of the spare, which is about as large.
+ * Makes the base durable. On a full disk the base takes the space of the spare, which is about as large.
  * Rejects with a `StorageError`, as `replaceSmallFile`.
  * @param base or the result of `encodeBase`
  */
@@ -108,8 +107,8 @@ export async function writeBase({ fileSystem, directory }: StoreLocation, base: 
 }
 
 /**
- * Makes the spare equal to the base, which was just read or written, if the disk has room for it.
- * Rejects like `writeBase` otherwise.
+ * Makes the spare equal to the base, which was just read or written, if the disk has space for it. Rejects
+ * like `writeBase` otherwise.
  */
 export async function keepSpare({ fileSystem, directory }: StoreLocation): Promise<void> {
   try {

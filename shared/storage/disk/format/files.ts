@@ -1,17 +1,17 @@
 /**
- * Reads and writes the small files of a disk store, which hold its identity and its promise:
+ * Reads and writes the small files of a disk store, which hold its identity and its hard state:
  *
  *     store.json     {format, storeId, logName, log}; written last when a store is made. `log` is
  *                    the identity of its log
  *     base.json      where the log begins, if it has lost its first records (base.ts)
- *     promise.json   the promise, without the identity, and `controlCount`
- *     begin          the one-time permission to begin a log (../../begin-permission.ts)
+ *     promise.json   the hard state, without the identity, and `controlCount`
+ *     begin          the one-time permission to bootstrap a log (../../begin-permission.ts)
  *     renew          the next open gives this store a new id (repair/)
  *
- * store.json is the authority on the identity: records can be truncated, an identity cannot. When a
- * promise brings a longer identity, store.json is written first, so that no crash leaves a promise
- * in a log that the store does not know. A store without its promise.json is treated as damaged: a
- * node that forgot its vote could elect two masters in one epoch.
+ * store.json is the authority on the identity: records can be truncated, an identity cannot. When a new hard
+ * state brings a longer identity, store.json is written first, so that no crash leaves a hard state for a log
+ * that the store does not know. A store without its promise.json is treated as damaged: a node that forgot
+ * its vote could elect two masters in one epoch.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -124,9 +124,10 @@ export function newStoreId(): string {
 }
 
 /**
- * Makes an empty store and resolves with its manifest. Its log begins with the base in the folder, if
- * there is one. A crash on the way leaves a folder without a store. Rejects with a `StorageError` `damaged` when the folder holds
- * segments or a promise but no store.json, or with `full` or `failed`.
+ * Makes an empty store and resolves with its manifest. Its log begins with the base in the folder, if there
+ * is one. A crash on the way leaves a folder without a store. Rejects with a `StorageError` `damaged` when
+ * the folder holds segments or a hard state with an epoch above 0, but no store.json, or with `full` or
+ * `failed`.
  */
 export async function createStore(
   { fileSystem, directory }: StoreLocation,
@@ -175,7 +176,7 @@ function formatFor(base: Outlined | null): Manifest['format'] {
  * (`full`, `failed`).
  */
 export class StoreFiles {
-  /** The promise as it is on disk, with the identity of store.json. */
+  /** The hard state as it is on disk, with the identity of store.json. */
   hardState: HardState;
 
   constructor(
@@ -203,7 +204,7 @@ export class StoreFiles {
     });
   }
 
-  /** Saves the promise. Its identity must equal the saved one or be a later branch of it. */
+  /** Saves the hard state. Its identity must equal the saved one or be a later branch of it. */
   async save(hardState: HardState, controlCount?: number): Promise<void> {
     if (hardState.identity !== this.manifest.log)
       await this.replaceManifest({ ...this.manifest, log: hardState.identity });

@@ -1,6 +1,6 @@
 /**
- * Scans the frames of a segment file and verifies each one: header, place in the log, running CRC.
- * The scan at open, reads and truncation all use it, so that they agree on what a good frame is.
+ * Scans the frames of a segment file and verifies each one: header, position in the log, running CRC. The
+ * scan at open, reads and truncation all use it, so that they agree on what a good frame is.
  *
  * The scan does not judge what a bad frame means; it says where and why it ended (tail-verdict.ts
  * judges).
@@ -21,8 +21,8 @@ export interface ScanPosition {
 }
 
 /**
- * Why a scan ended. `end`: at the end of its input. `short`: the input ends within a frame or its
- * header. `bad`: there is no good frame at this place. `enough`: the visitor returned false.
+ * Why a scan ended. `end`: at the end of its input. `short`: the input ends within a frame or its header.
+ * `bad`: there is no good frame at this position. `enough`: the visitor returned false.
  */
 type ScanStop = 'end' | 'short' | 'bad' | 'enough';
 
@@ -117,7 +117,7 @@ export async function scanFile(
 
 /** A frame is damaged. */
 export class DamagedFrame extends StorageError {
-  /** @param end of the scan that met it; a place alone means that the cause is not known */
+  /** @param end the end of the scan that met the frame. A bare position means that the cause is unknown. */
   constructor(
     readonly path: string,
     { offset, index, stop = 'bad', fault = 'it is corrupt, or gives a read error' }: ScanPosition & Partial<ScanEnd>,

@@ -1,14 +1,14 @@
 /**
- * Finds frames in a segment file without scanning it from its beginning. No record contains the magic
- * of a frame, and each header has its own CRC, its index and the running CRC. So any intact header
- * gives the place behind its frame, unless its sector is misplaced (segments/damaged-ranges.ts).
+ * Finds frames in a segment file without scanning it from its beginning. No record contains the magic of a
+ * frame, and each header has its own CRC, its index and the running CRC. So any intact header gives the
+ * position behind its frame, unless its sector is misplaced (segments/damaged-ranges.ts).
  */
 import type { OpenFile } from '../io/file-system';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, readFrameHeader } from './frame';
 import type { ScanPosition } from './frame-scan';
 import type { Segment, Span } from './segment';
 
-/** An intact header. As a place, it is the one behind its frame. */
+/** An intact header. Used as a position, it points behind its frame. */
 export interface FoundFrame extends ScanPosition, Pick<Frame, 'size' | 'epoch' | 'seq' | 'kind' | 'hasStream'> {}
 
 /** Holds the headers of some small records. */
@@ -60,8 +60,9 @@ export function foundIn({ position, end, lastIndex }: Span, frame: Frame, start:
 
 /**
  * Adds read points until the record is near one. A *probe* reads where the record should be. A *hop* reads
- * the next header, which is cheaper among large records: a probe that misses every header is followed by
- * hops of the same cost. Resolves with the place behind which the header is damaged or unreadable, or with null.
+ * the next header, which is cheaper among large records: a probe that misses every header is followed by hops
+ * of the same cost. Resolves with the position behind which the header is damaged or unreadable, or with
+ * null.
  */
 export async function searchPoint(file: OpenFile, segment: Segment, index: number): Promise<ScanPosition | null> {
   let [hits, misses, hopBytesLeft] = [0, 0, 0];

@@ -62,9 +62,9 @@ function firstDamaged(
 }
 
 /**
- * The records that are kept, in order, each with `separator` behind it. `isKept` is about the last
- * of the packed records; those before are not kept. The result overwrites them from the last to the
- * first, since each moves to a place behind its own; the headers leave the room for separators.
+ * The records that are kept, in order, each with `separator` behind it. `isKept` is about the last of the
+ * packed records; those before are not kept. The result overwrites them from the last to the first, since
+ * each moves to a position behind its own; the headers leave space for separators.
  */
 export function separated(
   { buffer, ends }: PackedRecords,

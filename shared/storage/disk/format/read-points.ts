@@ -2,10 +2,10 @@
  * Holds the read points of one segment: the frames at which a read can start, each with its offset and
  * the running CRC before it. They are derived from the frames, live in memory only, and take 12 bytes each.
  *
- * A point every 2 KiB places a record as well as a table of all offsets would, because the system reads
- * whole pages. Unlike such a table it needs no file that a crash, a split, a purge or an older release
- * could leave outdated. In a long log the points are further apart, which bounds their memory. After a
- * start, reads search for the points that they need (frame-search.ts), until the scrub has added all.
+ * A point every 2 KiB locates a record as well as a table of all offsets would, because the system reads
+ * whole pages. Unlike such a table it needs no file that a crash, a split, a purge or an older release could
+ * leave outdated. In a long log the points are further apart, which bounds their memory. After a start, reads
+ * search for the points that they need (frame-search.ts), until the scrub has added all.
  */
 import { POINT_SPACING_BYTES } from './frame';
 import type { ScanPosition } from './frame-scan';

@@ -75,7 +75,10 @@ export function startFault(
   return null;
 }
 
-/** Consecutive frames of a segment: those behind `place`, up to the record `lastIndex` and the offset `end`. */
+/**
+ * Consecutive frames of a segment: those behind `position`, up to the record `lastIndex` and the offset
+ * `end`.
+ */
 export interface Span {
   readonly position: ScanPosition;
   readonly end: number;
@@ -97,7 +100,7 @@ export class Segment {
    * when they were verified since. Read points may be far apart there.
    */
   unread: ScanPosition | null = null;
-  /** Number of truncations and of `forgetPoints`. While it is the same, each frame keeps its place. */
+  /** Number of truncations and of `forgetPoints`. While it is the same, each frame keeps its position. */
   truncations = 0;
   /** The open has found its header damaged or torn. */
   lacksHeader = false;
@@ -145,14 +148,14 @@ export class Segment {
     return lastIndex - position.index > 1 && end - position.offset > Math.max(NEAR_BYTES, this.spacing);
   }
 
-  /** The place behind this record, if it is a read point or the end; otherwise null. */
+  /** Returns the position behind this record if it is a read point or the end, and null otherwise. */
   knownPositionBehind(index: number): ScanPosition | null {
     if (index === this.lastIndex) return this.endPosition;
     const position = this.positionBefore(index + 1);
     return position.index === index ? position : null;
   }
 
-  /** Makes a read point of a place before the end, however near the one before is. */
+  /** Makes a read point of a position before the end, however near the previous point is. */
   addPoint(position: ScanPosition): void {
     const at = position.offset === this.end ? null : this.slotFor(position.index + 1, position.offset, 1);
     if (at !== null) this.points.insert(at, position);
@@ -222,8 +225,8 @@ export class Segment {
   }
 
   /**
-   * The last offset at a read point, or at the end, up to which the records behind `place` have at
-   * most `maxBytes`.
+   * The last offset at a read point, or at the end, up to which the records behind `position` have at most
+   * `maxBytes`.
    */
   offsetWithin({ offset, index }: ScanPosition, maxBytes: number): number {
     const { points } = this;

@@ -1,8 +1,7 @@
 /**
- * Judges the bytes after the last good frame of the log: space that was extended ahead and not used
- * yet, a torn write, which is cut off, or damage, which is refused. A torn write was never acked,
- * so cutting it loses nothing; cutting a synced record with a flipped bit would silently lose an
- * acked one.
+ * Judges the bytes after the last good frame of the log: space that was extended ahead and not used yet, a
+ * torn write, which is truncated, or damage, which is refused. A torn write was never acked, so truncating it
+ * loses nothing; truncating a synced record with a flipped bit would silently lose an acked one.
  *
  * Only the last group can be torn, because a group is written when the sync of the one before has
  * returned. Five rules, in this order. No frame ends with zeros, so for all rules but the first the
@@ -40,7 +39,7 @@ interface BadTail {
   readonly syncedIndex: number;
 }
 
-/** Applies the rules at the head of this file. `unused` and `torn` may be cut off. */
+/** Applies the rules at the top of this file. `unused` and `torn` may be truncated. */
 export function judgeTail({ bytes, offset, index, syncedIndex }: BadTail): TailVerdict {
   if (index <= syncedIndex) return 'damaged';
   const written = withoutZeros(bytes);

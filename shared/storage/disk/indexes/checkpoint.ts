@@ -9,8 +9,8 @@
  * - It is removed durably before records that it covers are truncated, and when damage is found
  *   that cannot be patched: the next open then reads the whole log and repairs the store.
  *
- * The content is JSON and not a binary format, because it is small: a few numbers for each segment
- * of 64 MiB, the control records, the places that are not in a run yet, and the consumers' names.
+ * The content is JSON and not a binary format, because it is small: a few numbers for each segment of 64 MiB,
+ * the control records, the postings that are not in a run yet, and the consumers' names.
  */
 import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
 import { isDamage, unlessDamaged } from '#storage/storage-fault';

@@ -34,7 +34,7 @@ import { textHashOf } from './text-hash';
 const POSITION_PREFIX = '#';
 /** About 6 MB. The cache is cleared when it is full. */
 const HEADS_MAX = 32_768;
-/** Places that each index keeps in memory behind a gap: 3 MB. */
+/** Postings that each index keeps in memory behind a gap: 3 MB. */
 const UNFLUSHED_MAX = 8 * RUN_IDS;
 const KEYS = { [IDS]: 'ids', [STREAMS]: 'stream versions and positions' } as const;
 
@@ -47,7 +47,7 @@ export interface SavedIndexes {
   readonly consumers?: SavedConsumers;
 }
 
-/** Consecutive records that the open could not read, so that an index may lack their places. */
+/** Consecutive records that the open could not read, so that an index may lack their postings. */
 interface Gap {
   readonly first: number;
   readonly last: number;
@@ -66,7 +66,7 @@ export class StoreIndexes implements StreamLookups {
   private undecodedIndex = 0;
   /** A checkpoint had the names. Decoding the few records after it then saves a search of the whole log. */
   private hasRestoredNames = false;
-  /** The newest places of recently used streams, which each flush would otherwise move to disk. */
+  /** The newest postings of recently used streams, which each flush would otherwise move to disk. */
   private readonly heads = new Map<string, { index: number; version: number; readonly hash: KeyHash }>();
   /** Ascending. Nothing from the first one on may be written to a run or a checkpoint. */
   private gaps: Gap[] = [];
@@ -121,17 +121,17 @@ export class StoreIndexes implements StreamLookups {
     return this.ids.lossyRuns.length + this.streams.lossyRuns.length > 0;
   }
 
-  /** Every record up to this index has its places. */
+  /** Every record up to this index has its postings. */
   get completeTo(): number {
     return (this.gaps[0]?.first ?? Number.POSITIVE_INFINITY) - 1;
   }
 
-  /** Whether all these records have their places. */
+  /** Whether all these records have their postings. */
   hasPostingsOf(first: number, last: number): boolean {
     return !this.gaps.some((gap) => gap.first <= last && gap.last >= first);
   }
 
-  /** Throws `repairing` while a gap keeps too many places in memory. */
+  /** Throws `repairing` while a gap keeps too many postings in memory. */
   checkBacklog(): void {
     const [gap] = this.gaps;
     if (gap !== undefined && Math.max(this.ids.recentCount, this.streams.recentCount) > UNFLUSHED_MAX)
@@ -300,7 +300,7 @@ export class StoreIndexes implements StreamLookups {
     if (this.outline.formatAt(index) === 3) await this.streams.flushTo(index, this.beforeGaps(stableIndex));
   }
 
-  /** The fault of an operation that needs lost places. */
+  /** The fault of an operation that needs lost postings. */
   lossFault(what: string): StorageError {
     return this.hasPeers() ? repairingFault(what) : lostFault(what);
   }

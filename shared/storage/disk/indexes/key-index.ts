@@ -1,17 +1,16 @@
 /**
  * Maps keys (ids or stream names) to their entries, without keeping every key in memory: a small
- * log-structured merge tree (LSM tree). The newest places are in memory (recent-postings.ts); at 16,384
- * they become a sorted run on disk (runs/sorted-run.ts), and 8 runs of one level are merged into one of the next.
- * Memory holds the filters and fences of the runs: 1.3 to 2 bytes a place, up to some 130 MB.
+ * log-structured merge tree (LSM tree). The newest postings are in memory (recent-postings.ts); at 16,384
+ * they become a sorted run on disk (runs/sorted-run.ts), and 8 runs of one level are merged into one of the
+ * next. Memory holds the filters and fences of the runs: 1.3 to 2 bytes a posting, up to some 130 MB.
  *
- * The log is the authority while it has the entry: at open a run that is damaged or of another store
- * is removed with every run after it, and the scan of the log adds its places again. Of entries that
- * were dropped from the log only the runs have the places, so those runs are never removed. One with
- * a damaged block is *lossy*: it takes part in no merge, and lookups that need the block fail. Runs
- * follow one another without a gap from record 1 on and hold only durable records;
- * `completeTo` is where the last one ends. An embedded B-tree (lmdb) was rejected: it has no
- * checksums, a flipped bit can crash the process at every start, and the crash tests cannot
- * interrupt its writes.
+ * The log is the authority while it has the entry: at open a run that is damaged or of another store is
+ * removed with every run after it, and the scan of the log adds its postings again. Of entries that were
+ * dropped from the log only the runs have the postings, so those runs are never removed. One with a damaged
+ * block is *lossy*: it takes part in no merge, and lookups that need the block fail. Runs follow one another
+ * without a gap from record 1 on and hold only durable records; `completeTo` is where the last one ends. An
+ * embedded B-tree (lmdb) was rejected: it has no checksums, a flipped bit can crash the process at every
+ * start, and the crash tests cannot interrupt its writes.
  *
  * A truncation takes effect in memory within the call; the renames on disk come before the log is
  * truncated, so a run never answers for records that were replaced. File operations run in one
@@ -46,31 +45,33 @@ export interface KeyIndexOptions {
   readonly neededTo?: number;
   /** Left out: every lookup reads its blocks by itself. */
   readonly blocks?: BlockCache;
-  /** Left out: merges do not wait for room. */
+  /** Without this option, merges do not wait for free space. */
   readonly space?: Pick<DiskSpace, 'spares'>;
   /** Replaces `RUN_IDS`; for tests. */
   readonly runIds?: number;
 }
 
-/** The places that are in no run, for a checkpoint. */
+/** The postings that are in no run, for a checkpoint. */
 export interface SavedPostings {
-  /** As `KeyIndex.completeTo`: an index whose runs end before it lacks places. */
+  /** As `KeyIndex.completeTo`: an index whose runs end before it lacks postings. */
   readonly completeTo: number;
   /**
-   * The postings in log order, as base64. A checkpoint of version 2 has a list instead. The key has this name
-   * in checkpoint.json.
+   * The postings in log order, as base64. A checkpoint of version 2 has a list instead. In checkpoint.json,
+   * the key for the postings is `places`.
    */
   readonly places: string | readonly (readonly [key: string, index: number, value: number])[];
 }
 
 /**
- * In multiples of `RUN_IDS`: the most places that are sorted at once, and the backlog in memory that
+ * In multiples of `RUN_IDS`: the most postings that are sorted at once, and the backlog in memory that
  * interrupts a merge.
  */
 const BACKLOG_RUNS = 4;
-/** Places whose sort takes some milliseconds. */
+/** Sorting this many postings takes some milliseconds. */
 const LARGE_FLUSH = 10_000;
-/** In multiples of `RUN_IDS`: a start does not read the filter of a run with so many places, 1 MB or more. */
+/**
+ * In multiples of `RUN_IDS`: a start does not read the filter of a run with so many postings, 1 MB or more.
+ */
 const LAZY_RUNS = 32;
 /** A close waits for a merge of runs below this level, which takes less than a second. */
 const LONG_LEVEL = 2;
@@ -79,7 +80,7 @@ const POSTPONED = new Error('the merge is postponed');
 
 /** One index of a store. Lookups see every change at once, because memory changes first. */
 export class KeyIndex {
-  /** Merges keep only each key's newest place up to this index, so no lookup may end below it. */
+  /** Merges keep only each key's newest posting up to this index, so no lookup may end below it. */
   compactTo = 0;
   /** The keys of entries up to this index have expired, so it is no loss if they are damaged. */
   forgottenTo = 0;
@@ -95,8 +96,8 @@ export class KeyIndex {
   private isFlushQueued = false;
   private readonly runIds: number;
   /**
-   * Number of places in memory that starts the next flush; above `runIds` after a flush that found the
-   * disk full.
+   * Number of postings in memory that starts the next flush; above `runIds` after a flush that found the disk
+   * full.
    */
   private flushAt: number;
 
@@ -150,10 +151,7 @@ export class KeyIndex {
     return this.options.salt().slice(0, SALT_LENGTH);
   }
 
-  /**
-   * Every place up to this index is in a run; the caller adds the later ones from the
-   * log.
-   */
+  /** Every posting up to this index is in a run; the caller adds the later ones from the log. */
   get completeTo(): number {
     return this.runs.at(-1)?.visibleTo ?? 0;
   }
@@ -162,12 +160,12 @@ export class KeyIndex {
     return this.recent.count;
   }
 
-  /** The places up to `index` that no run holds. */
+  /** The postings up to `index` that no run holds. */
   recentUpTo(index: number): SavedPostings {
     return { completeTo: this.completeTo, places: this.recent.upTo(index).toString('base64') };
   }
 
-  /** Takes the places of a checkpoint into an index whose runs are complete up to its `completeTo`. */
+  /** Takes the postings of a checkpoint into an index whose runs are complete up to its `completeTo`. */
   restore({ places: postings }: SavedPostings): void {
     if (typeof postings === 'string') this.recent.replace(Buffer.from(postings, 'base64'));
     else for (const [key, index, value] of postings) this.add(key, { index, value });
@@ -193,7 +191,9 @@ export class KeyIndex {
     return this.options.blocks?.prefetch(hashed, find) ?? null;
   }
 
-  /** Lets `add` add the places of records that directly follow `index`, although later ones are in memory. */
+  /**
+   * Lets `add` add the postings of records that directly follow `index`, although later ones are in memory.
+   */
   insertAfter(index: number, add: () => void): void {
     const { recent } = this;
     const later = Buffer.from(recent.upTo(Number.POSITIVE_INFINITY).subarray(recent.upTo(index).length));
@@ -202,13 +202,13 @@ export class KeyIndex {
     recent.replace(Buffer.concat([recent.upTo(Number.POSITIVE_INFINITY), later]));
   }
 
-  /** Adds a place, whose index must not be below any that was added before. */
+  /** Adds a posting, whose index must not be below any that was added before. */
   add(key: string, found: Found, hash?: KeyHash): void {
     this.recent.add(hash ?? this.prefetched.takeForInsertion(key) ?? this.hashOf(key), found);
   }
 
   /**
-   * The key's newest place at or below the index; null when there is none. Throws a `StorageError`
+   * The key's newest posting at or below the index; null when there is none. Throws a `StorageError`
    * `damaged` when a block of a run does not match its checksum, or `lost` if that run is lossy.
    */
   find(key: string, upTo = Number.POSITIVE_INFINITY): Found | null {
@@ -227,7 +227,7 @@ export class KeyIndex {
     return found;
   }
 
-  /** The key's places in a range. Throws like `find`. */
+  /** The key's postings in a range. Throws like `find`. */
   range(key: string, range: StreamRange): Found[] {
     const hash = this.hashOf(key);
     const sources = [...this.runs, this.recent];
@@ -240,7 +240,7 @@ export class KeyIndex {
     return postings;
   }
 
-  /** Removes the places after `index`, in memory. */
+  /** Removes the postings after `index`, in memory. */
   truncateAfter(index: number): void {
     this.prefetched = new PrefetchedKeys();
     this.recent.truncateAfter(index);
@@ -257,9 +257,9 @@ export class KeyIndex {
   }
 
   /**
-   * Writes the places of entries up to `stableIndex`, which are durable and will not be truncated, to
-   * a run if there are many; resolves at once if not, and when the disk is full, to try again
-   * later. Rejects with any other system error.
+   * Writes the postings of entries up to `stableIndex`, which are durable and will not be truncated, to a run
+   * if there are many; resolves at once if not, and when the disk is full, to try again later. Rejects with
+   * any other system error.
    */
   async flushIfLarge(stableIndex: () => number): Promise<void> {
     if (this.recent.count < this.flushAt || this.isFlushQueued) return;
@@ -287,15 +287,15 @@ export class KeyIndex {
   }
 
   /**
-   * Makes the places of all entries up to `index` durable, so that they outlive their records. `index`
-   * must be committed; `stableIndex` as for `flushIfLarge`. Rejects with a `StorageError`.
+   * Makes the postings of all entries up to `index` durable, so that they outlive their records. `index` must
+   * be committed; `stableIndex` as for `flushIfLarge`. Rejects with a `StorageError`.
    */
   async flushTo(index: number, stableIndex: () => number): Promise<void> {
     try {
       await this.enqueue(async () => {
         if (this.completeTo >= index) return;
         await this.flush(index);
-        // A merge can wait for the room that the drop is about to free.
+        // A merge can wait for the space that the drop is about to free.
         await this.mergeAll(stableIndex).catch((error: unknown) => {
           if (!isOutOfResources(error)) throw error;
         });
@@ -359,7 +359,7 @@ export class KeyIndex {
     return done;
   }
 
-  /** Places stay in memory until their run is complete, so a failure has nothing to undo. */
+  /** Postings stay in memory until their run is complete, so a failure has nothing to undo. */
   private async flush(index: number): Promise<void> {
     const { recent, options } = this;
     this.flushingTo = index;
@@ -398,7 +398,7 @@ export class KeyIndex {
     }
   }
 
-  /** A merge needs the room of its inputs once more, and never takes it from the reserve. */
+  /** A merge needs as much free space as its inputs take, and never takes that space from the reserve. */
   private mayMerge(level: number, bytes: number): boolean {
     return this.options.space?.spares(bytes) !== false && !(this.isClosing && level >= LONG_LEVEL);
   }

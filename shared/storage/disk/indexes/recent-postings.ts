@@ -1,9 +1,9 @@
 /**
- * Holds the places that are in no run yet (the memtable of an LSM tree) in three flat arrays, so the
- * garbage collector has nothing to trace: the places in log order, an open-addressing table from a hash
- * to its newest place, and a link from each place to the previous one with its hash.
+ * Holds the postings that are in no run yet (the memtable of an LSM tree) in three flat arrays, so the
+ * garbage collector has nothing to trace: the postings in log order, an open-addressing table from a hash to
+ * its newest posting, and a link from each posting to the previous one with its hash.
  *
- * Table and links number the places from 1; 0 is none. Removals are rare and rebuild both.
+ * Table and links number the postings from 1; 0 is none. Removals are rare and rebuild both.
  */
 import { partitionPoint } from '#protocol/partition-point';
 import type { StreamRange } from '#protocol/stream-index';
@@ -31,7 +31,7 @@ export class RecentPostings {
     this.linkNext(hash.high, hash.low);
   }
 
-  /** The newest place of the hash at or below the index. */
+  /** The newest posting of the hash at or below the index. */
   find(hash: KeyHash, upTo: number): Found | null {
     const posting = this.newest(hash, upTo);
     return posting === 0 ? null : this.foundAt(posting);
@@ -47,12 +47,12 @@ export class RecentPostings {
     return postings.slice(0, limit).map((posting) => this.foundAt(posting));
   }
 
-  /** The record index of the nth place; infinite when there are fewer. */
+  /** The record index of the nth posting; infinite when there are fewer. */
   indexOf(posting: number): number {
     return posting > this.count ? Number.POSITIVE_INFINITY : indexAt(this.postings, (posting - 1) * POSTING_BYTES);
   }
 
-  /** The places up to the index, in log order. The view is valid until the next change. */
+  /** The postings up to the index, in log order. The view is valid until the next change. */
   upTo(index: number): Buffer {
     const count = partitionPoint(0, this.count, (at) => this.indexOf(at + 1) <= index);
     return this.postings.subarray(0, count * POSTING_BYTES);
@@ -66,7 +66,7 @@ export class RecentPostings {
     this.replace(this.postings.subarray(this.upTo(index).length, this.count * POSTING_BYTES));
   }
 
-  /** Holds exactly these places, which are in log order, with room for at least one more. */
+  /** Holds exactly these postings, which are in log order, with room for at least one more. */
   replace(postings: Buffer): void {
     const capacity = 2 ** Math.ceil(Math.log2(Math.max(postings.length / POSTING_BYTES + 1, this.capacityMin)));
     if (capacity <= this.previous.length && this.previous.length <= SLACK_MAX * capacity) this.table.fill(0);

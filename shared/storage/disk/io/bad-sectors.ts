@@ -2,9 +2,9 @@
  * Turns an unreadable sector into ordinary damage: it reads as filler, which fails every checksum. On btrfs and
  * ZFS each flipped bit is such a sector. Any other failed write, and every failed sync, stays an error.
  *
- * A read error can pass, so filler must never replace records. Bytes that are to be written back or cut are
- * read `strict`. Such a read rejects with `Unreadable`, and so does a write that would destroy unreadable
- * bytes of a segment (segments/rewrite.ts).
+ * A read error can be transient, so filler must never replace records. Bytes that are to be written back or
+ * truncated are read `strict`. Such a read rejects with `Unreadable`, and so does a write that would destroy
+ * unreadable bytes of a segment (segments/rewrite.ts).
  */
 import { basename } from 'node:path';
 import { nullIfMissing } from '#process/system-error';

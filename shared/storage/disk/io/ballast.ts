@@ -1,6 +1,6 @@
 /**
- * Keeps the ballast: files that hold back some room for the day when other programs fill the disk. A
- * trim has to write its record, the hard state, the base and the indexes before it frees anything.
+ * Keeps the ballast: files that hold back some space for the day when other programs fill the disk. A trim
+ * has to write its record, the hard state, the base and the indexes before it frees anything.
  *
  * It has several parts, so that a vote spends only one. Whatever is released may be taken by another
  * program. A part is a file with bytes, such as `3`, and empty files that hold inodes, such as `3.1`.
@@ -10,7 +10,7 @@ import { mkdir, readdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isOutOfSpace, storageFault } from '#storage/storage-fault';
 
-/** Enough for those files, and for the recent places of both indexes. */
+/** Enough for those files, and for the recent postings of both indexes. */
 const BALLAST_BYTES = 2 * 1024 * 1024;
 export const BALLAST_PARTS = 8;
 /** 40 in all. A purge may need some 25 at once: for the pieces of a split segment, runs and small files. */
@@ -24,7 +24,7 @@ const PROBE = 'probe';
 
 export interface Ballast {
   /**
-   * Completes the ballast. Resolves with false when the disk has no room; never rejects.
+   * Completes the ballast. Resolves with false when the disk has no space; never rejects.
    * @param mustSpare as many bytes again have to be free, and one inode for each part
    */
   hold(mustSpare: boolean): Promise<boolean>;

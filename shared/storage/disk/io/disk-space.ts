@@ -30,7 +30,7 @@ const EXHAUSTED_BYTES = 64 * 1024;
 
 /** What a store asks of its disk's free space. */
 export interface DiskSpace {
-  /** Null while there is room. */
+  /** The shortage is null while the disk has enough free space. */
   readonly shortage: Shortage | null;
   /** Throws a `StorageError` `full` when entries of so many bytes are not to be written now. */
   take(bytes: number, mayUseReserve?: boolean): void;
@@ -68,7 +68,7 @@ interface DiskSpaceOptions {
   readonly measure?: (directory: string) => Promise<number>;
 }
 
-/** Resolves with the room of the folder's disk, measured once. Never rejects. */
+/** Resolves with the `DiskSpace` of the folder's disk after the first measurement. Never rejects. */
 export async function watchDiskSpace(options: DiskSpaceOptions): Promise<DiskSpace> {
   const space = new MeasuredDiskSpace(options);
   await space.start();
@@ -139,7 +139,7 @@ class MeasuredDiskSpace implements DiskSpace {
     await this.balancing;
   }
 
-  /** Without the ballast, entries would take the room that a trim needs. */
+  /** Without the ballast, entries would take the space that a trim needs. */
   async start(): Promise<void> {
     this.isExhausted = !(await this.options.ballast.hold(false));
     await this.measure();

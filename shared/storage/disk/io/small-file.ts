@@ -11,7 +11,7 @@ import { checkedLine, parseCheckedLine } from './checked-line';
 import { type FileSystem, type OpenDirectory, type OpenFile, withFile } from './file-system';
 
 const BESIDE = '.new';
-/** A refused write of up to one block keeps its file for the next attempt. A larger one frees the room. */
+/** A refused write of up to one block keeps its file for the next attempt. A larger one frees the space. */
 const LEFTOVER_BYTES_MAX = 4096;
 
 /**

@@ -1,7 +1,7 @@
 /**
- * Drops records from the beginning of a disk store's log. Whole segments go first, because that needs
- * next to no room. An exact drop then splits the segment in which the kept records begin
- * (segments/split.ts), and drops its first part. It also erases the entries from set-aside folders.
+ * Drops records from the beginning of a disk store's log. Whole segments go first, because that needs next to
+ * no free space. An exact drop then splits the segment in which the kept records begin (segments/split.ts),
+ * and drops its first part. It also erases the entries from set-aside folders.
  */
 
 import { isOutOfSpace, isRepairing, repairingFault, storageFault } from '#storage/storage-fault';
@@ -58,7 +58,7 @@ export class Dropping {
   dropUpTo(index: number, isExact: boolean): Promise<void> {
     return this.between(async () => {
       const { completeTo } = this.parts.indexes;
-      // The rest has to wait for a repair, which may need this room for a snapshot.
+      // The rest has to wait for a repair, which may need this space for a snapshot.
       if (completeTo < index) await this.dropSegments(completeTo);
       await (isExact ? this.dropExactly(index) : this.dropSegments(index));
       if (this.blocked !== null && index >= this.blocked.index && (isExact || !this.blocked.isExact))
@@ -176,7 +176,7 @@ export class Dropping {
     const { location, files, outline, indexes, log, keep, flushableIndex, invalidateReads } = this.parts;
     const base = log.baseUpTo(index);
     if (base.index <= log.base.index) return;
-    // Merges of many ids take their time, and promises should not wait for them.
+    // Merges of many ids take their time, and saves of the hard state should not wait for them.
     await indexes.flushTo(base.index, flushableIndex);
     await indexes.ids.forgetTo(forgottenIndexOf(outline, files.hardState.commit));
     const encoded = await encodeBase(baseAt(base, outline, indexes.ids.salt));

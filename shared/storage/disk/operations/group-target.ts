@@ -1,4 +1,7 @@
-/** Connects the writer to the segments, and keeps the indexes, the checkpoint and the room in step with them. */
+/**
+ * Connects the writer to the segments, and keeps the indexes, the checkpoint and the free space in step with
+ * them.
+ */
 
 import type { Segment } from '../format/segment';
 import { onUnreadable } from '../io/bad-sectors';

@@ -62,7 +62,7 @@ export class Repairing {
     );
   }
 
-  /** No open needs the headers, so after a fault that passes they are left to the next scrub. */
+  /** No open needs the headers, so after a transient fault they are left to the next scrub. */
   readonly repairHeaders = async (segments: readonly Segment[]): Promise<void> => {
     const { openSegments, report } = this.parts;
     for (const segment of segments) {
@@ -83,7 +83,7 @@ export class Repairing {
     await this.safeguards.settled();
   }
 
-  /** After a fault that passes, the next scrub tries again. */
+  /** After a transient fault, the next scrub tries again. */
   repair(): void {
     if (this.changes.isClosing) return;
     this.safeguards.update();
@@ -126,7 +126,7 @@ export class Repairing {
       if (await log.isGone(segment)) return;
       const patch = { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end };
       if (await space.spend(() => patchSegment(location, patch)).catch(postpone)) return;
-      // A copy lies on other sectors. One attempt is enough, because each takes the room of a segment.
+      // A copy lies on other sectors. One attempt is enough, because each takes the space of a segment.
       if (setAside.originalsOf(segment.name).length === 0) throw new Unreadable(segment.name);
       throw repairingFault(`the disk does not keep the repair of ${segment.name}`);
     });

@@ -41,7 +41,8 @@ export class Snapshotting {
 
   async installSnapshot(): Promise<void> {
     const { location, setAside } = this.parts;
-    // Only a running node can tell what it may delete of them, so it has to wait for the room.
+    // Only a running node can tell what it may delete of the set-aside folders, so it has to wait for the
+    // space.
     if (!setAside.isEmpty)
       await this.changes.orFault('the snapshot cannot be unpacked', () =>
         checkSpaceToUnpack(location, this.parts.log.bytes),

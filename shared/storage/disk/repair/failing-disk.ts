@@ -1,8 +1,8 @@
 /**
- * Refuses to open a store whose disk fails as a whole. Without store.json or promise.json, a repair sets aside
- * everything that it cannot read, and the log would be empty although the error passes. Either file starts the
- * check, because the page cache may still hold the other. One unreadable file is a bad sector, and is repaired
- * as usual.
+ * Refuses to open a store whose disk fails as a whole. Without store.json or promise.json, a repair sets
+ * aside everything that it cannot read, and the log would be empty although the error is transient. Either
+ * file starts the check, because the page cache may still hold the other. One unreadable file is a bad
+ * sector, and is repaired as usual.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';

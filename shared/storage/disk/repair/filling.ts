@@ -1,7 +1,7 @@
 /**
  * Fills holes. A copy replaces the damaged bytes once it fits the outline, and leads from the checksum before
  * the hole to the one behind it. It comes from another node (`#protocol/log/repair`) or from this one: a read
- * error may have passed, a cache or the outline may have the records, and a damaged header leaves its
+ * error may have been transient, a cache or the outline may have the records, and a damaged header leaves its
  * record intact.
  *
  * No drop, split or other filling may be under way.
@@ -43,7 +43,7 @@ export class Filling {
   /** Fills what this node can by itself, and prepares the other holes to last. */
   async repair(): Promise<void> {
     const { holes, openSegments, patch, rollAfter } = this.parts;
-    // A hole that waits for room delays no other.
+    // A hole that waits for free space delays no other.
     let refusal: Error | undefined;
     for (const hole of holes.open)
       await this.repairHole(hole).catch((error: unknown) => {

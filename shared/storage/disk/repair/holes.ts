@@ -1,6 +1,6 @@
 /**
- * Keeps the holes of an open store: stretches of damaged records that are committed. Reads go around a hole.
- * It lasts until a copy fills it (filling.ts), a trim drops it, or an operator abandons it.
+ * Keeps the holes of an open store: ranges of damaged records that are committed. Reads go around a hole. A
+ * hole lasts until a copy fills it (filling.ts), a trim drops it, or an operator abandons it.
  *
  * Holes are known only in memory: the next open, read or scrub finds them again.
  */

@@ -75,7 +75,7 @@ export async function writePlaceholder(
   await writeFileAs(fileSystem, names, (file) => file.write(content, 0));
 }
 
-/** Visits the places of the leading intact blocks, and resolves with their number. */
+/** Visits the postings of the leading intact blocks, and resolves with their number. */
 async function readPostings(file: OpenFile, visit: (block: Buffer, at: number) => void): Promise<number> {
   const block = Buffer.alloc(BLOCK_BYTES);
   let count = 0;
@@ -84,7 +84,7 @@ async function readPostings(file: OpenFile, visit: (block: Buffer, at: number) =
     (await file.read(block, offset)) === BLOCK_BYTES && isBlockIntact(block);
     offset += BLOCK_BYTES
   ) {
-    // No record has index 0, so such a place is padding.
+    // No record has index 0, so such a posting is padding.
     for (let at = 0; at < ENTRIES_PER_BLOCK * POSTING_BYTES && indexAt(block, at) > 0; at += POSTING_BYTES) {
       visit(block, at);
       count += 1;

@@ -3,7 +3,7 @@
  *
  * - The committed control records after the base, in `controls.json`. Without them the log could not be
  *   understood behind a hole, and a repair that sets its end aside would forget a trim.
- * - The places of trimmed and of damaged entries, in the runs. No node may have those entries any more.
+ * - The postings of trimmed and of damaged entries, in the runs. No node may have those entries any more.
  */
 import { isOutOfResources, isTransient } from '#storage/storage-fault';
 import type { StoreLocation } from '../format/files';

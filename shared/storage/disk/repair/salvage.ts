@@ -1,7 +1,7 @@
 /**
- * Installs a snapshot (snapshots/snapshot.ts) in the place of a log that ends before the base of the
- * other nodes. All that the store has acknowledged was committed and trimmed, so it keeps its id and
- * its promise. The old log is deleted before the snapshot is unpacked, which then has its room.
+ * Installs a snapshot (snapshots/snapshot.ts) in the place of a log that ends before the base of the other
+ * nodes. All that the store has acknowledged was committed and trimmed, so it keeps its id and its hard
+ * state. The old log is deleted before the snapshot is unpacked, so the snapshot can use its space.
  *
  *     moving (the old log is whole) ──the snapshot is verified──▶ copying ─▶ (new store)
  *

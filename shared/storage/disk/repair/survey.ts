@@ -1,6 +1,6 @@
 /**
- * Finds the part of the log that a store keeps when it cannot be opened: the records and holes up to the first
- * damage that is no hole, without an atomic append that this cuts in two. It changes nothing.
+ * Finds the part of the log that a store keeps when it cannot be opened: the records and holes up to the
+ * first damage that is no hole, without an atomic append that the damage splits in two. It changes nothing.
  */
 import { type Identity, isForeign } from '#protocol/identity';
 import { LogOutline } from '#protocol/log/outline';

@@ -14,7 +14,7 @@ import { type OpenFile, readRange, withFile } from '../io/file-system';
 export interface CoveredLog {
   /** Ascending; each with its last record and the offset of its end. */
   readonly segments: readonly (ScanPosition & { readonly firstIndex: number })[];
-  /** A place in the last segment: the frames from there to its end are read at open. */
+  /** A position in the last segment: the frames from there to its end are read at open. */
   readonly readFrom: ScanPosition;
 }
 

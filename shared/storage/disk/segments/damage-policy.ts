@@ -2,7 +2,7 @@
  * Decides what a store does about damage. The rule: an intact committed record leaves the log only by a trim or
  * an operator's decision. The open, reads, the scrub and the plan of a repair all ask here.
  *
- * - A *hole*: the records keep their place, and wait for a copy (repair/holes.ts).
+ * - A *hole*: the records keep their positions, and wait for a copy (repair/holes.ts).
  * - A *rebuild*: what is damaged is derived again. The store keeps its id.
  * - Otherwise a *set-aside*: the log ends before the damage, and the rest moves to a folder (repair/plan.ts).
  *   The store gets a new id, because it may have acknowledged what it now lacks.
@@ -24,7 +24,7 @@ interface DamagedStore {
   readonly isWhole: boolean;
 }
 
-/** `commit`: the saved commit index. The control records in the stretch have to be known too. */
+/** `commit`: the saved commit index. The control records in the range have to be known too. */
 export function isHole(
   { before, after }: DamagedRange,
   store: Readonly<Record<'commit' | 'otherHoles', number>>,

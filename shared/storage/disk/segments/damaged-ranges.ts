@@ -1,7 +1,7 @@
 /**
- * Finds the damaged stretches of a segment. An intact header proves nothing, because a misplaced sector has
+ * Finds the damaged ranges of a segment. An intact header proves nothing, because a misplaced sector has
  * intact ones too. So all *chains* of consecutive frames are collected, and those count that together explain
- * the most bytes in ascending order. A stretch is what lies between two of them.
+ * the most bytes in ascending order. A damaged range is what lies between two of those chains.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { FRAME_HEADER_BYTES, FrameKind } from '../format/frame';
@@ -64,7 +64,7 @@ export async function damagedRangesIn(bytes: Buffer, start: ScanPosition, end: F
   return ranges.reverse();
 }
 
-/** What lies before, between and behind the ascending stretches; a part may be empty. */
+/** What lies before, between and behind the ascending ranges; a part may be empty. */
 export function intactParts(start: ScanPosition, ranges: readonly DamagedRange[], end: ScanPosition): Between[] {
   return [start, ...ranges.map(({ after }) => after)].map((from, at) => [from, ranges[at]?.before ?? end]);
 }
@@ -96,7 +96,7 @@ async function findChains(bytes: Buffer, start: ScanPosition, end: FramesEnd): P
   return chains.filter((chain) => chain.previous === null || chain.end.index <= end.index);
 }
 
-/** The longest of the chains that leave room for the frames up to `next`. */
+/** The longest of the chains that leave space for the frames up to `next`. */
 function bestBefore(chains: readonly Chain[], next: FramesEnd | null): Chain | null {
   let best: Chain | null = null;
   for (const chain of chains) {
@@ -108,7 +108,7 @@ function bestBefore(chains: readonly Chain[], next: FramesEnd | null): Chain | n
   return best;
 }
 
-/** The stretch takes the frame of `header` too, unless that can be verified. `bytes` begin at `before`. */
+/** The range takes the frame of `header` too, unless that can be verified. `bytes` begin at `before`. */
 function endOf(bytes: Buffer, before: ScanPosition, header: FoundFrame): ScanPosition {
   if (header.index !== before.index + 2) return header;
   const running = runningAcross(bytes.subarray(0, header.offset - before.offset), before.running, header);

@@ -217,7 +217,7 @@ export class LogScan {
   private async isUnfinished(file: OpenFile, end: ScanEnd, size: number): Promise<boolean> {
     const { synced, commit } = this.params;
     const bytes = await unlessDamaged(readRange(file, end.offset, size - end.offset, 'strict'));
-    // The read error that has ended the scan may last, or may have passed.
+    // The read error that has ended the scan may be permanent or transient.
     if (bytes === null || scanBuffer(bytes, end, () => false).stop === 'enough') return false;
     const verdict = judgeTail({ bytes, offset: end.offset, index: end.index + 1, syncedIndex: synced.index });
     if (verdict === 'damaged' || (verdict === 'torn' && end.index < commit)) return false;

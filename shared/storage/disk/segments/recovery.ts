@@ -1,6 +1,6 @@
 /**
- * Recovers the log from the segment files at open. It scans what no checkpoint covers (log-scan.ts), cuts a
- * torn tail, passes holes and damaged segment headers, and refuses any other fault.
+ * Recovers the log from the segment files at open. It scans what no checkpoint covers (log-scan.ts),
+ * truncates a torn tail, passes holes and damaged segment headers, and refuses any other fault.
  *
  * Records after the synced marker are good but perhaps not on disk: after a failed fsync and a crash, the
  * kernel may hold pages that it calls clean. So they are written once more and synced before they count as
@@ -63,7 +63,7 @@ async function removeDropped({ fileSystem, directory, base }: RecoveryOptions): 
   await fileSystem.syncDirectory(directory);
 }
 
-/** Cuts what follows the last frame, and makes the frames durable. */
+/** Truncates what follows the last frame, and makes the frames durable. */
 async function syncEnd({ fileSystem, directory, synced }: RecoveryOptions, scan: LogScan): Promise<void> {
   const [last, hole] = [scan.segments.at(-1), scan.holes.at(-1)?.after];
   if (last === undefined) return;

@@ -1,15 +1,14 @@
 /**
- * Appends to, reads and truncates the segment files as one log. It knows files and bytes, but no
- * promises, queues or ids.
+ * Appends to, reads and truncates the segment files as one log. It knows files and bytes, but no hard state,
+ * queues or ids.
  *
  * One writer calls `appendGroup`, `truncateAfter` and `split`, never two at once. Reads may come at any
  * moment (reading/segment-reader.ts, reading/scattered-reader.ts).
  *
- * A segment is made for the first group that needs it, and only after the last group of the segment
- * before was synced; so only the last segment can have a torn tail. While groups are small the last
- * file is extended ahead with zeros, because a sync that has no new file size to make durable takes
- * a fraction of the time. The zeros are cut off before the next segment is made, at `close`, and by
- * the next open.
+ * A segment is made for the first group that needs it, and only after the last group of the segment before
+ * was synced; so only the last segment can have a torn tail. While groups are small the last file is extended
+ * ahead with zeros, because a sync that has no new file size to make durable takes a fraction of the time.
+ * The zeros are truncated before the next segment is made, at `close`, and by the next open.
  *
  * A truncation works in this order, so that a crash at any moment leaves the old end, the new end
  * or a prefix in between that ends with a whole segment: the synced marker is lowered durably;
@@ -344,8 +343,7 @@ export class SegmentedLog {
   }
 
   /**
-   * Writes a small group at the end of the file with zeros after it, unless the disk has no room
-   * for them.
+   * Writes a small group at the end of the file with zeros after it, unless the disk has no space for them.
    */
   private async write(file: OpenFile, start: number, bytes: Buffer): Promise<void> {
     const end = start + bytes.length;

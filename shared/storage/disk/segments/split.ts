@@ -1,7 +1,7 @@
 /**
- * Splits a segment in two, so that records can be dropped from the middle of a file. The frames behind
- * the split are copied into a new segment, and the old file is then truncated. A long segment is split
- * repeatedly from its end, so a step needs only the room of its own piece.
+ * Splits a segment in two, so that records can be dropped from the middle of a file. The frames behind the
+ * split are copied into a new segment, and the old file is then truncated. A long segment is split repeatedly
+ * from its end, so a step needs only the space of its own piece.
  *
  *     split.json is written ─▶ the copy is synced and renamed ─▶ the old file is truncated ─▶ split.json goes
  *

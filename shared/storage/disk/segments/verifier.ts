@@ -30,8 +30,8 @@ export interface VerifiedLog {
 }
 
 /**
- * Verifies the frames between two places. Resolves with false when `pace` has ended it.
- * Rejects with a `DamagedFrame`, or with another `StorageError`.
+ * Verifies the frames between two positions. Resolves with false when `pace` has ended it. Rejects with a
+ * `DamagedFrame`, or with another `StorageError`.
  */
 export async function verifyFrames(
   log: VerifiedLog,
@@ -49,7 +49,7 @@ export async function verifyFrames(
   const onChunk = async (offset: number): Promise<void> => {
     if (!isThere) return;
     goesOn = await pace(offset - reached);
-    // An open file keeps its room on the disk, however long ago it was dropped.
+    // An open file keeps its space on the disk, however long ago it was dropped.
     isThere = log.has(segment);
     reached = offset;
   };

@@ -23,7 +23,7 @@ import { type EncodedGroup, encodeGroup, FrameKind, type KindedRecords } from '.
 export interface GroupTarget {
   readonly lastIndex: number;
   readonly running: number;
-  /** As `Room.take`. */
+  /** Throws a `StorageError` `full` if entries of this size must not be written now (`DiskSpace.take`). */
   takeSpace(bytes: number, mayUseReserve: boolean): void;
   /** @param isControl the group has only control records */
   appendGroup(group: EncodedGroup, isControl: boolean): Promise<void>;

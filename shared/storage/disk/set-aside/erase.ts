@@ -1,6 +1,6 @@
 /**
- * Erases the entries up to a seq from a set-aside folder, damaged frames included. Files with nothing
- * else are removed. In the others the bytes are overwritten with zeros, which needs no room:
+ * Erases the entries up to a seq from a set-aside folder, damaged frames included. Files with nothing else
+ * are removed. In the others the bytes are overwritten with zeros, which needs no free space:
  *
  *     a stub is synced before the first kept byte ─▶ all before the stub is removed or zeroed
  *
@@ -52,7 +52,7 @@ export async function eraseUpTo(folder: StoreLocation, seq: number, mustFree = f
   return firstSeq;
 }
 
-/** Null when nothing is kept. A damaged stretch is kept only if all its entries must be above `seq`. */
+/** Null when nothing is kept. A damaged range is kept only if all its entries must be above `seq`. */
 function boundaryOf({ name, bytes }: LoadedSegment, seq: number): Boundary | null {
   let before: { readonly offset: number; readonly running: number; readonly seq: number } | null = null;
   for (const [frame] of framesOf(bytes)) {

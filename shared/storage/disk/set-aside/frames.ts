@@ -1,8 +1,8 @@
 /**
  * Reads the frames of set-aside segments.
  *
- * A frame is verified with the running CRC of the one before it. Where that one was cut off or erased,
- * a *stub* stands in for it: a frame of index 0 without a record.
+ * A frame is verified with the running CRC of the one before it. Where that one was truncated or erased, a
+ * *stub* stands in for it: a frame of index 0 without a record.
  */
 import type { StoreLocation } from '../format/files';
 import { encodeGroup, type Frame, FrameKind, RUNNING_AT } from '../format/frame';

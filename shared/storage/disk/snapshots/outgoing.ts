@@ -1,9 +1,9 @@
 /**
- * Sends the snapshot of one base straight from the indexes, so that it takes no room on the disk.
+ * Sends the snapshot of one base straight from the indexes, so that it takes no space on the disk.
  *
  * Its size comes first, so one pass divides it into parts, each a range of hashes, and notes their sizes and
  * checksums. A piece is made by merging those ranges again. Merges of the index do not change the result,
- * because a snapshot has only each key's newest place.
+ * because a snapshot has only each key's newest posting.
  */
 import { crc32 } from 'node:zlib';
 import { partitionPoint } from '#protocol/partition-point';
@@ -16,7 +16,7 @@ import { mergedPostings } from '../indexes/runs/run-writer';
 import { ALL_HASHES, type HashRange } from '../indexes/runs/sorted-run';
 import { encodeHeader, encodeTail } from './snapshot';
 
-/** Places in a range of hashes: a little less than a piece. */
+/** The number of postings in a range of hashes: a little less than a piece. */
 const PART_POSTINGS = 10_000;
 
 interface Part {

@@ -3,11 +3,11 @@
  * the records after it as any other. It has no entries.
  *
  *     "RLOGSNP1", u32 length of the base, the base as JSON (format/base.ts)
- *     the places of the client-chosen ids of the entries up to the base (indexes/runs/postings.ts), ascending
+ *     the postings of the client-chosen ids of entries up to the base (indexes/runs/postings.ts), ascending
  *     u32 CRC-32 of all that
  *
- * A base of format 3 has the magic "RLOGSNP2", which releases without streams refuse. After the ids come
- * the places of each stream's newest version and position, ascending, and their number as a u48.
+ * A base of format 3 has the magic "RLOGSNP2", which releases without streams refuse. After the ids come the
+ * postings of each stream's newest version and position, ascending, and their number as a u48.
  *
  * Numbers are big-endian. The ids are salted as the base says, so another store can use them. It
  * travels in pieces, from any offset on: a piece that is lost is asked for again. A backup of a log that
@@ -32,7 +32,7 @@ export const SNAPSHOT_IN = 'snapshot-in';
 const SNAPSHOT_OUT = 'snapshot-out';
 
 const SPACE_PROBE = 'snapshot-room';
-/** Runs are larger than their places by the filter, the fences and the padding. */
+/** Runs are larger than their postings by the filter, the fences and the padding. */
 const UNPACKED_SHARE = 1.125;
 const UNPACKED_BYTES_MIN = 32 * 1024;
 
@@ -62,7 +62,7 @@ export interface Snapshot {
   readonly streams: Postings;
 }
 
-/** What precedes the places. `json` is the base. */
+/** What precedes the postings. `json` is the base. */
 export function encodeHeader(base: LogBase, json: Buffer): Buffer {
   const header = Buffer.alloc(HEADER_BYTES);
   header.write(isUpgraded(base) ? STREAMS_MAGIC : MAGIC, 'latin1');
@@ -70,7 +70,7 @@ export function encodeHeader(base: LogBase, json: Buffer): Buffer {
   return Buffer.concat([header, json]);
 }
 
-/** What follows the places, whose last `streamBytes` are of streams. `crc` is that of all bytes before. */
+/** What follows the postings, whose last `streamBytes` are of streams. `crc` is that of all bytes before. */
 export function encodeTail(base: LogBase, streamBytes: number, crc: number): Buffer {
   const countBytes = isUpgraded(base) ? COUNT_BYTES : 0;
   const tail = Buffer.alloc(countBytes + CRC_BYTES);

@@ -96,7 +96,7 @@ export class Snapshots {
       await file.write(bytes, offset);
       if (offset + bytes.length === size) await file.sync();
     } catch (error) {
-      // The part that has come would keep the room that a drop needs.
+      // The part that has come would keep the space that a drop needs.
       this.taken = null;
       await fileSystem.remove(path).catch(() => undefined);
       throw error;

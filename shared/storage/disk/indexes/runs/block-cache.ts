@@ -10,7 +10,7 @@ import type { FileRange, Gatherer } from '#storage/disk/io/gathering/gatherer';
 import { BATCH_BYTES } from '#storage/disk/io/gathering/reading-thread';
 import { BLOCK_BYTES, type SortedRun } from './sorted-run';
 
-/** 16 MiB, for 700,000 places. The oldest block is replaced first. */
+/** 16 MiB, for 700,000 postings. The oldest block is replaced first. */
 const BLOCKS_MAX = 4_096;
 /** A bisection of the longest stream needs fewer. Beyond it, other readers keep replacing the blocks. */
 const FETCHES_MAX = 128;
@@ -33,7 +33,7 @@ export class BlockCache {
   private next = 0;
   /** The blocks that the running `lookUp` lacks; null outside it. */
   private missing: RunBlock[] | null = null;
-  /** A reader goes on to the key's other blocks. An append needs only the newest place. */
+  /** A reader goes on to the key's other blocks. An append needs only the newest posting. */
   private wantsAll = true;
   private readonly fetches = new Set<Promise<unknown>>();
 

@@ -1,5 +1,5 @@
 /**
- * Handles the places of keys as they are in a run and in a snapshot: 24 bytes each, one after the other in
+ * Handles the postings of keys as they are in a run and in a snapshot: 24 bytes each, one after the other in
  * a buffer. Millions of them are sorted and merged, and an object for each would cost more than the work.
  *
  *      0  48 + 48 bits of the key's hash    12  u48 index of the entry     18  u48 value
@@ -17,15 +17,13 @@ export interface Found {
   readonly value: number;
 }
 
-/** Bytes of a place. */
 export const POSTING_BYTES = 24;
 const INDEX_AT = 12;
 const VALUE_AT = 18;
 
-/** Places in order, some at a time. The buffer may be used again for the next ones. */
+/** Postings in order, some at a time. The buffer may be used again for the next ones. */
 export type Postings = AsyncGenerator<Buffer>;
 
-/** Writes a place at byte `at`. */
 export function writePosting(into: Buffer, at: number, { high, low }: KeyHash, { index, value }: Found): void {
   writeUInt48(into, at, high);
   writeUInt48(into, at + 6, low);
@@ -33,7 +31,7 @@ export function writePosting(into: Buffer, at: number, { high, low }: KeyHash, {
   writeUInt48(into, at + VALUE_AT, value);
 }
 
-/** Reads the place that begins at byte `at`. */
+/** Reads the posting that begins at byte `at`. */
 export function readFound(postings: Buffer, at: number): Found {
   return { index: indexAt(postings, at), value: readUInt48(postings, at + VALUE_AT) };
 }
@@ -51,7 +49,7 @@ export function lowAt(postings: Buffer, at: number): number {
   return readUInt48(postings, at + 6);
 }
 
-/** The same places, with other indexes. */
+/** The same postings, with other indexes. */
 export function withIndexes(postings: Buffer, indexOf: (index: number) => number): Buffer {
   const moved = Buffer.from(postings);
   for (let at = 0; at < moved.length; at += POSTING_BYTES)
@@ -103,7 +101,7 @@ function insertionSort(postings: Buffer, order: Int32Array, start: number, end: 
   }
 }
 
-/** Copies one place. A loop: for so few bytes a native copy takes longer to call. */
+/** Copies one posting. A loop: for so few bytes a native copy takes longer to call. */
 export function copyPosting(from: Buffer, at: number, to: Buffer, toAt: number): void {
   for (let byte = 0; byte < POSTING_BYTES; byte += 1) to[toAt + byte] = from[at + byte] as number;
 }

@@ -1,8 +1,8 @@
 /**
- * Writes the run files of an index: from places in memory, or by merging adjacent runs. A run is
- * written under a temporary name, synced and renamed, and the folder is synced, so a file under a
- * run's name is always complete. No caller waits for this work, so it is cut into pieces of about
- * two milliseconds with a turn of the event loop between two.
+ * Writes the run files of an index: from postings in memory, or by merging adjacent runs. A run is written
+ * under a temporary name, synced and renamed, and the folder is synced, so a file under a run's name is
+ * always complete. No caller waits for this work, so it is split into pieces of about two milliseconds with a
+ * turn of the event loop between two.
  */
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -37,8 +37,8 @@ export const TEMPORARY_RUN = /^new(?:-[0-9]+)?\.run$/;
 const CHUNK_BLOCKS = 64;
 
 /**
- * Writes one run from `places`, which come in ascending order of hash, and resolves with it open.
- * Rejects with the system error of a file operation; the temporary file is removed then.
+ * Writes one run from `postings`, which come in ascending order of hash, and resolves with it open. Rejects
+ * with the system error of a file operation; the temporary file is removed then.
  */
 export async function writeRun(
   fileSystem: FileSystem,
@@ -72,7 +72,7 @@ async function writeContent(file: OpenFile, plan: RunPlan, postings: Postings): 
   await file.write(encodeTrailer(trailer), offset + fences.length + filterBytes);
 }
 
-/** The places of a stream are adjacent, and its hash is added once. */
+/** The postings of a stream are adjacent, and its hash is added once. */
 function addHashes(filter: BloomFilter, postings: Buffer): void {
   let lastHigh = -1;
   let lastLow = -1;
@@ -90,7 +90,7 @@ class BlockWriter {
   readonly fences: number[] = [];
   /** Reused, because buffers that wait for the garbage collector count toward the node's memory. */
   private readonly chunk: Buffer;
-  /** Offset of the open block in the chunk, and the places in it. */
+  /** Offset of the open block in the chunk, and the postings in it. */
   private blockAt = 0;
   private inBlock = 0;
   private offset = 0;
@@ -138,19 +138,19 @@ class BlockWriter {
   }
 }
 
-/** Places in a piece. */
+/** The number of postings in a piece. */
 const PIECE = 1024;
 
-/** Places that are in memory, in pieces. */
+/** Yields postings that are in memory, in pieces. */
 export async function* piecesOf(postings: Buffer): AsyncGenerator<Buffer> {
   for (let at = 0; at < postings.length; at += PIECE * POSTING_BYTES)
     yield postings.subarray(at, at + PIECE * POSTING_BYTES);
 }
 
 /**
- * Merges the places of several runs, up to `index`. Places above an unsaved truncation are included,
- * because after a crash they may be needed again. Of a hash's places up to `compactTo`, only the newest
- * is kept.
+ * Merges the postings of several runs, up to `index`. Postings above an unsaved truncation are included,
+ * because after a crash they may be needed again. Of a hash's postings up to `compactTo`, only the newest is
+ * kept.
  */
 export async function* mergedPostings(
   runs: readonly SortedRun[],
@@ -194,7 +194,7 @@ const LAST = 2 ** 48 - 1;
 /** Reads a range of a run, one chunk in memory at a time. */
 class RunCursor {
   readonly buffer: Buffer;
-  /** Offset in the buffer of the place, and its hash; `high` is infinite at the end. */
+  /** The offset of the current posting in the buffer, and its hash. `high` is infinite at the end. */
   at = 0;
   high = Number.POSITIVE_INFINITY;
   low = Number.POSITIVE_INFINITY;
@@ -232,7 +232,7 @@ class RunCursor {
     if (!this.advance()) this.high = Number.POSITIVE_INFINITY;
   }
 
-  /** Returns false when the buffer has no further place. */
+  /** Returns false when the buffer has no further posting. */
   advance(): boolean {
     this.entry += 1;
     if (this.entry >= this.entries) return false;

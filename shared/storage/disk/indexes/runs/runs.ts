@@ -5,7 +5,7 @@ import type { StoreLocation } from '#storage/disk/format/files';
 import { TEMPORARY_RUN } from './run-writer';
 import { rangeOf, SortedRun } from './sorted-run';
 
-/** Places in memory that become a run: 400 kB, and as many entries to parse at open. */
+/** This many postings in memory become a run: 400 kB, and as many entries to parse at open. */
 export const RUN_IDS = 16_384;
 
 /**
@@ -25,7 +25,7 @@ interface FoundRuns {
 /**
  * Opens the runs of this store, or of any with null. Changes nothing. Rejects with the system error
  * of a file operation.
- * @param lazyFrom as for `Run.open`
+ * @param lazyFrom as for `SortedRun.open`
  */
 export async function openRuns(
   { fileSystem, directory }: StoreLocation,
@@ -58,7 +58,7 @@ export async function idsUpTo(location: StoreLocation, storeId: string | null): 
   return runs.at(-1)?.visibleTo ?? 0;
 }
 
-/** First index of the run's stretch; −1 for a leftover file. */
+/** First index of the run's range; −1 for a leftover file. */
 function fromOf(name: string): number {
   return rangeOf(name)?.from ?? -1;
 }

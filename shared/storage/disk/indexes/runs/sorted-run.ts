@@ -1,10 +1,9 @@
 /**
- * Reads one run of an index: a sorted, immutable file with the places of a range of the log (an
- * SSTable). The file is named `<from>-<to>.ids` after
- * the range that it answers for. A truncation shortens the range by renaming the file; places
- * beyond it are ignored.
+ * Reads one run of an index: a sorted, immutable file with the postings of a range of the log (an SSTable).
+ * The file is named `<from>-<to>.ids` after the range that it answers for. A truncation shortens the range by
+ * renaming the file; postings beyond it are ignored.
  *
- *     blocks    4096 bytes each: up to 170 places (postings.ts), ascending; zeros; u32 CRC-32 at 4092
+ *     blocks    4096 bytes each: up to 170 postings (postings.ts), ascending; zeros; u32 CRC-32 at 4092
  *     fences    the first 48 bits of each block
  *     filter    see filter.ts
  *     trailer   96 bytes: "RLOGIDS2", store id, salt, u48 from, u48 to, u48 number of ids, u48 bytes
@@ -28,7 +27,7 @@ import { type Found, highAt, indexAt, lowAt, POSTING_BYTES, readFound } from './
 
 /** Bytes of a block: one page. */
 export const BLOCK_BYTES = 4096;
-/** Places in a full block: 170. */
+/** Postings in a full block: 170. */
 export const ENTRIES_PER_BLOCK = Math.floor((BLOCK_BYTES - 4) / POSTING_BYTES);
 /** Offset of the CRC-32 in a block. */
 export const BLOCK_CRC_AT = BLOCK_BYTES - 4;
@@ -190,7 +189,7 @@ export class SortedRun {
   /**
    * Checks all but the blocks. Resolves with null, and closes the file, when it is not an intact run
    * of this store; `storeId` null: of any.
-   * @param lazyFrom a run with so many places leaves its filter to `loadFilter`
+   * @param lazyFrom a run with so many postings leaves its filter to `loadFilter`
    */
   static async open(
     file: OpenFile,
@@ -211,7 +210,7 @@ export class SortedRun {
   }
 
   /**
-   * The newest visible place of the hash at or below the index; null when there is none. Throws a
+   * The newest visible posting of the hash at or below the index; null when there is none. Throws a
    * `StorageError` `damaged` when a block does not match its CRC, or `lost` if the run is lossy.
    */
   find(hash: KeyHash, upTo: number): Found | null {
@@ -220,7 +219,7 @@ export class SortedRun {
     return this.foundAt(this.countUpTo(hash, last) - 1, hash);
   }
 
-  /** The visible places of the hash in a range. Throws like `find`. */
+  /** The visible postings of the hash in a range. Throws like `find`. */
   range(hash: KeyHash, { from, to, limit, order }: StreamRange): Found[] {
     const last = Math.min(to, this.visibleTo);
     if (last < Math.max(from, this.from) || this.filter?.mayHold(hash) === false) return [];
@@ -234,14 +233,17 @@ export class SortedRun {
     return postings;
   }
 
-  /** The block in which the places of the hash begin, unless the filter rules the hash out. */
+  /** The block in which the postings of the hash begin, unless the filter rules the hash out. */
   blockOf(hash: KeyHash): number | null {
     const { fences } = this;
     if (fences.length === 0 || this.filter?.mayHold(hash) === false) return null;
     return partitionPoint(1, fences.length, (at) => (fences[at] as number) < hash.high) - 1;
   }
 
-  /** After `loadFilter`: the blocks from `first` to before `end` have all places whose hash has its high half in the range. */
+  /**
+   * After `loadFilter`: the blocks from `first` to before `end` have all postings whose hash has its high
+   * half in the range.
+   */
   blocksOf({ from, end }: HashRange): { readonly first: number; readonly end: number } {
     const countBelow = (high: number) => partitionPoint(0, this.blockCount, (at) => (this.fences[at] as number) < high);
     return { first: Math.max(0, countBelow(from) - 1), end: countBelow(end) };
@@ -252,8 +254,8 @@ export class SortedRun {
   }
 
   /**
-   * Reads blocks from block `at` on, as many as fit into `into`; resolves with the number of places
-   * in them. Rejects with a `StorageError` `damaged`.
+   * Reads blocks from block `at` on, as many as fit into `into`; resolves with the number of postings in
+   * them. Rejects with a `StorageError` `damaged`.
    */
   async readBlocks(at: number, into: Buffer): Promise<number> {
     const blocks = Math.min(this.fences.length - at, Math.floor(into.length / BLOCK_BYTES));
@@ -313,7 +315,7 @@ export class SortedRun {
     return this.hasVerifiedFences;
   }
 
-  /** Checks the fences around the `count` places of a block, and loads the filter when that pays. */
+  /** Checks the fences around the `count` postings of a block, and loads the filter when that pays. */
   private checkFences(block: number, count: number): void {
     for (const at of block >= 0 && count < this.entriesIn(block) ? [block] : [block, block + 1])
       if (at >= 0 && at < this.blockCount) this.load(at);
@@ -352,7 +354,9 @@ export class SortedRun {
     return new SortedRun(file, trailer, fences, name);
   }
 
-  /** How many places sort at or before this hash and index. A long stream spans blocks, which are bisected. */
+  /**
+   * How many postings sort at or before this hash and index. A long stream spans blocks, which are bisected.
+   */
   private countUpTo({ high, low }: KeyHash, index: number): number {
     const { fences } = this;
     const isUpTo = (block: Buffer, at: number) =>
@@ -370,7 +374,7 @@ export class SortedRun {
     return Math.min(ENTRIES_PER_BLOCK, this.trailer.count - block * ENTRIES_PER_BLOCK);
   }
 
-  /** Null unless the run's nth place, counted from 0, has this hash. */
+  /** Null unless the run's nth posting, counted from 0, has this hash. */
   private foundAt(posting: number, { high, low }: KeyHash): Found | null {
     if (posting < 0 || posting >= this.trailer.count) return null;
     const block = this.load(Math.floor(posting / ENTRIES_PER_BLOCK));

@@ -27,7 +27,7 @@ interface Job {
   readonly reject: (error: unknown) => void;
 }
 
-/** A thread may fail to start for want of descriptors or memory, which can pass. */
+/** A thread may fail to start for want of descriptors or memory, which can be transient. */
 const RESTART_MS = 10_000;
 
 export class Gatherer {

@@ -2,10 +2,10 @@
  * Keeps the verified bytes of the records that scattered reads have fetched, so that a hot stream is read
  * without a system call. Records are copied into a ring of slabs, and the oldest slab is evicted whole.
  *
- * Most reads of a large log miss, so a miss must cost little and leave no garbage. Slabs are therefore reused,
- * and records are found through a set-associative table, as in a CPU's cache. With a Map, misses cost a tenth
- * more CPU. A record's *place* counts all bytes ever added, so its slot expires by itself when the ring has
- * passed that place.
+ * Most reads of a large log miss, so a miss must cost little and leave no garbage. Slabs are therefore
+ * reused, and records are found through a set-associative table, as in a CPU's cache. With a Map, misses cost
+ * a tenth more CPU. A record's *position* counts all bytes ever added, so its slot expires by itself when the
+ * ring has passed that position.
  */
 import type { RecordSink } from './record-sinks';
 
@@ -18,16 +18,16 @@ const PREFIX_BYTES = 2;
 /** 131,072 slots in 2 MiB. When the ring is full of small events, the sets are half full, and few overflow. */
 const SET_BITS = 14;
 const WAYS = 8;
-/** A slot is an index, or 0, and its place. */
+/** A slot holds a record's index, or 0, and the record's position. */
 const SET_LENGTH = 2 * WAYS;
 
 export class RecordCache {
   /** Both are allocated on demand. */
   private slabs: Buffer[] = [];
   private slots: Float64Array | null = null;
-  /** The place of the next record. */
+  /** The position of the next record. */
   private end = 0;
-  /** Records before this place are evicted. */
+  /** Records before this position are evicted. */
   private start = 0;
 
   constructor(private readonly slabBytes: number = SLAB_BYTES) {}

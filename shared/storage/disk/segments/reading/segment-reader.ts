@@ -38,7 +38,7 @@ export class SegmentReader {
     if (damaged !== null) throw new DamagedFrame(this.files.pathOf(segment), damaged);
   }
 
-  /** Adds a read point behind `place` with a little more than `bytes` behind it. */
+  /** Adds a read point behind `position` with a little more than `bytes` behind it. */
   async approachOffset(segment: Segment, position: ScanPosition, bytes: number): Promise<void> {
     const { truncations } = segment;
     const span = segment.spanOf(position.index + 1);
@@ -86,7 +86,7 @@ export class SegmentReader {
     return { bytes: buffer.subarray(start, offset - position.offset), lastIndex, runningBefore, running };
   }
 
-  /** The place behind the record `index`, which must be in the segment. */
+  /** The position behind the record `index`, which must be in the segment. */
   async positionBehind(segment: Segment, index: number): Promise<ScanPosition> {
     const known = segment.knownPositionBehind(index);
     if (known !== null) return known;
@@ -118,8 +118,8 @@ export class SegmentReader {
   }
 
   /**
-   * Reads frames from `place` on: at least that of `from`, and those up to `last` if they fit. The
-   * buffer belongs to the caller.
+   * Reads frames from `position` on: at least that of `from`, and those up to `last` if they fit. The buffer
+   * belongs to the caller.
    */
   private async readFrames(
     segment: Segment,
