@@ -47,7 +47,7 @@ export class RecordSource {
     return controlRecord({ index: this.index, epoch: this.epoch, seq: this.seq }, control);
   }
 
-  /** The list of a force: with the reign of the epoch begins a branch. */
+  /** Returns the configuration record of a force. The reign of its epoch starts a new branch of the log. */
   forcedRecord(members: readonly string[]): LogRecord {
     this.index += 1;
     const voters = [{ node: 'master', store: 's1' }];

@@ -88,7 +88,7 @@ class Oracle {
   }
 
   /**
-   * An id of the generated form is at its seq while its reign holds that seq, whatever the id of
+   * An id of the generated form is at its seq while the epoch of its reign holds that seq, whatever the id of
    * that entry; any other id where it was used.
    */
   seqOfId(id: string): number | null {

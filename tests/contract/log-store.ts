@@ -89,7 +89,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
         expect(store.hadText('a",', { ...content, ...other })).toBe(false);
     });
 
-    test('an empty store holds nothing and has promised nothing', async () => {
+    test('an empty store holds nothing and has no hard state', async () => {
       expect(store.opened.last).toEqual({ index: 0, epoch: 0, reign: '', log: null });
       expect(store.hardState).toEqual({ epoch: 0, reign: '', votedFor: null, log: null, identity: null, commit: 0 });
       expect([store.durableIndex, store.checksum]).toEqual([0, 0]);
@@ -308,13 +308,13 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       ]);
     });
 
-    test('a promise is there when it resolves; the last one stays', async () => {
+    test('the hard state is there when its save resolves; the last one stays', async () => {
       const saves = [1, 2, 3].map((epoch) => store.saveHardState({ ...NO_HARD_STATE, epoch, reign: `r${epoch}` }));
       await Promise.all(saves);
       expect(store.hardState).toEqual({ ...NO_HARD_STATE, epoch: 3, reign: 'r3' });
     });
 
-    test('a promise keeps the log of its epoch, the identity and the commit index', async () => {
+    test('the hard state keeps the log of its epoch, the identity and the commit index', async () => {
       await store.append(source.entries(4));
       const hardState = { ...NO_HARD_STATE, epoch: 2, reign: 'r', log: 'aa/bb', identity: 'aa', commit: 3 };
       await store.saveHardState(hardState);
@@ -338,7 +338,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       expect(store.hardState.identity).toBe('aa/bb/cc/dd');
     });
 
-    test('without a permission to begin a log there is none to consume', async () => {
+    test('without a permission to bootstrap a log there is none to consume', async () => {
       expect(store.mayBootstrap).toBe(false);
       await store.consumePermission();
       await store.consumePermission();
@@ -364,7 +364,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
     const { reopen } = factory;
     if (reopen === null) return;
 
-    test('a store that is opened again is the same one with the same log, ids and promise', async () => {
+    test('a store that is opened again is the same one with the same log, ids and hard state', async () => {
       const records = [source.epochRecord(), ...source.entries(5, (at) => (at % 2 === 0 ? {} : { id: `id-${at}` }))];
       await store.append(records);
       const log = source.reign;
@@ -392,7 +392,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       expect(store.hardState.identity).toBe(`${log}/bb`);
     });
 
-    test('a store that is renewed has the same log and promise under another id', async () => {
+    test('a store that is renewed has the same log and hard state under another id', async () => {
       const records = [source.epochRecord(), ...source.entries(3, (at) => ({ id: `id-${at}` }))];
       await store.append(records);
       const hardState = { ...NO_HARD_STATE, epoch: 7, reign: 'r', votedFor: 'b/s2', identity: source.reign, commit: 4 };

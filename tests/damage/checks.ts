@@ -11,8 +11,9 @@ export function checkReads(node: StoreNode, { log, first, random }: World): Prom
   return node.attempt(async ({ store }) => {
     const { name, acked, disk } = node;
     const held = log.slice(0, acked);
-    // A hole can include intact records until the next repair round: if a patch ran out of room, if the copy
-    // of a segment has read a sector that failed before, or if the repair of another hole has cured such a sector.
+    // A hole can include intact records until the next repair round: if a patch ran out of space, if the copy
+    // of a segment has read a sector that failed before, or if the repair of another hole has cured such a
+    // sector.
     if (node.takeCure() || node.wasFull || hasOriginal(disk)) await store.reread();
     assert.ok((log[store.baseIndex - 1]?.seq ?? 0) < first, `dropped: ${name} begins after ${store.baseIndex}`);
     for (const path of segmentsOf(disk))

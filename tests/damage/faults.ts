@@ -33,7 +33,7 @@ export function damage(
   disk.corrupt(path, at, kind === 'unreadable sector' ? null : bytes);
 }
 
-/** Reads fail from this byte's sector on, for one sector or up to the end, until the fault passes. */
+/** Reads fail from this byte's sector on, for one sector or up to the end, until the transient fault ends. */
 export function failReads(node: StoreNode, path: string, byte: number, random: Random): string {
   const start = byte - (byte % 4_096);
   const end = pick(random, [start + 4_096, Math.ceil(node.disk.sizeOf(path) / 4_096) * 4_096]);

@@ -84,7 +84,7 @@ export class StoreNode {
     this.survivors = intact.map(({ record }) => record).filter(({ control }) => control === null);
   }
 
-  /** No retained entry was overwritten or cut, even while it could not be read. */
+  /** No retained entry was overwritten or truncated, even while it could not be read. */
   checkSurvivors(): void {
     const retained = this.survivors.filter(({ seq }) => seq >= this.world.first);
     const found = new Set(survivorsOn(this.disk, retained));
@@ -92,7 +92,10 @@ export class StoreNode {
     assert.ok(seqs.length === 0, `destroyed: ${this.name} has no bytes of the entries ${seqs.join()}`);
   }
 
-  /** Repeats an open that has crashed, that has found no room or a failing disk, or whose reads have kept disagreeing. */
+  /**
+   * Repeats an open that has crashed, that has found no space or a failing disk, or whose reads have kept
+   * disagreeing.
+   */
   private async open(copies: readonly Copy[]) {
     const { world, name: nodeId, excuses } = this;
     excuseReadErrors(this);
@@ -157,7 +160,8 @@ export class StoreNode {
     }
     [this.storeId, this.acked, this.commit] = [store.storeId, store.durableIndex, store.hardState.commit];
     this.excuses = {
-      // A log that was cut may end with misplaced frames, until a copy of their destroyed originals arrives.
+      // A log that was truncated may end with misplaced frames, until a copy of their destroyed originals
+      // arrives.
       from: excused <= this.acked && hasStrayCopy(this.disk, this.copies) ? excused : Infinity,
       lostFrom: this.acked < this.excuses.lostFrom ? Infinity : this.excuses.lostFrom,
       explainedTo: Math.min(this.excuses.explainedTo, this.commit),

@@ -73,7 +73,7 @@ describe.each(RECORDED_VERSIONS.filter((version) => !PARTIAL.includes(version)))
   ])('$files of version $format is restored', async ({ files, format, from, to }) => {
     for (const file of files) expect(headerOf(file)).toMatchObject({ version: format });
     expect(await runRlog(['restore', ...files.map(pathOf), '--data', dataDir], {})).toMatchObject({ code: 0 });
-    // A restore begins a new log, whose first epoch precedes those of the backup.
+    // A restore bootstraps a new log, whose first epoch precedes those of the backup.
     const restored = entries.map((entry) => ({ ...entry, epoch: entry.epoch + 1 }));
     await expectStore(restored.slice(from, to), entries.slice(0, from));
   });

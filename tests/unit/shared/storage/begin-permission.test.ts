@@ -75,7 +75,7 @@ test('a folder that cannot be read is refused the permission, until its node has
   }
 });
 
-test('a store with a list of members may not begin a log, whatever lies beside it', async () => {
+test('a store with a configuration may not bootstrap a log, whatever lies beside it', async () => {
   const fileSystem = CrashingFileSystem.empty();
   const source = new RecordSource();
   const store = await storeOn(fileSystem);

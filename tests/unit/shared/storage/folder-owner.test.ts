@@ -36,7 +36,7 @@ async function restoreTo(folder: string) {
 }
 
 (process.getuid?.() === 0 ? it : it.skip).each([
-  ['a permission to begin a log', writeBeginPermission, 'begin'],
+  ['a permission to bootstrap a log', writeBeginPermission, 'begin'],
   ['a restored log', restoreTo, 'store.json'],
 ])('%s that root writes belongs to the user of the folder', async (_, write, name) => {
   const folder = join(directory, 'master');

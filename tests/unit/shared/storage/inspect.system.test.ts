@@ -198,7 +198,7 @@ test('whatever byte is flipped, it says damage where an open does, and gives eve
   expect(damaged).toBeGreaterThan(400);
 });
 
-test('a torn tail is no damage; its bytes are those that an open cuts', async () => {
+test('a torn tail is no damage; its bytes are those that an open truncates', async () => {
   const { fileSystem } = await written();
   const left = fileSystem.copy();
   const path = segmentsOf(left).at(-1) ?? '';

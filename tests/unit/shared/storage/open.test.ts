@@ -33,7 +33,7 @@ test.each([
   ['ENOSPC', 'no space or inode left on the disk'],
   ['EDQUOT', 'the disk quota is exceeded'],
   ['EMFILE', 'no file descriptor is free'],
-])('a start that has no room (%s) says of what', async (code, why) => {
+])('a start that runs out of a resource (%s) says which', async (code, why) => {
   jest.spyOn(fs.promises, 'mkdir').mockRejectedValue(Object.assign(new Error(code), { code }));
   await expect(open(directory)).rejects.toMatchObject({ code: 'full', message: expect.stringContaining(why) });
 });

@@ -57,7 +57,7 @@ test('a store of release 0.1.0 opens with the identity of its records, and takes
   expect(await jsonIn(fileSystem, 'store.json')).toEqual({ format: 1, storeId, logName: 'rlog', log: LOG });
 });
 
-test('the identity is in store.json before a promise in it is', async () => {
+test('the identity is in store.json before a hard state with that identity is saved', async () => {
   const seen = new Set<string>();
   for (let crashAt = 1; ; crashAt += 1) {
     const { fileSystem } = await written(2);
@@ -77,7 +77,7 @@ test('the identity is in store.json before a promise in it is', async () => {
   expect([...seen].sort()).toEqual([`epoch 1, ${LOG}`, `epoch 1, ${LOG}/bb`, `epoch 2, ${LOG}/bb`]);
 });
 
-test('a disk without room for a longer identity keeps the old one, and takes it when there is room', async () => {
+test('a disk without space for a longer identity keeps the old one, and takes it when there is space', async () => {
   const { fileSystem } = await written(2);
   const store = await storeOn(fileSystem);
   const longer = { ...NO_HARD_STATE, epoch: 2, identity: `${LOG}/bb` };
@@ -92,7 +92,7 @@ test('a disk without room for a longer identity keeps the old one, and takes it 
   expect((await storeOn(fileSystem.copy())).hardState).toEqual(longer);
 });
 
-test('records that are cut leave the identity of a forced list', async () => {
+test('records that are truncated leave the identity of a forced configuration', async () => {
   const { fileSystem, source } = await written(2);
   const store = await storeOn(fileSystem);
   await store.append([source.epochRecord(), source.forcedRecord(['a'])]);

@@ -39,7 +39,7 @@ async function recordsIn(bytes: Buffer): Promise<LogRecord[]> {
   return records;
 }
 
-/** A log of two reigns, with ids of both kinds and a message beyond ASCII. */
+/** A log of two epochs, with ids of both kinds and a message beyond ASCII. */
 function someRecords(source: RecordSource): LogRecord[] {
   return [
     source.epochRecord(),
@@ -93,7 +93,7 @@ test('whatever byte of it is cut off or changed, it is noticed', async () => {
     if (!(fault instanceof BackupError)) missed.push(`${what}: ${fault}`);
   };
   for (let at = 0; at < bytes.length; at += 1) {
-    await expectFault(`cut at ${at}`, bytes.subarray(0, at));
+    await expectFault(`truncated at ${at}`, bytes.subarray(0, at));
     const changed = Buffer.from(bytes);
     changed[at] = (changed[at] as number) ^ (1 << (at % 8));
     await expectFault(`changed at ${at}`, changed);
@@ -202,7 +202,7 @@ test('a backup leaves time to appends while there are some, and is held up by no
   expect(Math.min(...pauses)).toBeGreaterThan(0);
 });
 
-test('while the uncommitted end is cut and members change, a backup has what was committed when it began', async () => {
+test('while the uncommitted end is truncated and members change, a backup has what was committed when it began', async () => {
   const [store, source] = [new MemoryLogStore(), new RecordSource()];
   const view = { outline: store.opened, commitIndex: 0 };
   const settings = { nodeId: 'a', logName: 'rlog' };

@@ -6,7 +6,7 @@ import { FakeBackups } from '#tests/support/fakes/backups';
 import { CrashingFileSystem } from '../disk/crashing-file-system';
 import { storeOn } from '../disk/disk-harness';
 
-/** Entries of each of the two reigns. */
+/** The number of entries in each of the two epochs. */
 export const REIGN_ENTRIES = 40;
 
 export class TrimmedLog {
@@ -16,8 +16,8 @@ export class TrimmedLog {
   private constructor(readonly backups: FakeBackups) {}
 
   /**
-   * The first reign is trimmed, and some of the second.
-   * @param nodes all nodes of a log that any of them may lead
+   * The first epoch is trimmed, and some of the second.
+   * @param nodes all nodes of a cluster in which all nodes are promotable
    */
   static async make(nodes?: readonly string[]): Promise<TrimmedLog> {
     const log = new TrimmedLog(new FakeBackups(await storeOn(CrashingFileSystem.empty(), { pieceBytes: 300 })));

@@ -94,7 +94,7 @@ test('a new log begins where the backup does, and knows the ids of all entries b
   expect(found).toMatchObject({ damages: [], node: 'master', firstSeq: log.droppedSeq + 1, lastSeq: 80 });
 });
 
-test('a reign that had no entry yet where the backup begins is known by its reign, too', async () => {
+test('an epoch that had no entry yet where the backup begins is known by its reign, too', async () => {
   const lastBefore = new Set<string>();
   for (let extra = 0; extra < 20; extra += 1) {
     log = await TrimmedLog.make();

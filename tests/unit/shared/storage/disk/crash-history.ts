@@ -1,8 +1,8 @@
 /**
- * A random history of a log store and the oracle of what a crash may leave of it: the operations up
- * to some point, all that resolved among them, and a part of the next one: a prefix of its records,
- * or for a truncation any cut between the old end and the new one. The log may have lost its
- * beginning, as far as was asked for, and its ids are known all the same.
+ * A random history of a log store and the oracle of what a crash may leave of it: the operations up to some
+ * point, all that resolved among them, and a part of the next one: a prefix of its records, or for a
+ * truncation any end between the old end and the new one. The log may have lost its beginning, as far as was
+ * asked for, and its ids are known all the same.
  */
 
 import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
@@ -25,7 +25,7 @@ export class CrashHistory {
   resolved = 0;
   readonly hardStates: HardState[] = [NO_HARD_STATE];
   hardStatesResolved = 1;
-  /** Of the last promise, and the index that no truncation may pass. */
+  /** The identity in the last hard state, and the index that no truncation may pass. */
   private identity: Identity | null = null;
   private commit = 0;
   private readonly source = new RecordSource();
@@ -71,7 +71,7 @@ export class CrashHistory {
     if (checksum !== checksumOf(found)) throw new Error('another checksum');
     const allowed = this.hardStates.slice(this.hardStatesResolved - 1);
     if (!allowed.some((hardState) => withoutIdentity(hardState) === withoutIdentity(store.hardState)))
-      throw new Error(`promised ${JSON.stringify(store.hardState)}`);
+      throw new Error(`hard state${JSON.stringify(store.hardState)}`);
     this.checkIdentity(store, allowed);
     this.checkIds(store, found);
     if (this.hasStreams) checkStreams(store, found);

@@ -8,7 +8,7 @@
  * each unsynced write is there, torn at some byte, there in some of its 512-byte sectors only (the
  * others old, or zeros where the file was extended), or gone; and unsynced names are there or not.
  *
- * It can also run out of room, fail a sync, and damage bytes. An unreadable sector fails each read, and each
+ * It can also run out of space, fail a sync, and damage bytes. An unreadable sector fails each read, and each
  * write or truncation that covers only a part of it, as under the kernel's page cache.
  */
 import { dirname, sep } from 'node:path';

@@ -177,7 +177,7 @@ test('an acked last record with a flipped bit is refused also when the marker is
   }
 });
 
-test('a file cut short is a torn tail only behind the synced marker', async () => {
+test('a truncated file is a torn tail only behind the synced marker', async () => {
   const { fileSystem, records } = await written();
   const path =
     fileSystem

@@ -72,7 +72,7 @@ test('the last segment stays, and the log goes on after all of it was given up',
   );
 });
 
-test('nothing is dropped that the saved promise does not call committed', async () => {
+test('nothing is dropped that the saved hard state does not call committed', async () => {
   const { store, records } = await written();
   await expect(store.dropUpTo(records.length + 1)).rejects.toThrow('known to be committed');
   expect(store.baseIndex).toBe(0);

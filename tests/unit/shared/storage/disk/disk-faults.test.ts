@@ -7,7 +7,7 @@ import { DIRECTORY, openOn, storeOn } from './disk-harness';
 const FULL = { status: 'rejected', reason: { code: 'full', fatal: false } };
 const FAILED = { status: 'rejected', reason: { code: 'failed', fatal: true } };
 
-describe('a disk without room', () => {
+describe('a disk without free space', () => {
   test('refuses every pending append, and takes the next one where the durable log ends', async () => {
     const fileSystem = CrashingFileSystem.empty();
     const store = await storeOn(fileSystem);
@@ -94,7 +94,7 @@ describe('a disk without room', () => {
     expect(store.durableIndex).toBe(2);
   });
 
-  test('keeps the old promise', async () => {
+  test('keeps the old hard state', async () => {
     const fileSystem = CrashingFileSystem.empty();
     const store = await storeOn(fileSystem);
     const kept = { ...NO_HARD_STATE, epoch: 1, reign: 'r' };
@@ -108,7 +108,7 @@ describe('a disk without room', () => {
     expect((await storeOn(fileSystem.copy())).hardState.epoch).toBe(3);
   });
 
-  test('keeps the ids in memory until there is room for a run', async () => {
+  test('keeps the ids in memory until there is free space for a run', async () => {
     const fileSystem = CrashingFileSystem.empty();
     const store = await storeOn(fileSystem);
     const source = new RecordSource();
@@ -137,7 +137,7 @@ describe('a sync that fails', () => {
     expect(await store.read(1, NO_LIMITS)).toHaveLength(1);
   });
 
-  test.each(['sync', 'rename', 'syncDirectory'] as const)('of a promise is fatal too (%s)', async (operation) => {
+  test.each(['sync', 'rename', 'syncDirectory'] as const)('of the hard state is fatal too (%s)', async (operation) => {
     const fileSystem = CrashingFileSystem.empty();
     const store = await storeOn(fileSystem);
     fileSystem.failing = operation;
@@ -147,7 +147,7 @@ describe('a sync that fails', () => {
   });
 });
 
-test('a torn tail is cut and reported, an acked record never', async () => {
+test('a torn tail is truncated and reported, an acked record never', async () => {
   const fileSystem = CrashingFileSystem.empty();
   const store = await storeOn(fileSystem);
   const source = new RecordSource();
@@ -165,7 +165,7 @@ test('a torn tail is cut and reported, an acked record never', async () => {
   expect(torn.sizeOf(path)).toBe(whole?.length);
 });
 
-test('what a file was extended by is no torn tail, and is cut off', async () => {
+test('what a file was extended by is no torn tail, and is truncated', async () => {
   const fileSystem = CrashingFileSystem.empty();
   const sizes = { segmentBytes: 20_000, aheadBytes: 4_000 };
   const store = await storeOn(fileSystem, sizes);
@@ -239,7 +239,7 @@ describe('a process without a free file descriptor', () => {
     expect(store.durableIndex).toBe(2);
   });
 
-  test.each([0, 1])('keeps the old promise, and saves the new one later (%d left)', async (left) => {
+  test.each([0, 1])('keeps the old hard state, and saves the new one later (%d left)', async (left) => {
     const fileSystem = CrashingFileSystem.empty();
     const store = await storeOn(fileSystem);
     fileSystem.descriptors = left;
@@ -263,7 +263,7 @@ describe('a process without a free file descriptor', () => {
     expect(await readAll(store)).toHaveLength(20);
   });
 
-  test('cuts the log, and its ids before, as soon as it has one', async () => {
+  test('truncates the log, and its ids before, as soon as it has one', async () => {
     const fileSystem = CrashingFileSystem.empty();
     const store = await storeOn(fileSystem);
     const source = new RecordSource();

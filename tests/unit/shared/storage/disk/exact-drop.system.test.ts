@@ -1,4 +1,7 @@
-/** An exact drop: the dropped records leave every file, with little room, and a crash costs no other record. */
+/**
+ * An exact drop: the dropped records leave every file, with little free space, and a crash costs no other
+ * record.
+ */
 import { NO_HARD_STATE } from '#protocol/hard-state';
 import { TrimmedError } from '#storage/log-store';
 import { NO_LIMITS, RecordSource } from '#tests/contract/log-records';
@@ -90,7 +93,7 @@ test('a segment far larger than the free space is split piece by piece, also aft
   expect(plain(await readAll(again.store, 6))).toEqual(plain(records.slice(5)));
 });
 
-test('without any room it fails as full, and works later', async () => {
+test('without any free space it fails as full, and works later', async () => {
   const { fileSystem, store, records } = await written({ segmentBytes: 2 ** 20 });
   // A merge would free its inputs.
   await store.settled();

@@ -133,7 +133,7 @@ describe('a large run after a start', () => {
   );
 });
 
-test('a merge waits for room above the reserve, and leaves nothing when the room ends under it', async () => {
+test('a merge waits for free space above the reserve, and leaves nothing when the space runs out under it', async () => {
   let spares: DiskSpace['spares'] = () => false;
   const { fileSystem, source, store } = await withStreams(9, {
     space: { ...UNLIMITED, spares: (bytes) => spares(bytes) },
@@ -181,7 +181,7 @@ describe('after 20,000 trims', () => {
     ]).toEqual([20_202, 2, 19_999, 20_002, 20_001]);
   });
 
-  test('the next one needs less room than the base takes', async () => {
+  test('the next one needs less space than the base takes', async () => {
     const { fileSystem, store } = await old();
     fileSystem.space = 50_000;
     await store.dropUpTo(store.durableIndex - 10, true);

@@ -95,7 +95,7 @@ describe.each([
   ['renewal-asked', toRenew],
   ['renewal-asked', withoutBeginning],
 ])('a store that is %s (%p)', (why, make) => {
-  test('is replaced by one with its good records, its promise and its identity', async () => {
+  test('is replaced by one with its good records, its hard state and its identity', async () => {
     const { fileSystem, storeId, kept, hardState } = await make();
     const { opened, replaced } = await openOrSalvage(belongingOptions(fileSystem));
     expect(replaced).toMatchObject({ why, keptIndex: kept.length, keptSeq: kept.length - 1 });
@@ -163,7 +163,7 @@ test('a store whose records are of another log than store.json says keeps that i
   expect(again).toMatchObject({ replaced: null, opened: { store: { hardState: { identity: 'ffff/cc' } } } });
 });
 
-test('a salvage that has no room goes on at the next start', async () => {
+test('a salvage that has no space goes on at the next start', async () => {
   const { fileSystem, kept, hardState } = await toRenew();
   const { space } = fileSystem;
   // Also what it frees is taken at once.

@@ -80,7 +80,7 @@ test('no flipped bit of a frame is taken for a good one', () => {
   }
 });
 
-test('a group cut anywhere ends short, behind the last whole frame', () => {
+test('a group truncated anywhere ends short, behind the last whole frame', () => {
   const { group } = groupOf(3);
   for (let length = 1; length < group.bytes.length; length += 1) {
     const end = scanBuffer(group.bytes.subarray(0, length), { offset: 0, index: 0, running: 0 }, () => true);

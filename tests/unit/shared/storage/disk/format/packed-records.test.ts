@@ -6,7 +6,7 @@ import { RecordSource } from '#tests/contract/log-records';
 const START: ScanPosition = { offset: 40, index: 0, running: 0 };
 const LINE_FEED = 0x0a;
 
-/** An epoch, two entries, a list of members, and an entry without text. */
+/** An epoch, two entries, a configuration, and an entry without text. */
 function frames() {
   const source = new RecordSource();
   const first = [source.epochRecord(), ...source.entries(2)];

@@ -95,7 +95,7 @@ test('old runs are replaced by an empty one, and a crash leaves all that is to b
   }
 });
 
-test('it does what a map does through cuts and reopens', async () => {
+test('it does what a map does through truncations and reopens', async () => {
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.record({ do: fc.constant('add' as const), count: fc.integer({ min: 1, max: 9 }) }) },
     { weight: 2, arbitrary: fc.record({ do: fc.constant('cut' as const), count: fc.nat(40) }) },
@@ -148,7 +148,7 @@ test('a key that spans many blocks is bisected', async () => {
   expect(values('desc')).toEqual(Array.from({ length: 400 }, (_, at) => 5_000 - 2 * at));
 });
 
-test('a merge keeps only the newest place of a key below the base', async () => {
+test('a merge keeps only the newest posting of a key below the base', async () => {
   const index = await KeyIndex.open({ ...OPTIONS, fileSystem: CrashingFileSystem.empty(), runIds: 1 });
   index.compactTo = 6;
   for (let at = 1; at <= 8; at += 1) {
@@ -158,7 +158,7 @@ test('a merge keeps only the newest place of a key below the base', async () => 
   expect(index.range('busy', { from: 1, to: 8, limit: 8, order: 'asc' }).map(({ value }) => value)).toEqual([6, 7, 8]);
 });
 
-test('places that arrive during a long merge are flushed before it ends', async () => {
+test('postings that arrive during a long merge are flushed before it ends', async () => {
   const fileSystem = CrashingFileSystem.empty();
   const index = await filled(fileSystem, 63, 1);
   const add = (at: number) => index.add(`id-${at}`, { index: at * 2, value: at });

@@ -98,7 +98,7 @@ describe('the free space of a disk', () => {
 
   const refusal = (code: string) => fullFault('x', Object.assign(new Error(code), { code }));
 
-  test.each(['ENOSPC', 'EDQUOT'])('after %s it takes no entry until there is room to spare', async (code) => {
+  test.each(['ENOSPC', 'EDQUOT'])('after %s it takes no entry until there is space to spare', async (code) => {
     await start(MIB, 0);
     free = MIB / 4;
     space.recordFault(refusal(code));
@@ -150,7 +150,7 @@ test.each([
   await known.close();
 });
 
-test('a store without room refuses entries, and takes promises, control records and cuts', async () => {
+test('a store without free space refuses entries, and takes hard state, control records and truncations', async () => {
   const shortage = { freeBytes: 1, freeBytesMin: 2 };
   let isShort = false;
   const space: DiskSpace = {

@@ -1,4 +1,4 @@
-/** A repair needs next to no room, and destroys nothing that the fault has left. */
+/** A repair needs next to no free space, and destroys nothing that the fault has left. */
 import { UNLIMITED } from '#storage/disk/io/disk-space';
 import { replaceSmallFile } from '#storage/disk/io/small-file';
 import type { SnapshotPiece } from '#storage/log-store';
@@ -35,7 +35,7 @@ test.each([1, 2, 20, ENTRIES])('a nearly full disk is enough to repair entry %d'
   if (seq < ENTRIES) expect(await readableSeqs(fileSystem, '/log/damaged-1000')).toEqual(seqsFrom(seq + 1));
 });
 
-test('a full disk is repaired with the room of the ballast', async () => {
+test('a full disk is repaired with the space of the ballast', async () => {
   const { fileSystem } = await written(LARGE);
   await abandonEntry(fileSystem, 20);
   fileSystem.space = 0;
@@ -76,7 +76,7 @@ test('a flipped bit in any file but a frame costs no entry, and only hard state 
   }
 });
 
-test.each(KINDS)('a crash (%s) while a header and a trailer are mended keeps the store id', async (kind) => {
+test.each(KINDS)('a crash (%s) while a header and a trailer are repaired keeps the store id', async (kind) => {
   const { fileSystem, storeId } = await written({ trimmed: 10 });
   for (const path of fileSystem.paths().filter((each) => /\.(ids|log)$|base\.json/.test(each)))
     fileSystem.flipBit(path, path.endsWith('.ids') ? fileSystem.sizeOf(path) - 50 : 9, 0);
@@ -126,7 +126,7 @@ test.each(KINDS)('the partial copy with which release 0.3 filled the disk is und
   }
 });
 
-test('a snapshot is unpacked into the room of the log that it replaces', async () => {
+test('a snapshot is unpacked into the space of the log that it replaces', async () => {
   const { fileSystem: ahead, records } = await written({ ...LARGE, trimmed: 30 });
   const fileSystem = CrashingFileSystem.empty();
   const [master, store] = [await repaired(ahead), await storeOn(fileSystem, { runIds: 1_000 })];

@@ -512,7 +512,7 @@ test('a hole that a running node finds stays indexed after a crash', async () =>
   expect(store.losses).toEqual([expect.stringContaining('rlog trim 21')]);
 });
 
-test('behind a hole that the indexes lack, appends are refused once their places fill the memory', async () => {
+test('behind a hole that the indexes lack, appends are refused once their postings fill the memory', async () => {
   const { fileSystem, source, records } = await written();
   flipEntry(fileSystem, 20);
   const store = await repaired(fileSystem, { runIds: 16_384 });
@@ -538,7 +538,7 @@ test('a deleted segment with a damaged record is written again from its open des
   expect(contentOf(fileSystem).equals(intact)).toBe(true);
 });
 
-test('the end of a segment that is cut under a running store stays a hole after appends and a restart', async () => {
+test('the end of a segment that is truncated under a running store stays a hole after appends and a restart', async () => {
   const { fileSystem, records, source, storeId } = await written({ segmentBytes: 2 ** 20 });
   const [before, [path = '']] = [await repaired(fileSystem), segmentsOf(fileSystem)];
   await (await fileSystem.open(path, 'write')).truncate(fileSystem.sizeOf(path) - 700);

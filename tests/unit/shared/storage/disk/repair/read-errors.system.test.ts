@@ -1,4 +1,4 @@
-/** Records that cannot be read for a while are neither overwritten nor cut. */
+/** Records that cannot be read for a while are neither overwritten nor truncated. */
 
 import { basename } from 'node:path';
 import { FRAME_HEADER_BYTES } from '#storage/disk/format/frame';
@@ -43,7 +43,7 @@ test.each([
   ['the first sector', 0, 0],
   ['a middle sector', 2, 2],
   ['all sectors from the second on', 1, 4],
-])('a reread heals %s without a peer, and without room', async (_, first, last) => {
+])('a reread heals %s without a peer, and without free space', async (_, first, last) => {
   const { fileSystem, records, storeId } = await written(SHAPE);
   failSectors(fileSystem, first, last);
   const store = await repaired(fileSystem);

@@ -63,7 +63,7 @@ async function make(segmentBytes?: number, commit = HARD_STATE.commit): Promise<
   return store.storeId;
 }
 
-/** Flips a bit of the first place in the log's files that holds the text. */
+/** Flips a bit of the first occurrence of the text in the log's files. */
 async function flip(text: string): Promise<void> {
   for (const name of (await readdir(dataDir)).filter((each) => each.endsWith('.log'))) {
     const bytes = await readFile(join(dataDir, name));
@@ -106,7 +106,7 @@ test.each([
   await again.store.close();
 });
 
-test('a lost promise makes another voter of the store, and loses no entry', async () => {
+test('a lost hard state makes another voter of the store, and loses no entry', async () => {
   const former = await make();
   await rm(join(dataDir, 'promise.json'));
   const { store, report } = await open();
@@ -134,7 +134,7 @@ test('a store of a later version is left alone', async () => {
   expect((await readdir(dataDir)).filter((name) => name.startsWith('damaged-'))).toEqual([]);
 });
 
-test('older files put in the place of its own are noticed: the store is another one, and keeps log and promise', async () => {
+test('older files put in the place of its own are noticed: the store is another one, and keeps log and hard state', async () => {
   const former = await make();
   const copy = await mkdtemp(join(tmpdir(), 'rlog-copy-'));
   const isOfLog = (name: string) => /\.log$|^synced$/.test(name);

@@ -22,7 +22,7 @@ function verified(truncationEnds: (segment: Segment) => void): Promise<boolean> 
   );
 }
 
-test('a file that a truncation under way has cut already is judged after the truncation', async () => {
+test('a file that a truncation under way has shortened already is judged after the truncation', async () => {
   const cut = (segment: Segment) => segment.endAt({ index: 0, offset: SEGMENT_HEADER_BYTES, running: 0 });
   await expect(verified(cut)).resolves.toBe(true);
 });

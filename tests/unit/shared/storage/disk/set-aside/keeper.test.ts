@@ -48,7 +48,7 @@ async function purge(fileSystem: CrashingFileSystem, seq: number): Promise<void>
 
 describe('a purge', () => {
   test.each([undefined, 0, 33])(
-    'erases up to any seq without room, around damage at byte %p of a header',
+    'erases up to any seq without free space, around damage at byte %p of a header',
     async (byte) => {
       const { fileSystem } = await written();
       await abandonEntry(fileSystem, 8, byte);
@@ -106,7 +106,7 @@ describe('a purge', () => {
   });
 });
 
-test('of the folders that the store holds again, two stay while there is room', async () => {
+test('of the folders that the store holds again, two stay while there is free space', async () => {
   const { fileSystem, records } = await written();
   for (let time = 0; time < 3; time += 1) {
     await abandonEntry(fileSystem, 20);
@@ -154,7 +154,7 @@ test('what a force has abandoned goes with the first purge of a later entry, wha
   expect([foldersIn(fileSystem), store.losses]).toEqual([[], []]);
 });
 
-test('a node that needs room frees exactly what its peer holds', async () => {
+test('a node that needs space frees exactly what its peer holds', async () => {
   const { fileSystem } = await written({ segmentBytes: 1e6, padding: 1_000 });
   await abandonEntry(fileSystem, 2);
   const peer = { log: LOG, epoch: 1, lastSeq: 37 };
@@ -170,7 +170,7 @@ test('a node that needs room frees exactly what its peer holds', async () => {
   expect(fileSystem.space).toBeGreaterThan(40_000);
 });
 
-test('a snapshot is installed only when the folders have left it the room', async () => {
+test('a snapshot is installed only when the folders have left it the space', async () => {
   const shape = { trimmed: 2, voters: ['a', 'b', 'c'], padding: 2_000 };
   const [{ fileSystem }, master] = [await written(shape), await repaired((await written(shape)).fileSystem)];
   for (const name of ['base.json', 'base.spare.json']) await fileSystem.remove(`${DIRECTORY}/${name}`);

@@ -27,7 +27,7 @@ async function trimmed(count = 60) {
   return { fileSystem, store, source, records };
 }
 
-/** A follower that has the first records alone, and has promised something. */
+/** A follower that has the first records alone, and has saved a hard state. */
 async function behind(records: Awaited<ReturnType<typeof trimmed>>['records']) {
   const fileSystem = CrashingFileSystem.empty();
   const store = await storeOn(fileSystem);
@@ -44,7 +44,7 @@ async function transfer(from: DiskLogStore, to: DiskLogStore) {
   return progress.outline;
 }
 
-test('the follower has the log from the base on, the ids before it, its store id and its promise', async () => {
+test('the follower has the log from the base on, the ids before it, its store id and its hard state', async () => {
   const { store: master, records } = await trimmed();
   const { fileSystem, store, hardState } = await behind(records);
   const outline = await transfer(master, store);

@@ -10,7 +10,7 @@ const split = (postings: Buffer) =>
     postings.subarray(at * POSTING_BYTES, (at + 1) * POSTING_BYTES).toString('hex'),
   );
 
-test('places are sorted by their bytes, however alike they begin', () => {
+test('postings are sorted by their bytes, however alike they begin', () => {
   fc.assert(
     fc.property(fc.oneof(fc.array(posting), fc.array(closePosting, { maxLength: 60 })), (postings) => {
       const packed = Buffer.concat(postings);
@@ -19,7 +19,7 @@ test('places are sorted by their bytes, however alike they begin', () => {
   );
 });
 
-test('places with other indexes keep their hashes and values', () => {
+test('postings with other indexes keep their hashes and values', () => {
   const postings = Buffer.alloc(2 * POSTING_BYTES, 1);
   const moved = withIndexes(postings, (index) => index + 5);
   const { index, value } = readFound(postings, 0);

@@ -64,7 +64,7 @@ test('a file system without hard links has locks, too', async () => {
   await lock.release();
 });
 
-test('a lock for which there is no room is not left behind', async () => {
+test('a lock for which there is no space is not left behind', async () => {
   const open = fs.open;
   jest.spyOn(fs, 'open').mockImplementationOnce(async (...args) => {
     const file = await open(...args);

@@ -22,7 +22,7 @@ test('a record larger than the cache stays until newer ones fill the cache', () 
   }
 });
 
-test('it answers the same however much was dropped and cut', () => {
+test('it answers the same however much was dropped and truncated', () => {
   const cache = new TailCache(5_000, 0);
   const source = new RecordSource();
   for (let round = 0; round < 4_000; round += 1) {
@@ -40,7 +40,7 @@ test('it answers the same however much was dropped and cut', () => {
   expect(cache.firstIndex).toBeGreaterThan(source.index - 20);
 });
 
-test('cut below what it holds, it holds nothing and goes on behind the cut', () => {
+test('truncated below what it holds, it holds nothing and goes on behind the truncation', () => {
   const cache = new TailCache(0, 10);
   cache.truncateAfter(4);
   expect(cache.firstIndex).toBe(5);
