@@ -43,7 +43,7 @@ type AmqpErrorCode =
  */
 type BlastRadius = 'delivery' | 'channel' | 'connection';
 
-/** An error of the AMQP edge; `cause` is amqplib's error, if there was one. */
+/** An error of the AMQP adapter; `cause` is amqplib's error, if there was one. */
 export class AmqpError extends Error {
   readonly code: AmqpErrorCode;
   readonly blastRadius: BlastRadius;

@@ -333,7 +333,7 @@ export class AmqpLink<Ready> implements Anchor {
       const ready = await this.role.setUp(session);
       if (session.isOpen) this.becomeUp(ready, session);
     } catch (error) {
-      // The AMQP edge throws only AmqpErrors: any other error is a bug of the role.
+      // The AMQP adapter throws only AmqpErrors: any other error is a bug of the role.
       if (!(error instanceof AmqpError)) this.role.callbackThrew(error);
       session.end(amqpErrorOf(error, { what: 'set-up', on: 'channel' }));
     }

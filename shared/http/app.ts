@@ -1,8 +1,7 @@
 /**
- * Creates the Koa app that every service is built on, with what is the same for every request: a
- * request id on every answer, problem details (RFC 9457) for every error, `Connection: close` while
- * the server stops, and a log line per request at debug level (at info it costs a fifth of the
- * request rate).
+ * Creates the Koa app that every service is built on, with what is the same for every request: a request id
+ * on every response, problem details (RFC 9457) for every error, `Connection: close` while the server stops,
+ * and a log line per request at debug level (at info it costs a fifth of the request rate).
  *
  * Paths and methods are the router's. A request that it leaves unanswered gets 404, or 405 with
  * `Allow` when the path exists.
@@ -33,7 +32,7 @@ import { sendRefusal } from './refusal';
 import { ResponseHeaders } from './response-headers';
 import { textResponseOf, writeText } from './text-response';
 
-/** The settings of a node that its HTTP edge needs. Without `host` any `Host` is served. */
+/** The settings of a node that its HTTP adapter needs. Without `host` any `Host` is served. */
 export interface HttpAdapterSettings extends Partial<Address> {
   readonly bodyBytesMax: number;
   /** Bearer tokens, of which every request except the probes must carry one. Left out: none. */
@@ -63,7 +62,7 @@ interface HttpAppOptions {
   readonly http?: HttpAdapterSettings;
   /** Left out: no request is forwarded. */
   readonly forward?: Forward | undefined;
-  /** Called for each request when its answer is decided, and before it is written. */
+  /** Called for each request when its response is decided, and before it is written. */
   readonly onResponse?: (ctx: Context) => void;
 }
 
@@ -137,12 +136,12 @@ function directHandler(router: Router, method: 'GET' | 'POST'): Middleware | und
   return route && chain.length === 1 && isQueryReader(chain[0] as Middleware) ? (chain[0] as Middleware) : undefined;
 }
 
-/** The id of this request, which its answer carries as X-Request-Id. */
+/** The id of this request, which its response carries as X-Request-Id. */
 export function requestIdOf(ctx: Context): string {
   return ctx.state.requestId as string;
 }
 
-/** Sets the headers that every answer has, for an answer that Koa writes or that is a stream. */
+/** Sets the headers that every response has, for a response that Koa writes or that is a stream. */
 export function setCommonHeaders(ctx: Context): void {
   const common = ctx.state.common as readonly string[];
   for (let at = 0; at < common.length; at += 2) ctx.append(common[at] ?? '', common[at + 1] ?? '');
@@ -200,9 +199,9 @@ function send({ stopping, stalledMs, basePath }: HttpAdapter, ctx: Context): voi
 }
 
 /**
- * Ends the connection of a client that takes nothing of what waits to be sent. Silence while nothing
- * waits is this node's own, which reads the log. The limit is the answer's and not the connection's:
- * the next request on it may wait for long.
+ * Ends the connection of a client that takes nothing of what waits to be sent. Silence while nothing waits is
+ * this node's own, which reads the log. The limit is the response's and not the connection's: the next
+ * request on it may wait for long.
  */
 function cutOffStalled(ctx: Context, stalledMs: number): void {
   const response = ctx.res;
@@ -217,7 +216,7 @@ function cutOffStalled(ctx: Context, stalledMs: number): void {
 
 const READER_STALLED = 'reader-stalled';
 
-/** Logs that the client of this request is about to be cut off for taking nothing of its answer. */
+/** Logs that the client of this request is about to be cut off for taking nothing of its response. */
 export function reportStalledReader(ctx: Context): void {
   ctx.app.emit(READER_STALLED, ctx);
 }
@@ -284,8 +283,8 @@ const INTERNAL: Problem = {
 };
 
 /**
- * Koa reports here errors after the answer has begun. A client that left is logged at debug; any
- * other error has cut the answer short. The body and the socket can both report the same error.
+ * Koa reports here errors after the response has begun. A client that left is logged at debug; any other
+ * error has cut the response short. The body and the socket can both report the same error.
  */
 function logStreamError(logger: Logger, error: unknown, ctx?: Context): void {
   if (ctx !== undefined) {

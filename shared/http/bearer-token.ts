@@ -1,10 +1,10 @@
 /**
- * Checks the bearer token (RFC 6750) of requests. With a token set, every request except the probes and
- * the files of the console must carry one as `Authorization: Bearer …`, and one whose right reaches: some tokens read, some
- * append and read, some do everything. Those of GRANTS_FILE are limited to their streams.
+ * Checks the bearer token (RFC 6750) of requests. With a token set, every request except the probes and the
+ * files of the console must carry one as `Authorization: Bearer …`, and one whose right reaches: some tokens
+ * read, some append and read, some do everything. Those of GRANTS_FILE are limited to their streams.
  *
- * SHA-256 digests are compared in constant time, with every token, so the delay of an answer
- * reveals neither a token nor its length, nor which one was nearly right.
+ * SHA-256 digests are compared in constant time, with every token, so the delay of a response reveals neither
+ * a token nor its length, nor which one was nearly right.
  */
 
 import { timingSafeEqual } from 'node:crypto';

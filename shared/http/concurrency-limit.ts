@@ -1,7 +1,7 @@
 /** Bounds how many requests of a kind a node serves at once. */
 import { PROBLEM_KINDS, type Problem, ProblemError } from './problem';
 
-/** A limited number of places, each for one request. */
+/** A limited number of slots, each for one request. */
 export class ConcurrencyLimit {
   private taken = 0;
 
@@ -11,18 +11,18 @@ export class ConcurrencyLimit {
     private readonly what: string,
   ) {}
 
-  /** One free place admits all `count`. Throws a `ProblemError` (503 `overloaded`) when none is free. */
+  /** One free slot admits all `count`. Throws a `ProblemError` (503 `overloaded`) when none is free. */
   take(count = 1): void {
     if (this.taken >= this.max) throw new ProblemError(overloaded(`${this.max} ${this.what} already`));
     this.taken += count;
   }
 
-  /** Gives places back. */
+  /** Gives slots back. */
   give(count = 1): void {
     this.taken -= count;
   }
 
-  /** Runs `work` in a place of its own, which it has until the promise settles. */
+  /** Runs `work` in a slot of its own, which it has until the promise settles. */
   async within<Result>(work: () => Promise<Result>): Promise<Result> {
     this.take();
     try {
@@ -33,7 +33,7 @@ export class ConcurrencyLimit {
   }
 }
 
-/** The places for those who wait, of the whole node: for a seq, for replication, for the members. */
+/** Creates the node-wide limit on requests that wait for a seq, for replication or for the members. */
 export function waitingLimit(max: number): ConcurrencyLimit {
   return new ConcurrencyLimit(max, 'requests wait here');
 }

@@ -1,6 +1,6 @@
 /**
  * Closes the responses to pipelined requests when their connection is lost. Node closes only the one that is
- * being sent, and the others would keep their places and waits for ever.
+ * being sent, and the others would keep their slots and waits for ever.
  */
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';

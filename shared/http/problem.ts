@@ -1,6 +1,6 @@
 /**
- * Describes error answers as problem details (RFC 9457). A problem is a value; a handler that
- * cannot return one throws it inside a `ProblemError`, and the app answers with it.
+ * Describes error responses as problem details (RFC 9457). A problem is a value; a handler that cannot return
+ * one throws it inside a `ProblemError`, and the app answers with it.
  */
 import type { Context } from 'koa';
 import { StorageError } from '#storage/log-store';
@@ -10,14 +10,14 @@ import { respondWithText } from './text-response';
 
 export { PROBLEM_KINDS, type ProblemKind };
 
-/** One problem: the body and headers of an error answer. */
+/** One problem: the body and headers of an error response. */
 export interface Problem {
   readonly kind: ProblemKind;
   /** A sentence about this occurrence, for a person. */
   readonly detail: string;
   /** Extension members of the body (RFC 9457 §3.2). */
   readonly members?: Readonly<Record<string, unknown>>;
-  /** Additional headers of the answer. */
+  /** Additional headers of the response. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
@@ -36,7 +36,7 @@ export function invalidRequest(errors: readonly RequestFault[]): Problem {
   return { kind: PROBLEM_KINDS.invalidRequest, detail, members: { errors } };
 }
 
-/** The JSON body of an answer with this problem. */
+/** The JSON body of a response with this problem. */
 export function problemBody({ kind, detail, members }: Problem): string {
   return JSON.stringify({ type: `/problems/${kind.name}`, title: kind.title, status: kind.status, detail, ...members });
 }

@@ -1,7 +1,7 @@
 /**
- * The headers that every answer has, whatever it answers: they keep a browser from guessing at
- * content types and from showing an answer in a frame, and they let the pages of chosen origins
- * read it (CORS, https://fetch.spec.whatwg.org/#http-cors-protocol).
+ * The headers that every response has, whatever it answers: they keep a browser from guessing at content
+ * types and from showing a response in a frame, and they let the pages of chosen origins read it (CORS,
+ * https://fetch.spec.whatwg.org/#http-cors-protocol).
  *
  * They are made once for each origin, because an append has no time for them. There is no
  * Strict-Transport-Security: a browser would apply it to every port of the host.
@@ -21,7 +21,7 @@ const EXPOSED =
 const ALLOWED =
   'Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Rlog-Holds, Rlog-Import, Rlog-Order, X-Request-Id, traceparent, tracestate';
 const METHODS = 'GET, HEAD, POST, PUT, DELETE';
-/** Browsers keep the answer to a preflight for two hours at most. */
+/** Browsers keep the response to a preflight for two hours at most. */
 const PREFLIGHT_VALID_S = '7200';
 
 /** CORS_ORIGINS may name any origin by this. */
@@ -49,7 +49,7 @@ export class ResponseHeaders {
     this.others = this.ofPages.get(ANY_ORIGIN) ?? [...SECURITY, ...varies];
   }
 
-  /** The headers for the answer to a request. */
+  /** The headers for the response to a request. */
   for({ req }: Context): Headers {
     const { origin } = req.headers;
     return origin === undefined ? this.others : (this.ofPages.get(origin) ?? this.others);

@@ -7,10 +7,10 @@
  * The number of connections is bounded, so that clients leave the store the file descriptors that
  * it needs; a connection above the bound is closed at once.
  *
- * Stopping, in order: no new connections, and answers carry `Connection: close`; idle connections
- * are closed; the caller answers the waiting clients; each connection is closed after its last
- * answer; the rest is cut off after the time limit. Connections are counted here because Node's
- * `closeIdleConnections` leaves connections open that never sent a request.
+ * Stopping, in order: no new connections, and responses carry `Connection: close`; idle connections are
+ * closed; the caller answers the waiting clients; each connection is closed after its last response; the rest
+ * is cut off after the time limit. Connections are counted here because Node's `closeIdleConnections` leaves
+ * connections open that never sent a request.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -213,8 +213,8 @@ export class HttpServer {
   }
 
   /**
-   * Answers bytes that are not HTTP, unless an answer is in progress on that connection: the two
-   * would be mixed.
+   * Answers bytes that are not HTTP, unless a response is in progress on that connection: the two would be
+   * mixed.
    */
   private refuseGarbage(error: NodeJS.ErrnoException, socket: Duplex): void {
     const isBusy = (this.pending.get(socket) ?? 0) > 0;

@@ -1,6 +1,6 @@
 /**
- * Sends an answer whose body is a text. A handler leaves it with `respondWithText`; the app writes it
- * once the handler is done.
+ * Sends a response whose body is a text. A handler leaves it with `respondWithText`; the app writes it once
+ * the handler is done.
  *
  * Headers that are set one by one, and Koa's handling of bodies, cost some 15 % of the CPU time of a
  * small request. Here Node gets all headers in one list, and the body with them.
@@ -11,7 +11,7 @@ import type { Context } from 'koa';
 /** JSON needs no charset, but Windows PowerShell decodes a response without one as Latin-1. */
 export const JSON_CONTENT_TYPE = 'application/json; charset=utf-8';
 
-/** An answer with a text as its body; the length is added. */
+/** A response with a text as its body; the length is added. */
 export interface TextResponse<Text = string> {
   readonly status: number;
   /** Names and values in turn. */
@@ -20,19 +20,19 @@ export interface TextResponse<Text = string> {
   readonly text: Text;
 }
 
-/** Leaves the answer to a request; a second one replaces the first. */
+/** Leaves the response to a request; a second one replaces the first. */
 export function respondWithText(ctx: Context, response: TextResponse<string | Buffer>): void {
   ctx.state.response = response;
 }
 
-/** The answer that was left; undefined for none. */
+/** The response that was left; undefined for none. */
 export function textResponseOf(ctx: Context): TextResponse<string | Buffer> | undefined {
   return ctx.state.response as TextResponse<string | Buffer> | undefined;
 }
 
 /**
- * Writes the answer; Node drops it when the client has left.
- * @param common headers that every answer has, names and values in turn
+ * Writes the response; Node drops it when the client has left.
+ * @param common headers that every response has, names and values in turn
  */
 export function writeText(
   ctx: Context,

@@ -8,9 +8,7 @@ import { onClose } from './on-close';
 /** Longest delay of a Node timer, 24 days; a longer one would expire at once. */
 export const WAIT_MS_MAX = 2 ** 31 - 1;
 
-/**
- * A signal that aborts when the client leaves before it has its answer, or when `stopping` aborts.
- */
+/** A signal that aborts when the client leaves before it has its response, or when `stopping` aborts. */
 export function waitSignal(response: ServerResponse, stopping?: AbortSignal): AbortSignal {
   const controller = new AbortController();
   const abort = () => controller.abort();
@@ -39,7 +37,7 @@ export interface WaitingClient {
   readonly turn?: {
     /** An earlier append may have been lost, so this one must not be submitted. */
     isLost(): boolean;
-    /** Called when the append has its place in the log and waits for its answer. */
+    /** Called when the append has its position in the log and waits for its response. */
     pass(): void;
   };
   /** Replaces the listener, which is called once, when the client leaves; null for none. */

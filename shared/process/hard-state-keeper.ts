@@ -1,7 +1,7 @@
 /**
- * Saves a node's newest promise (Raft's persistent state) and retries until it is durable. Without
- * it the node can neither vote nor follow, so it never gives up. A newer promise replaces one that
- * is being retried.
+ * Saves a node's newest hard state (Raft's persistent state) and retries until it is durable. Without it the
+ * node can neither vote nor follow, so it never gives up. A newer hard state replaces one that is being
+ * retried.
  */
 
 import type { Logger } from 'pino';
@@ -21,14 +21,14 @@ export class HardStateKeeper {
     private readonly options: {
       readonly store: LogStore;
       readonly logger: Logger;
-      /** Called with each promise that has become durable; a replaced one may be skipped. */
+      /** Called with each hard state that has become durable; a replaced one may be skipped. */
       readonly saved: (hardState: HardState) => void;
-      /** Called when the store has failed for good; no promise is saved after that. */
+      /** Called when the store has failed for good; no hard state is saved after that. */
       readonly fail: (error: unknown) => void;
     },
   ) {}
 
-  /** Starts to save the promise; returns at once. */
+  /** Starts to save the hard state; returns at once. */
   save(hardState: HardState): void {
     this.newest = hardState;
     if (this.isSaving) return;
@@ -42,7 +42,7 @@ export class HardStateKeeper {
       try {
         await this.options.store.saveHardState(hardState);
       } catch (err) {
-        // This node is stopping, and no peer was told of a promise that is not durable.
+        // This node is stopping, and no peer was told of a hard state that is not durable.
         if (err instanceof StorageError && err.code === 'closed') return;
         if (!(err instanceof StorageError) || err.fatal) throw err;
         if (attempt === 1) logEvent(this.options.logger, 'error', 'promise.failed', { err });
@@ -53,7 +53,7 @@ export class HardStateKeeper {
       if (this.newest === hardState) this.newest = null;
       this.options.saved(hardState);
     }
-    // Cleared in the same turn in which the queue is found empty, so that a promise made a moment
+    // Cleared in the same turn in which the queue is found empty, so that a hard state passed in a moment
     // later starts a new loop.
     this.isSaving = false;
   }

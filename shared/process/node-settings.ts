@@ -72,7 +72,7 @@ export interface ClientLimits {
   readonly readBytesMax: number;
   /** Longest wait for a seq, or for the replication of an entry that is in the log. */
   readonly waitMsMax: number;
-  /** A client that takes nothing of its answer, or sends nothing of its body, for so long is cut off. */
+  /** A client that takes nothing of its response, or sends nothing of its body, for so long is cut off. */
   readonly stalledMs: number;
   /**
    * How long a bare seq above the head of the log is believed. What a secondary knows of the

@@ -19,7 +19,7 @@ export function busyGraceMs(timeoutMs: number): number {
   return Math.max(0, DEFAULT_MS_MIN - timeoutMs);
 }
 
-/** Interval of the messages that a failover waits for: pre-votes and claims. */
+/** Interval of the messages that a failover waits for: pre-votes and vote requests. */
 export function repeatMs(timers: Timers): number {
   return electionTimeoutMs(timers) / 8;
 }

@@ -1,7 +1,7 @@
 /**
- * Defines the entry, which is what clients see of the log, and the ids that make an append
- * idempotent. This is the one place that lists an entry's fields: the edges, the core and the stores
- * pass entries by reference, and use the functions below.
+ * Defines the entry, which is what clients see of the log, and the ids that make an append idempotent. This
+ * is the one place that lists an entry's fields: the adapters, the core and the stores pass entries by
+ * reference, and use the functions below.
  *
  * An append without an id gets a generated one, `<reign>-<seq>`, which needs no index because it
  * says where to look. The reign is random, so no client can have used the id before. A client's id
@@ -31,7 +31,7 @@ export interface NewEntry extends EntryContent {
   readonly expectedVersion?: number | undefined;
 }
 
-/** The place of an entry in a unit, which is an atomic append of two or more entries. Counts from 1. */
+/** The position of an entry in a unit, which is an atomic append of two or more entries. Counts from 1. */
 export type Part = readonly [number: number, count: number];
 
 /** What the master gives an entry. */

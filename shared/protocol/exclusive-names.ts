@@ -1,7 +1,7 @@
 /**
- * Decides how a well-known queue name serves as a lock: the connection that has the exclusive queue is
- * the only holder. Each procedure yields its requests to the broker and is given the answers, so that
- * the AMQP edge and the simulation run the same steps.
+ * Decides how a well-known queue name serves as a lock: the connection that has the exclusive queue is the
+ * only holder. Each procedure yields its requests to the broker and is given the answers, so that the AMQP
+ * adapter and the simulation run the same steps.
  *
  * In a cluster such a queue lives on the broker of its connection. RabbitMQ with Khepri (4.2 and
  * later, rabbitmq-server #14573) keeps the queue of a broker that is down until that broker is

@@ -1,13 +1,13 @@
 /**
- * Defines the promise, which a node keeps durably beside its log: Raft's currentTerm and votedFor
- * (§5.2), the log that the epoch belongs to, and the commit index.
+ * Defines the hard state, which a node keeps durably beside its log: Raft's currentTerm and votedFor (§5.2),
+ * the log that the epoch belongs to, and the commit index.
  */
 import type { TrimmedRange } from './bookkeeping';
 import type { Identity } from './identity';
 
 /** The persistent state of a node's vote. */
 export interface HardState {
-  /** Highest epoch that the node has promised (Raft: currentTerm); 0 for none yet. */
+  /** Highest epoch that the node has adopted (Raft: currentTerm); 0 for none yet. */
   readonly epoch: number;
   readonly reign: string;
   /** `node/store` of the candidate that has this node's vote in the epoch; null for none. */
@@ -31,5 +31,5 @@ export interface HardState {
   readonly trimmed?: TrimmedRange & { readonly log: Identity };
 }
 
-/** The promise of a new store. */
+/** The hard state of a new store. */
 export const NO_HARD_STATE: HardState = { epoch: 0, reign: '', votedFor: null, log: null, identity: null, commit: 0 };

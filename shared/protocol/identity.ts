@@ -1,15 +1,15 @@
 /**
- * Compares the identities of logs (Kafka: cluster id). The *identity* of a log is its log id, which
- * is the random reign of record 1, followed by the reigns of its forced lists in order: an
- * operator's force (Kafka: unclean leader election) begins a *branch* of the log. It is written as
- * a path, `60c249b35917a53d/0b1f…`, in messages and in files. A node that holds no log and has
- * followed none is *blank*: its identity is `null`.
+ * Compares the identities of logs (Kafka: cluster id). The *identity* of a log is its log id, which is the
+ * random reign of record 1, followed by the reigns of its forced configurations in order: an operator's force
+ * (Kafka: unclean leader election) begins a *branch* of the log. It is written as a path,
+ * `60c249b35917a53d/0b1f…`, in messages and in files. A node that holds no log and has followed none is
+ * *blank*: its identity is `null`.
  *
  *     a = b                 the same log
  *     a is a prefix of b    a knows less of the log than b: a can follow b, b cannot follow a
  *     neither               two logs, *foreign* to each other: nothing of one may reach the other
  *
- * Indexes, epochs and promises have a meaning within one log only.
+ * Indexes, epochs and hard states have a meaning within one log only.
  */
 
 /** A path of reigns, never empty. */

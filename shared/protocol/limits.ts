@@ -31,8 +31,8 @@ export const UNCONFIRMED_BYTES_MAX = 16 * 1024 * 1024;
 export const UNCONFIRMED_BATCHES_MAX = 4;
 
 /**
- * Largest epoch jump that is accepted from a peer. No log has four billion elections; a corrupt
- * epoch near MAX_SAFE_INTEGER would leave no higher epoch to claim.
+ * Largest epoch jump that is accepted from a peer. No log has four billion elections; a corrupt epoch near
+ * MAX_SAFE_INTEGER would leave no higher epoch to campaign in.
  */
 export const EPOCH_JUMP_MAX = 2 ** 32;
 

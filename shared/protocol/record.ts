@@ -1,8 +1,8 @@
 /**
- * Encodes and decodes records, the elements of the stored log (Raft: log entries), which are
- * numbered by index. A record is an entry or a control record: *epoch*, the first record of a
- * master's reign (Raft: no-op), *members*, a new list (Raft: configuration entry), *trim*, which gives
- * up the beginning of the log, or *format*. Control records take no seq and are not shown to readers.
+ * Encodes and decodes records, the elements of the stored log (Raft: log entries), which are numbered by
+ * index. A record is an entry or a control record: *epoch*, the first record of a master's epoch (Raft:
+ * no-op), *members*, a new configuration (Raft: configuration entry), *trim*, which gives up the beginning of
+ * the log, or *format*. Control records take no seq and are not shown to readers.
  *
  * A record is encoded once, as one line of JSON that begins with its seq and epoch. The store keeps
  * these bytes, a batch carries them and a reader gets them, so no step has to parse a message in
@@ -25,14 +25,14 @@ export interface Voter {
   readonly store: string;
 }
 
-/** Opens a reign. */
+/** Opens an epoch. */
 export interface EpochControl {
   readonly control: 'epoch';
   readonly reign: string;
   readonly node: string;
   readonly store: string;
   /**
-   * An operator forced this reign: it begins a branch. The mark is here as well as in the list that
+   * An operator forced this epoch: it begins a branch. The mark is here as well as in the configuration that
    * follows, because a write may be torn between the two.
    */
   readonly forced?: true;
@@ -60,14 +60,14 @@ export interface EpochControl {
 export interface MembersControl {
   readonly control: 'members';
   readonly voters: readonly Voter[];
-  /** The nodes beside the master that wrote the list; n is their number + 1 (nodes.ts). */
+  /** The nodes beside the master that wrote the configuration; n is their number + 1 (nodes.ts). */
   readonly members: readonly string[];
   /**
-   * All nodes of a log that any of them may lead, that master included. The list then says the same
-   * under every master, so a change of master writes no list. Omitted where one node leads.
+   * All nodes of a log that any of them may lead, that master included. The configuration then says the same
+   * under every master, so a change of master writes no configuration. Omitted where one node leads.
    */
   readonly nodes?: readonly string[];
-  /** An operator began this list because a majority of the former one was lost for good. */
+  /** An operator forced this configuration because a majority of the former one was lost for good. */
   readonly forced?: true;
   /**
    * Nodes that an operator has removed, the newest last: neither the settings nor a join adds them
@@ -76,7 +76,7 @@ export interface MembersControl {
   readonly removed?: readonly string[];
 }
 
-/** Removed nodes in a list; the oldest beyond it are forgotten. */
+/** The most removed nodes that a configuration names; the oldest beyond this limit are forgotten. */
 export const REMOVED_MAX = 1_024;
 
 /**

@@ -48,9 +48,9 @@
  * another reset. The reader is correct in both cases: it holds what a node's log says, or was told
  * to drop it.
  *
- * A log that was trimmed has no entry below its first one. A reader that lacks some of those is reset
- * to the first one: `trimmed`. One that was cut or comes from another log hears that first, with the
- * seq from which on it has to drop what it has, and then `trimmed`.
+ * A log that was trimmed has no entry below its first one. A reader that lacks some of those is reset to the
+ * first one: `trimmed`. A reader whose entries were truncated, or that comes from another log, hears that
+ * first, with the seq from which on it has to drop what it has, and then `trimmed`.
  *
  * Without S6 (QUORUM_APPEND=false, two masters at once) commit proves less: the second kind of N
  * can then be too high.

@@ -31,7 +31,7 @@ interface Indexed {
   readonly index: number;
 }
 
-/** A stream index in memory. Its size follows the retained entries, plus one place for each stream. */
+/** A stream index in memory. Its size follows the retained entries, plus one posting for each stream. */
 export class StreamIndex implements StreamLookups {
   /** Each list is ascending by index, and never empty. */
   private readonly versions = new Map<string, StreamPosting[]>();

@@ -15,9 +15,9 @@ export interface Topology {
   readonly entriesExchange: string;
   /** Durable queue with the backlog of one member. */
   entriesQueue(node: string): string;
-  /** Exclusive queue of the reigning master: the lock. */
+  /** Exclusive queue of the leader: the lock. */
   readonly repliesQueue: string;
-  /** Durable fanout exchange for claims and announcements. */
+  /** Durable fanout exchange for vote requests and announcements. */
   readonly controlExchange: string;
   /**
    * Exclusive queue of one live secondary; it keeps a second process from running under its node

@@ -10,22 +10,22 @@ export function sameVoter(a: Voter, b: Voter): boolean {
   return a.node === b.node && a.store === b.store;
 }
 
-/** Whether the list contains this node with this store. */
+/** Whether the configuration contains this node with this store. */
 export function includesVoter(voters: readonly Voter[], voter: Voter): boolean {
   return voters.some((each) => sameVoter(each, voter));
 }
 
 /**
- * Whether the voters for which `holds` returns true are a majority of the list. Never for an empty
- * list.
+ * Whether the voters for which `holds` returns true are a majority of the configuration. Never for an empty
+ * configuration.
  */
 export function isMajority(voters: readonly Voter[], holds: (voter: Voter) => boolean): boolean {
   return voters.length > 0 && voters.filter(holds).length >= majority(voters.length);
 }
 
 /**
- * The highest index that a majority of the list holds, where `indexOf` gives what a voter holds; 0
- * for an empty list.
+ * The highest index that a majority of the configuration holds, where `indexOf` gives what a voter holds; 0
+ * for an empty configuration.
  */
 export function majorityIndex(voters: readonly Voter[], indexOf: (voter: Voter) => number): number {
   if (voters.length === 0) return 0;

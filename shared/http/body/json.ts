@@ -32,8 +32,8 @@ export function createJsonBodyReader(bounds: Omit<BodyBounds, 'budget'>): JsonBo
 export function readJsonBytes(request: IncomingMessage, bounds: BodyBounds): Promise<RawBody> {
   const unsupported = contentTypeProblem(request);
   if (unsupported === null) return readRawBody(request, bounds);
-  // The rest of the body is read and dropped: if the connection were closed, the client might
-  // not see the answer.
+  // The rest of the body is read and dropped: if the connection were closed, the client might not see the
+  // response.
   request.resume();
   return Promise.resolve({ problem: unsupported });
 }

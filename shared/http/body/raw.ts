@@ -2,8 +2,8 @@
  * Reads the body of a request as bytes, within the size limit and decompressed, for bodies that
  * have a parser of their own. JSON bodies are read by json.ts.
  *
- * The rest of a refused body is read and dropped, and not decompressed: if the connection were
- * closed, a client that is still sending might not see the answer.
+ * The rest of a refused body is read and dropped, and not decompressed: if the connection were closed, a
+ * client that is still sending might not see the response.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';

@@ -1,16 +1,16 @@
 /**
- * What is left of a body when its request is answered before it has arrived, mostly because it is
- * refused. A client that asked for the connection to be closed after the answer, as many do by
- * default, may still be sending when it is: its next write fails, and it never reads why. So such
- * an answer waits for the rest of the body, for a bounded time.
+ * What is left of a body when its request is answered before it has arrived, mostly because it is refused. A
+ * client that asked for the connection to be closed after the response, as many do by default, may still be
+ * sending when it is: its next write fails, and it never reads why. So such a response waits for the rest of
+ * the body, for a bounded time.
  */
 import type { IncomingMessage } from 'node:http';
 
 const REST_MS = 2_000;
 
 /**
- * Drops what is still to arrive of the body of a request whose connection closes after the answer.
- * Resolves when it has arrived, or after `withinMs`; null when the answer need not wait.
+ * Drops what is still to arrive of the body of a request whose connection closes after the response. Resolves
+ * when it has arrived, or after `withinMs`; null when the response need not wait.
  */
 export function restOfBody(request: IncomingMessage, withinMs = REST_MS): Promise<void> | null {
   if (request.complete || request.destroyed || !hasBody(request) || !closesAfterResponse(request)) return null;

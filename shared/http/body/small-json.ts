@@ -46,7 +46,7 @@ export function createSmallBodyReader(bounds: Partial<Omit<BodyBounds, 'budget'>
     if (!isShortAndPlain(ctx.req)) return readBounded(ctx);
     const problem = contentTypeProblem(ctx.req);
     const body = problem === null ? await unlessStalled(parse(ctx), ctx.req, stalledMs) : { problem };
-    // Discard the rest of a refused body, so that its sender gets to read the answer.
+    // Discard the rest of a refused body, so that its sender gets to read the response.
     ctx.req.resume();
     return body;
   };

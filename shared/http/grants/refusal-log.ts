@@ -33,7 +33,7 @@ export class RefusalLog {
     if (performance.now() - tally.loggedAt < INTERVAL_MS) return;
     tally.loggedAt = performance.now();
     const request = { method: ctx.method, path: ctx.path, requestId: ctx.state.requestId as string };
-    // The team that has used up the places is seldom the one that is refused.
+    // The team that has used up the slots is seldom the one that is refused.
     const load = isOverload && { openRequests: this.guard.openRequests };
     logEvent(this.logger, 'warn', 'http.request-refused', {
       grant,

@@ -2,8 +2,8 @@
  * Defines how a route is described for `GET /openapi.json`. The schemas of a request are those that
  * validate it.
  *
- * The common part is left out of a description: the answers that every route can give (400 for an
- * unknown parameter, 401, 403, 421, 500) and the headers that every answer has.
+ * The common part is left out of a description: the responses that every route can give (400 for an unknown
+ * parameter, 401, 403, 421, 500) and the headers that every response has.
  */
 import type { z } from 'zod';
 import type { ProblemKind } from '../problem-kinds';
@@ -11,10 +11,10 @@ import type { ProblemKind } from '../problem-kinds';
 /** Schemas by media type. The schema for `application/x-ndjson` is that of one line. */
 export type Contents = Readonly<Record<string, z.ZodType>>;
 
-/** An answer that is no problem. */
+/** A response that is not a problem. */
 export interface DescribedResponse {
   readonly description: string;
-  /** Left out: the answer has no body. */
+  /** Left out: the response has no body. */
   readonly content?: Contents;
   /** What each header says, by its name. */
   readonly headers?: Readonly<Record<string, string>>;
@@ -40,7 +40,7 @@ export interface Operation {
 /** Descriptions by method and path, as the router has them: `GET /messages/:seq`. */
 export type Operations = Readonly<Record<string, Operation>>;
 
-/** A description whose answer is one JSON value. */
+/** Describes a response whose body is one JSON value. */
 export function jsonResponse(description: string, schema: z.ZodType): DescribedResponse {
   return { description, content: { 'application/json': schema } };
 }

@@ -1,4 +1,4 @@
-/** The schemas that answers of several routes have in common. They describe; nothing is parsed by them. */
+/** The schemas that responses of several routes have in common. They describe; nothing is parsed by them. */
 import { z } from 'zod';
 import type { Entry, EveryField } from '#protocol/entry';
 

@@ -10,9 +10,9 @@ import { sendApiDocs } from './api-docs';
 import { sendJson } from './html';
 
 /**
- * Adds both routes. `operations` describes the routes of the role, also those that are off. It is
- * called when the document is first asked for, and loads its schemas only then: making them takes a
- * fifth of the time in which the HTTP edge is loaded.
+ * Adds both routes. `operations` describes the routes of the role, also those that are off. It is called when
+ * the document is first asked for, and loads its schemas only then: making them takes a fifth of the time in
+ * which the HTTP adapter is loaded.
  */
 export function addDocumentRoutes(
   router: Router,

@@ -175,7 +175,7 @@ function pageHeaders(ctx: Context, page: Page, view: View, reader: LogReader): s
   return [...headers, 'Link', nextLink(ctx, page.next, anchor)];
 }
 
-/** The highest seq on which an answer depends; null for none. */
+/** The highest seq on which a response depends; null for none. */
 function newestSeen({ count, to, next }: Page, { query, filter, position, window, streamHead }: View): number | null {
   if (filter !== null && query.order === 'desc') return Math.min(query.from ?? window.end, window.end);
   if (filter !== null) return next === null ? window.end : next - 1;

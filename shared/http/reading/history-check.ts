@@ -1,6 +1,6 @@
 /**
- * Keeps an answer within one history of the log. The log can be truncated and refilled during any
- * `await`, so a handler pins the history first and checks the pin before it sends what it has read.
+ * Keeps a response within one history of the log. The log can be truncated and refilled during any `await`,
+ * so a handler pins the history first and checks the pin before it sends what it has read.
  */
 import { type Position, presenceOf } from '#protocol/position';
 import { entryOf } from '#protocol/record';

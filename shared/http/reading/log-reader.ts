@@ -1,6 +1,6 @@
 /**
- * Defines the port through which the HTTP edge of a node reads its log: visible entries, in order,
- * as the bytes that are sent. The node's state machine decides which entries are visible.
+ * Defines the port through which the HTTP adapter of a node reads its log: visible entries, in order, as the
+ * bytes that are sent. The node's state machine decides which entries are visible.
  */
 
 import type { Identity } from '#protocol/identity';
@@ -25,8 +25,8 @@ export interface ReaderPosition {
   /** The log's identity; null for a blank node. */
   readonly log: Identity | null;
   /**
-   * Head of the master's log: the master's own head while it reigns; on a secondary the head as
-   * last announced, never below `head`; null while it is not known.
+   * Head of the master's log: the master's own head while it leads; on a secondary the head as last
+   * announced, never below `head`; null while it is not known.
    */
   readonly logHead: number | null;
 }

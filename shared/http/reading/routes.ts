@@ -1,8 +1,8 @@
 /**
  * Serves the log over HTTP, in the same way on every node: `GET /messages`, `GET /messages/:seq`,
  * `GET /streams/:name` and the lists. A reader gets the log as it was when its request was taken, and the
- * headers (Rlog-Head, Rlog-Commit …) say which state that was. As server-sent events (tail.ts) the
- * answer continues from there.
+ * headers (Rlog-Head, Rlog-Commit …) say which state that was. As server-sent events (tail.ts) the response
+ * continues from there.
  */
 
 import { createHash } from 'node:crypto';
@@ -50,7 +50,7 @@ interface ReadingOptions extends Partial<ClientLimits>, Pick<ListParts, 'isActiv
   readonly reader: LogReader;
   /** Aborts when the server stops: waiting clients get a problem. */
   readonly stopping: AbortSignal;
-  /** For those who wait until a seq is visible. Left out: places of their own. */
+  /** Limits the requests that wait until a seq is visible. If omitted, they get a limit of their own. */
   readonly waits?: ConcurrencyLimit;
   /** Left out: this node serves no linearizable reads. */
   readonly linearize?: Linearize;
@@ -303,7 +303,7 @@ async function sendEntry(ctx: Context, reading: Reading, seq: number): Promise<v
   else ctx.body = Buffer.from(entry.buffer, entry.byteOffset, entry.byteLength);
 }
 
-/** The same on every node. An entry can change until it is committed: a later master may cut it. */
+/** The same on every node. An entry can change until it is committed: a later master may truncate it. */
 function etagOf(entry: Uint8Array): string {
   return `"${createHash('sha256').update(entry).digest('base64url')}"`;
 }

@@ -21,7 +21,7 @@ import { trimmed } from './page';
 import { EVERYTHING, STREAM_PAGES_QUERY, type StreamStart } from './query';
 import { staleNode } from './staleness';
 
-/** Entries of one answer, shared equally by its streams: some 20 ms of work. */
+/** Entries of one response, shared equally by its streams: some 20 ms of work. */
 const ENTRIES_MAX = 8_192;
 /**
  * Its bytes likewise, in the chunks of an ordinary read: 2 MiB, unless the node is short of memory. Each of 32
@@ -55,7 +55,7 @@ interface Reading {
   readonly reader: LogReader;
   /** The limits of each page. */
   readonly share: { readonly entries: number; readonly bytes: number };
-  /** The answer is made, so a page that is not ready has been abandoned. */
+  /** The response is made, so a page that is not ready has been abandoned. */
   readonly isOver: boolean;
 }
 
@@ -91,7 +91,7 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
   respondWithText(ctx, { status: 200, headers, text: pages.text });
 }
 
-/** The body of the answer, and the bytes that were read for it. */
+/** The body of the response, and the bytes that were read for it. */
 async function readPages(
   starts: readonly StreamStart[],
   position: ReaderPosition,

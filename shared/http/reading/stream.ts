@@ -15,7 +15,7 @@ import { type Chunk, type EntryScan, lookupsOf, readChunk } from './scan';
 
 const NOTHING = Buffer.alloc(0);
 
-/** A format of an answer with several entries. */
+/** A format of a response with several entries. */
 export interface EntryFormat {
   readonly mediaType: string;
   readonly contentType: string;
@@ -24,7 +24,7 @@ export interface EntryFormat {
   readonly separator: number;
   /** The byte behind the last entry. */
   readonly close: number;
-  /** The whole answer when there is no entry. */
+  /** The whole response when there is no entry. */
   readonly empty: Buffer;
 }
 
@@ -49,10 +49,10 @@ export const JSON_LINES: EntryFormat = {
 };
 
 /**
- * Exactly `scan.limit` entries: a buffer when they fit into one chunk, otherwise a stream. The stream
- * fails, which cuts the answer short, when entries of the range are truncated meanwhile: an array
- * that ended early would look complete, and one that continued would mix two histories. The caller
- * checks the first chunk, for which it can still start again. Rejects with a `StorageError`.
+ * Exactly `scan.limit` entries: a buffer when they fit into one chunk, otherwise a stream. The stream fails,
+ * which cuts the response short, when entries of the range are truncated meanwhile: an array that ended early
+ * would look complete, and one that continued would mix two histories. The caller checks the first chunk, for
+ * which it can still start again. Rejects with a `StorageError`.
  */
 export async function entriesBody(
   reader: LogReader,

@@ -91,7 +91,7 @@ export class EntryTails {
     options.stopping.addEventListener('abort', () => this.cutOffAll(STOPPING), { once: true });
   }
 
-  /** The problem (503) to answer one more reader with; null while there is room. */
+  /** The problem (503) to answer one more reader with; null while a slot is free. */
   get refusal(): Problem | null {
     const { readersMax = CLIENT_LIMITS.readersMax } = this.options;
     if (this.tails.size < readersMax) return null;

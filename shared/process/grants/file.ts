@@ -1,4 +1,4 @@
-/** Holds the last valid content of GRANTS_FILE, for every role and edge of a process. */
+/** Holds the last valid content of GRANTS_FILE, for every role and adapter of a process. */
 import { hash } from 'node:crypto';
 import { decodeText } from '../credential-file';
 import { readNamedFile } from '../file-error';

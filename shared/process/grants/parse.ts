@@ -22,7 +22,7 @@ const MEMBERS = ['tokens', 'append', 'read', 'amqpDefault'];
 const QUOTED_LENGTH_MAX = 15;
 const CHARACTERS = 'a letter or digit, then A-Z a-z 0-9 . _ : @ -';
 
-/** Throws the error for a place in the text. */
+/** Throws the error for a position in the text. */
 type Refuse = (at: { readonly offset: number }, cause: string) => never;
 
 /** @throws Error with the line, the grant and the cause of the first fault */

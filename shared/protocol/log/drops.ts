@@ -2,7 +2,7 @@
  * Decides when a node asks its store to drop trimmed records, and how thoroughly:
  *
  * - Ordinarily it drops whole files, once no node that fetches from it needs them.
- * - Without room it drops every trimmed record, and waits for nobody.
+ * - Without free space it drops every trimmed record, and waits for nobody.
  * - A *purge* drops exactly the records below a seq. One that is in the log, because an operator asked
  *   for it, waits for nobody. One that is only announced, for RETENTION_AGE, waits for a while.
  */

@@ -3,8 +3,8 @@
  * log's end, the start of each epoch, and the control records. These facts give the epoch and the
  * seq of every index, the configuration, and the position where two logs part.
  *
- * Memory grows with control records (one a reign, one a change of members), not with entries. The
- * epoch history follows KIP-101; `partingPoint` is the leader's half of KIP-595's truncation.
+ * Memory grows with control records (one per epoch, one per change of members), not with entries. The epoch
+ * history follows KIP-101; `partingPoint` is the leader's half of KIP-595's truncation.
  */
 import { lastInputIn } from '../bookkeeping';
 import { branchOf, extendsLog, type Identity } from '../identity';
@@ -271,7 +271,7 @@ export class LogOutline {
     return lastInput;
   }
 
-  /** Epoch of the last reign that an operator forced; null: none. */
+  /** The last epoch that an operator forced; null: none. */
   get forcedEpoch(): number | null {
     const position = this.forcedPositions().at(-1);
     return position === undefined ? null : this.epochAt(position.index);
@@ -283,7 +283,7 @@ export class LogOutline {
     return times.findLast((time) => time !== undefined) ?? null;
   }
 
-  /** The node and store that began the log, by its first record; null: no record names them. */
+  /** The node and store that bootstrapped the log, by its first record; null: no record names them. */
   get bootstrapVoter(): Voter | null {
     const [first] = this.controls;
     return first?.index === 1 && first.control.control === 'epoch' ? first.control : null;
@@ -359,7 +359,7 @@ export class LogOutline {
       const lost = control.control === 'epoch' ? (control.lost ?? []) : [];
       return [...lost, this.reignAt(index)];
     });
-    // A forced reign marks its first record and its configuration.
+    // A forced epoch marks its first record and its configuration.
     return [...new Set(forced)].reduce(branchOf, first.reign);
   }
 
@@ -403,7 +403,7 @@ export function isAtLeastAsUpToDate(ours: LogEnd, theirs: LogEnd): boolean {
   return ours.reign === theirs.reign && ours.index >= theirs.index;
 }
 
-/** Position in `places` of the last one at or below `index`; −1 for none. */
+/** Returns the array index of the last of `positions` at or below `index`, or −1 if there is none. */
 function lastAtOrBelow(positions: readonly { readonly index: number }[], index: number): number {
   let low = 0;
   let high = positions.length;

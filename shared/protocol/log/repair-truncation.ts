@@ -1,11 +1,11 @@
-/** Tells what a log loses if a force cuts it at a hole. */
+/** Tells what a log loses if a force truncates it at a hole. */
 import type { MembersControl } from '../record';
 import type { OutlineView } from './outline';
 
 interface RepairTruncation {
   /** The rest has a configuration under which its node may lead. */
   readonly canRun: boolean;
-  /** The operators' changes that are cut off, in words. */
+  /** The operators' changes that the truncation removes, in words. */
   readonly undone: string[];
 }
 
@@ -28,7 +28,7 @@ export interface Unrepaired {
 
 type Loss = Pick<Unrepaired, 'keptSeq' | 'lastSeq' | 'cut'>;
 
-/** For the log of `node`, if it is cut after `keptIndex`. */
+/** Returns what the log of `node` loses if it is truncated after `keptIndex`. */
 export function lossOf(node: string, outline: OutlineView, keptIndex: number): Loss {
   return { keptSeq: outline.seqAt(keptIndex), lastSeq: outline.lastSeq, cut: truncationOf(node, outline, keptIndex) };
 }

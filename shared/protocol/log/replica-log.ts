@@ -86,7 +86,7 @@ export interface SeqRange {
 interface Truncation {
   /** True: it asked for the removal of a committed record, so nothing was changed. */
   readonly isRefused: boolean;
-  /** For traces: the seq at the cut, the last seq before it, and the caller's own facts. */
+  /** For traces: the seq at the truncation point, the last seq before it, and the caller's own facts. */
   readonly facts: Trace['facts'];
 }
 
@@ -126,7 +126,7 @@ export class ReplicaLog {
   private removed: SeqRange | null = null;
   private first: number;
   private base: number;
-  /** Commit index of the last promise that is durable. */
+  /** Commit index of the last hard state that is durable. */
   private savedCommit: number;
   private readonly dropsRecords: boolean;
   /** This node needs a snapshot, and cannot take one. */
@@ -196,7 +196,7 @@ export class ReplicaLog {
     return this.shape.seqAt(this.durableCommitIndex);
   }
 
-  /** Number of the reigns after the first that have committed a record. */
+  /** Number of the epochs after the first that have committed a record. */
   get masterChanges(): number {
     return Math.max(0, this.shape.epochCountAt(this.durableCommitIndex) - 1);
   }
@@ -339,7 +339,7 @@ export class ReplicaLog {
     return true;
   }
 
-  /** The promise with this commit index is durable: the trims up to it count. */
+  /** The hard state with this commit index is durable: the trims up to it count. */
   recordCommitSaved(index: number, out: LogEffects): void {
     this.savedCommit = Math.max(this.savedCommit, Math.min(index, this.durableCommitIndex));
     this.beginAt(this.recordedFirstSeq, out);

@@ -3,10 +3,9 @@
  * the point are committed and given up. The master announces it, and each node saves it with its hard
  * state.
  *
- * A trim record follows the entries that it trims, so a node that lags, or whose disk is full, gets it
- * late or never. The point reaches such a node at once: it hides the entries, and drops those that it
- * holds. A master also moves the point without a record, for retention and while no majority has room
- * for the record.
+ * A trim record follows the entries that it trims, so a node that lags, or whose disk is full, gets it late
+ * or never. The point reaches such a node at once: it hides the entries, and drops those that it holds. A
+ * master also moves the point without a record, for retention and while no majority has space for the record.
  *
  * The point does not apply to a later branch, because a force may have lost the trim and reused its seqs.
  */

@@ -17,8 +17,8 @@ const httpUrl = z.string().max(2048);
 const voter = z.object({ node, store });
 
 /**
- * The epoch that a node follows (Raft: currentTerm): the pair is its name. 0 and '' for a node that
- * has promised none yet.
+ * The epoch that a node follows (Raft: currentTerm): the pair is its name. 0 and '' for a node that has
+ * adopted none yet.
  */
 export interface EpochId {
   readonly epoch: number;
@@ -188,7 +188,7 @@ export const wireSchemas = {
     /** The entries below this seq are to be purged (log/drops.ts). Left out: none. */
     purge: position.optional(),
     /**
-     * Too few voters have room, so the master accepts no appends. The entries that it has accepted may
+     * Too few voters have free space, so the master accepts no appends. The entries that it has accepted may
      * be stored in the reserve of a full disk.
      */
     useReserve: z.literal(true).optional(),
@@ -202,13 +202,13 @@ export const wireSchemas = {
      * earlier release or runs with QUORUM_APPEND=false.
      */
     learners: z.array(voter).max(1024).optional(),
-    /** The master ends its reign now, and this node is to lead next (Raft thesis §3.10: TimeoutNow). */
+    /** The master ends its leadership now, and this node is to lead next (Raft thesis §3.10: TimeoutNow). */
     successor: node.optional(),
     /** All nodes of this log are promotable, so a master beside them never leads. Otherwise it is absent. */
     equal: z.literal(true).optional(),
     /**
-     * A linearizable read waits: whoever follows this reign answers at once, with an ack that has
-     * this number. Nodes that do not know the field do not answer.
+     * A linearizable read waits: whoever follows this epoch answers at once, with an ack that has this
+     * number. Nodes that do not know the field do not answer.
      */
     round: position.optional(),
     /**
@@ -233,7 +233,7 @@ export const wireSchemas = {
   prevoted: z.object({ ...sender, node, store, round: position, granted: z.boolean() }),
   /** master → control: Raft's RequestVote. */
   claim: z.object({ ...sender, ...end, node, store }),
-  /** secondary → the claim's reply_to: Raft's RequestVote reply. */
+  /** secondary → the vote request's reply_to: Raft's RequestVote reply. */
   vote: z.object({
     ...sender,
     node,

@@ -1,7 +1,7 @@
 /**
- * Selects the entries of a filtered finite read. It counts the matches before the answer begins, so
- * that `Rlog-Count` and `Link` are true and a failure is still a problem with a status. It remembers
- * a bounded number of seqs; further matches are found again while the answer is sent.
+ * Selects the entries of a filtered finite read. It counts the matches before the response begins, so that
+ * `Rlog-Count` and `Link` are true and a failure is still a problem with a status. It remembers a bounded
+ * number of seqs; further matches are found again while the response is sent.
  */
 import type { Page } from '#protocol/stream-lookup';
 import type { Read } from '../limits/reads';
@@ -19,7 +19,7 @@ interface Search {
   readonly slices: Slices;
   readonly filter: EntryFilter;
   readonly read: Read;
-  /** Checked after each slice: the history is intact, and the answer is still wanted. */
+  /** Checked after each slice: the history is intact, and the response is still wanted. */
   readonly mayContinue: () => boolean;
 }
 

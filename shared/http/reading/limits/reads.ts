@@ -29,8 +29,9 @@ interface ReadLimits {
 }
 
 /**
- * The limits of a node: one set for `finite` answers, and one for the `following` ones of tails and backups. So a
- * consumer's next event does not queue behind a crowd of queries, and slow tails cause no 503 for queries.
+ * The limits of a node: one set for `finite` responses, and one for the `following` ones of tails and
+ * backups. So a consumer's next event does not queue behind a burst of queries, and slow tails cause no 503
+ * for queries.
  */
 export function createReads(limits: ReadLimits, disk: Disk): { readonly finite: Reads; readonly following: Reads } {
   const arrivals = { count: 0 };
@@ -104,7 +105,8 @@ export class Read {
   }
 
   /**
-   * Counts the read among `MAX_READERS`, once. Throws a `ProblemError` (503 `overloaded`) when there is no room.
+   * Counts the read among `MAX_READERS`, once. Throws a `ProblemError` (503 `overloaded`) when no slot is
+   * free.
    * @param count of the reads that share the response
    */
   admit(count = 1): void {
@@ -142,12 +144,13 @@ export class Read {
   }
 
   /**
-   * Produces the next chunk of the answer, and charges it to this read. Its size is known only afterwards. So a
-   * chunk for which there is no room is dropped, and `produce` is called again when there is. The log may have
-   * changed before either call. Rejects like `step`.
+   * Produces the next chunk of the response, and charges it to this read. Its size is known only afterwards.
+   * So a chunk for which there is no room is dropped, and `produce` is called again when there is. The log
+   * may have changed before either call. Rejects like `step`.
    */
   hold<Result>(produce: () => Promise<Result>, chargeOf: (result: Result) => Charge): Promise<Result> {
-    // The answer to a pipelined request cannot be sent yet. It must not take room that the earlier one needs.
+    // The response to a pipelined request cannot be sent yet. It must not take room that the earlier one
+    // needs.
     if (this.response.socket === null) return this.waitFor('socket').then(() => this.hold(produce, chargeOf));
     this.release(1);
     return produce().then((result) => {

@@ -144,8 +144,9 @@ export class StepQueue {
   }
 
   /**
-   * Node accepts only one connection in each turn. If every turn also spent a budget, a probe or an append would
-   * wait for seconds behind a crowd of readers that connect. So the refill waits for a turn without such a reader.
+   * Node accepts only one connection in each turn. If every turn also spent a budget, a probe or an append
+   * would wait for seconds behind a burst of readers that connect. So the refill waits for a turn without
+   * such a reader.
    */
   private refillSoon(deadlineMs: number): void {
     setImmediate(() => {
@@ -183,7 +184,7 @@ export class StepQueue {
     for (const step of this.running.filter(({ startMs }) => startMs <= startedByMs)) {
       this.remove(step);
       this.writtenOff += 1;
-      // With a high expectation, a crowd of hanging steps would be written off only a few at a time.
+      // With a high expectation, a large number of hanging steps would be written off only a few at a time.
       this.expectedBytes = CHUNK_BYTES;
     }
   }

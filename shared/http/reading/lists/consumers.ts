@@ -15,7 +15,7 @@ const READ_COST_BYTES = 2 * 1024;
 /** Consumers that are measured side by side, in one turn of the event loop. */
 const AT_ONCE = 64;
 
-/** One member of the answer to `GET /consumers`. */
+/** One member of the response to `GET /consumers`. */
 export interface ConsumerSummary {
   readonly name: string;
   readonly input: ConsumerInput | null;

@@ -34,7 +34,7 @@ export interface StreamsRequest {
   /** A name must begin with this, or with one of these. */
   readonly prefix: string | readonly string[];
   readonly limit: number;
-  /** Checked after each read: the history is intact, and the answer is still wanted. */
+  /** Checked after each read: the history is intact, and the response is still wanted. */
   readonly mayContinue: () => boolean;
   /** Paces the scan. Without it, the scan waits for no other reader. */
   readonly read?: Pacing;
