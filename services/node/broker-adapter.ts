@@ -1,7 +1,7 @@
 /**
- * Implements the part of the broker edge that both roles share. A session takes one exclusive
- * queue, which is the edge's lock and its address for answers, and consumes it. Messages that the
- * protocol repeats are sent through an outbox.
+ * Implements the part of the broker adapter that both roles share. A session takes one exclusive queue, which
+ * is the adapter's lock and its address for answers, and consumes it. Messages that the protocol repeats are
+ * sent through an outbox.
  *
  * Deliveries that come before `up` are kept until then, so that no message comes before it.
  * Messages that cannot be read are counted, reported and dropped. A callback that throws is a
@@ -27,7 +27,7 @@ import { type Topology, topologyOf } from '#protocol/topology';
 import type { WireMessage } from '#protocol/wire/messages';
 import { BatchSizes, type SizeEvents } from './batch-sizes';
 
-/** The settings of a broker edge. */
+/** The settings of a broker adapter. */
 export interface AdapterOptions {
   readonly brokers: BrokerAddresses;
   /** File with the authorities of the broker's certificate; left out: those that Node knows. */
@@ -48,11 +48,10 @@ export interface AdapterOptions {
 const SILENCE: RetryPolicy = { delayMsMin: 30_000, delayMsMax: 600_000 };
 
 /**
- * The events of a broker edge. No callback may block. `down` follows each `up`, unless `close` was
- * called.
+ * The events of a broker adapter. No callback may block. `down` follows each `up`, unless `close` was called.
  */
 export interface AdapterEvents extends SizeEvents {
-  /** Another process has the exclusive queue. Called once until this edge was up again. */
+  /** Another process has the exclusive queue. Called once until this adapter was up again. */
   locked(): void;
   /** The session has ended, and with it the exclusive queue. */
   down(error: AmqpError): void;
@@ -66,7 +65,7 @@ export interface AdapterEvents extends SizeEvents {
   callbackThrew(error: unknown): void;
 }
 
-/** The status of a broker edge. */
+/** The status of a broker adapter. */
 export interface AdapterStatus extends LinkStatus {
   /** Another process has the exclusive queue. */
   readonly lockedOut: boolean;
@@ -76,7 +75,7 @@ export interface AdapterStatus extends LinkStatus {
   readonly malformed: number;
 }
 
-/** The shared part of a role's broker edge. `Ready`: the result of setting up a session. */
+/** The shared part of a role's broker adapter. `Ready`: the result of setting up a session. */
 export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Events extends AdapterEvents> {
   protected readonly outbox = new Outbox();
   protected readonly link: AmqpLink<Ready>;
@@ -98,7 +97,7 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
   /**
    * @param ownQueue name of the exclusive queue; a session may replace it
    * @param shape how its sessions differ from those of `options`
-   * @param sizes of the edge that is its anchor; left out: it has none
+   * @param sizes the batch sizes of this adapter's anchor; omitted if the adapter has no anchor
    */
   protected constructor(
     protected readonly options: Options,
@@ -322,7 +321,7 @@ function cancelled(queue: string): AmqpError {
   return new AmqpError(`the consumer of ${queue} was cancelled`, { code: 'channel-lost', blastRadius: 'channel' });
 }
 
-/** Makes the options of a broker edge from a node's settings. */
+/** Makes the options of a broker adapter from a node's settings. */
 export function adapterOptionsOf(
   settings: NodeSettings,
   brokers = new BrokerAddresses(settings.broker.urls, settings.broker.urlsFile),
@@ -340,7 +339,7 @@ export function adapterOptionsOf(
   };
 }
 
-/** Logs the traces of a broker edge. */
+/** Logs the traces of a broker adapter. */
 export function traceTo(logger: Logger): Trace {
   return (level, event, fields) => logEvent(logger, level, event, fields);
 }

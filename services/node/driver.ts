@@ -29,7 +29,7 @@ import { SnapshotExchange } from './snapshot-exchange';
 
 /** The first pause before the store is asked again for what it refused. */
 const STORE_RETRY_MS = 500;
-/** The pause doubles up to this. Room can return unnoticed, whereas a repair ends the pause. */
+/** The pause doubles up to this. Free space can return unnoticed, whereas a repair ends the pause. */
 const STORE_RETRY_MS_MAX = { full: 2_000, repairing: 60_000 };
 
 /** How often the store may free what its repairs have set aside. */
@@ -64,7 +64,7 @@ export type SharedEvent =
 
 /** A core, as its driver uses it. */
 interface Machine<Event, Effect> {
-  /** URL of this node's HTTP edge, as other nodes learn it. */
+  /** URL of this node's HTTP adapter, as other nodes learn it. */
   httpUrl: string;
   /** Whether the store takes entries. */
   hasSpace: boolean;
@@ -251,7 +251,8 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       () => this.dispatch({ type: 'stored', generation, checksum: store.checksum, random: Math.random() }),
       (error: unknown) => {
         if (isClosing(error) || isDamage(error)) return this.handleFailure(error);
-        // Before the event, which ends a candidacy: only its source shows what may be freed.
+        // Pruning starts before the event, which ends a campaign: only the campaign's source shows what may
+        // be freed.
         if (isTransient(error)) this.run(this.pruneSetAside());
         this.dispatch({ type: 'storeFailed', generation, ...writeFailureOf(error), random: Math.random() });
       },

@@ -26,7 +26,7 @@ export interface NodeContext<Settings extends NodeSettings> {
 
 /** A node that is built and not started yet. */
 export interface Node {
-  /** Starts to connect to the broker. `httpUrl`: URL of its HTTP edge, as other nodes learn it. */
+  /** Starts to connect to the broker. `httpUrl`: URL of its HTTP adapter, as other nodes learn it. */
   start(httpUrl: string): void;
   /**
    * Answers every waiting client and refuses new ones. Left out if no client can wait.
@@ -44,7 +44,7 @@ export interface MeasuredNode extends Node {
   readings(): Promise<RoleReadings>;
 }
 
-/** What the HTTP edge of a node is built from. */
+/** What the HTTP adapter of a node is built from. */
 export interface HttpAdapterContext<Settings extends NodeSettings> extends NodeContext<Settings> {
   readonly metrics: MetricsPage;
 }

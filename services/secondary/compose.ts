@@ -36,9 +36,9 @@ import { SecondaryTracing } from './tracing';
 
 export type SecondaryNode = SecondaryPort &
   MeasuredNode & {
-    /** How it stands for the succession of the master; null: it must not lead now. */
+    /** This node's eligibility to succeed the master, or null if the node must not lead now. */
     eligibility(): Eligibility | null;
-    /** Asks the voters for pre-votes; `standing` shows the result. */
+    /** Asks the voters for pre-votes; `eligibility` shows the result. */
     askForPreVotes(onAnswer: () => void): void;
     recordProbe(probe: QueueProbe, isGone: boolean): void;
   };

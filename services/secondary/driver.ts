@@ -34,7 +34,7 @@ interface SecondaryDriverParts extends DriverParts<SecondaryEvent, SecondaryEffe
 
 type Effect<Kind extends SecondaryEffect['do']> = Extract<SecondaryEffect, { do: Kind }>;
 
-/** Each handler of the broker edge and the HTTP edge hands the machine one event. */
+/** Each handler of the broker adapter and the HTTP adapter hands the machine one event. */
 export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect, SecondaryDriverParts> {
   /** Entries of each batch that has come, in the queue or as the answer to a fetch. */
   readonly batches = new Distribution(BATCH_ENTRIES);

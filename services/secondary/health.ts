@@ -22,7 +22,7 @@ interface HealthParts {
   readonly warnings: readonly string[];
   /** Null: the node does not catch up. */
   readonly catchUp: CatchUp | null;
-  /** Of the disk; null while there is room. */
+  /** The disk's shortage, or null while the disk has space. */
   readonly shortage: Shortage | null;
   /** As `LogStore.losses`. */
   readonly losses?: readonly string[];

@@ -10,7 +10,7 @@ import type { SecondaryHealth } from './health-schema';
 
 interface ReporterParts {
   readonly view: SecondaryView;
-  /** URL of this node's HTTP edge. */
+  /** URL of this node's HTTP adapter. */
   readonly httpUrl: () => string;
   readonly health: () => SecondaryHealth;
   /** Null: they cannot be changed. */

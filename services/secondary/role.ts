@@ -1,4 +1,4 @@
-/** What makes a node a secondary: its settings, its parts and its HTTP edge. */
+/** What makes a node a secondary: its settings, its parts and its HTTP adapter. */
 import type { Role } from '#node/role';
 import { createSecondary, type SecondaryNode } from './compose';
 import { readSecondarySettings, type SecondarySettings } from './config';

@@ -21,7 +21,7 @@ const TERM_FIELDS = {
   expectedSeq: z.int().min(0).optional(),
 } satisfies EveryField<BodyParams>;
 
-/** The terms that are wrong in a client's object, as `fieldFaults` finds those of the entry. */
+/** Finds the invalid parameters in a client's object. `fieldFaults` checks the fields of the entry. */
 export function paramFaults(value: object): RequestFault[] {
   const { w = 1, timeoutMs = 0, expectedSeq = 0 } = value as EveryField<BodyParams>;
   const faults: RequestFault[] = [];

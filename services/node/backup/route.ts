@@ -1,9 +1,9 @@
 /**
- * Serves `GET /backup`: the committed part of this node's log, as shared/storage/backup/format.ts
- * defines it, with an end that proves that all of it has come. Records are read as the client takes
- * them, two chunks ahead at most. The answer is cut off when the client takes nothing for the time
- * that the app allows (`stalledMs`), when the node stops or changes its role, and when a record
- * cannot be read: an answer that was cut has no end.
+ * Serves `GET /backup`: the committed part of this node's log, as shared/storage/backup/format.ts defines it,
+ * with an end that proves that all of it has come. Records are read as the client takes them, two chunks
+ * ahead at most. The response is cut off when the client takes nothing for the time that the app allows
+ * (`stalledMs`), when the node stops or changes its role, and when a record cannot be read: a response that
+ * was cut off has no end.
  */
 
 import { Readable } from 'node:stream';

@@ -48,7 +48,7 @@ export interface RoleInstance {
 
 export interface RoleInstancePlan<T extends RoleInstance> {
   readonly logger: Logger;
-  /** Called after each open of the store. `ending` aborts when the tenure ends. */
+  /** Called after each open of the store. `ending` aborts when the role instance ends. */
   create(context: Omit<HttpAdapterContext<NodeSettings>, 'settings'>, ending: AbortSignal): T;
 }
 
@@ -63,7 +63,7 @@ export class NodeHost<T extends RoleInstance> {
   private reopening: { readonly reason: Reason; readonly done: Promise<unknown> } | null = null;
   private reopeningApp: ServedApp | null = null;
   private httpUrl = '';
-  /** Consecutive tenures that ended in corruption. */
+  /** The number of consecutive role instances that ended in corruption. */
   private salvages = 0;
 
   constructor(
@@ -111,7 +111,7 @@ export class NodeHost<T extends RoleInstance> {
   }
 
   /**
-   * Replaces the running tenure. Resolves with whether the next one started; a failure exits.
+   * Replaces the running role instance. Resolves with whether the next one started; a failure exits.
    * @param isDiskStalled the next role may be far off, so requests are refused instead of held
    */
   async reopen(plan: RoleInstancePlan<T>, reason: Reason, isDiskStalled = false): Promise<boolean> {

@@ -1,13 +1,13 @@
 /**
- * Serves every request by the HTTP edge of the node's present role. While the edge is paused,
- * requests wait for the next app. The host bounds that wait.
+ * Serves every request by the HTTP adapter of the node's present role. While the adapter is paused, requests
+ * wait for the next app. The host bounds that wait.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ServedApp } from '#http/server';
 
 type Handler = ReturnType<ServedApp['callback']>;
 
-/** The edge of one process; `HttpServer.listen` takes it as an app. */
+/** The HTTP adapter of one process; `HttpServer.listen` takes it as an app. */
 export class RoleAdapter {
   private handler: Handler | null = null;
   private waiting: (() => void)[] = [];

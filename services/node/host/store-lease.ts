@@ -4,7 +4,7 @@
  * its writes have ended, and each later operation is rejected with `closed`.
  *
  * On a slow disk, the next role does not wait for a commit index that is being saved. It starts from the
- * older one, as after a crash, and the store saves its promises after that write.
+ * older one, as after a crash, and the store saves the role's hard state after that write.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';

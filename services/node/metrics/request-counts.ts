@@ -9,7 +9,7 @@ import type { Series } from './catalogue';
 
 /** The route of a request that has none: no such path, or refused before it was routed. */
 const NO_ROUTE = 'none';
-/** Status of a request whose client left before its answer (nginx: client closed request). */
+/** Status of a request whose client left before its response (nginx: client closed request). */
 const CLIENT_LEFT = 499;
 
 type ByStatus = Map<number, number>;
@@ -19,7 +19,7 @@ export class RequestCounts {
   /** By route, then by method; Node's parser knows a few dozen methods. */
   private readonly routes = new Map<string, Map<string, ByStatus>>();
 
-  /** Called for each request when its answer is decided, and before the answer is written. */
+  /** Called for each request when its response is decided, and before the response is written. */
   count(ctx: Context): void {
     const counts = this.countsOf(routeOf(ctx), ctx.method);
     const status = statusOf(ctx);

@@ -1,6 +1,6 @@
 /**
- * Sends a request to another node of the log. There is no limit of time for the answer, since an append
- * may wait for an hour.
+ * Sends a request to another node of the log. There is no limit of time for the response, since an append may
+ * wait for an hour.
  *
  * Where nodes take only clients with a certificate (HTTP_TLS_CLIENT_CA_FILE), this one shows its peer
  * certificate and trusts its peer authorities. Without, the authorities are those that Node.js knows.
@@ -34,10 +34,10 @@ interface Asked {
   readonly signal: AbortSignal;
 }
 
-/** Sends a request. Resolves with the answer once its headers are there; rejects with `Unanswered`. */
+/** Sends a request. Resolves with the response once its headers are there; rejects with `Unanswered`. */
 export type AskNode = (url: string, asked: Asked) => Promise<IncomingMessage>;
 
-/** No answer came. */
+/** No response came. */
 export class Unanswered extends Error {
   override readonly name = 'Unanswered';
 
@@ -101,7 +101,7 @@ function upload(body: Readable, outgoing: ClientRequest): void {
   });
 }
 
-/** Reads an answer to its end, as JSON. Rejects when it is cut short, or is none. */
+/** Reads a response to its end, as JSON. Rejects when the body is cut short or is not JSON. */
 export async function jsonOf(response: IncomingMessage): Promise<unknown> {
   let text = '';
   for await (const chunk of response.setEncoding('utf8')) text += chunk;

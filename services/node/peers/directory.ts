@@ -26,7 +26,7 @@ export class NodeDirectory {
     this.reachedAt = new Map(Object.entries(reachedAt));
   }
 
-  /** URL at which this node reaches the other's HTTP edge; null: not known. */
+  /** URL at which this node reaches the other's HTTP adapter; null: not known. */
   urlOf(node: string): string | null {
     const told = this.urls.get(node) ?? null;
     return told === null ? null : (this.reachedAt.get(node) ?? told);

@@ -1,7 +1,7 @@
 /**
- * Serves `/nodes/<id>/…`: some paths of the other nodes, for a page that may call no other origin than
- * the node which served it. A request goes on with its own token and body, to the address that the
- * nodes told each other; the answer comes back as it is (relay.ts).
+ * Serves `/nodes/<id>/…`: some paths of the other nodes, for a page that may call no other origin than the
+ * node which served it. A request goes on with its own token and body, to the address that the nodes told
+ * each other; the response comes back as it is (relay.ts).
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
@@ -42,7 +42,7 @@ export interface ForwardParts {
   readonly directory: NodeDirectory;
   /** The state of this node, now. */
   readonly report: () => NodeReport;
-  /** For those who wait for another node's answer. */
+  /** Limits the requests that wait for another node's response. */
   readonly concurrency: ConcurrencyLimit;
   /** Aborts when this node stops, or changes its role: nobody is waited for any more. */
   readonly stopping: AbortSignal;

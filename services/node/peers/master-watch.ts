@@ -1,7 +1,7 @@
 /**
- * Decides when the requests that were forwarded to a master have waited in vain. A master that hangs or
- * loses power closes no connection, and a deadline would cut an append that rightly waits an hour for its
- * write concern. So the master is probed at `/livez` while it owes answers.
+ * Decides when the requests that were forwarded to a master have waited in vain. A master that hangs or loses
+ * power closes no connection, and a deadline would abort an append that rightly waits an hour for its write
+ * concern. So the master is probed at `/livez` while it owes responses.
  *
  * Time is counted in ticks, so that a pause of this process is not taken for silence of the master.
  */

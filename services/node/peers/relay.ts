@@ -1,7 +1,7 @@
 /**
- * Passes a client's request to another node, and that node's answer back. Both are streamed, at the pace
- * of the slower side, and neither is decoded: the other node applies its own limits. The request carries
- * the client's token, and a mark that keeps the other node from passing it on again.
+ * Passes a client's request to another node, and that node's response back. Both are streamed, at the pace of
+ * the slower side, and neither is decoded: the other node applies its own limits. The request carries the
+ * client's token, and a mark that keeps the other node from passing it on again.
  */
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Context } from 'koa';
@@ -20,14 +20,14 @@ export const FORWARDED_HEADER = 'rlog-forwarded';
 /** What the other node is told of the request. */
 const REQUEST_HEADERS =
   /^(?:accept|authorization|content-type|content-encoding|idempotency-key|if-none-match|last-event-id|traceparent|tracestate|baggage|rlog-.*)$/;
-/** What the client is told of the answer; other headers, such as those of CORS, are this node's own. */
+/** What the client is told of the response; other headers, such as those of CORS, are this node's own. */
 const RESPONSE_HEADERS =
   /^(?:content-type|cache-control|etag|retry-after|vary|allow|accept|accept-encoding|www-authenticate|x-accel-buffering|rlog-.*)$/;
 
-/** An answer up to this length is read whole, so that its loss is reported and not a cut connection. */
+/** A response up to this length is read whole, so that its loss is reported and not a cut connection. */
 const WHOLE_BYTES_MAX = 64 * 1024;
 
-/** The answer of the other node. */
+/** The response of the other node. */
 export interface Relayed {
   readonly response: IncomingMessage;
   /** Its body; null: that is still to be read, or there is none. */
@@ -37,11 +37,13 @@ export interface Relayed {
 interface Target {
   readonly ask: AskNode;
   readonly url: string;
-  /** Ends the request, and cuts an answer that has begun. */
+  /** Ends the request, and aborts a response that has begun. */
   readonly signal: AbortSignal;
 }
 
-/** Takes a place until the client has its whole answer, or has left. Returns the refusal if there is none. */
+/**
+ * Takes a slot until the client has its whole response, or has left. Returns the refusal if no slot is free.
+ */
 export function takeSlot({ res }: Context, concurrency: ConcurrencyLimit): Problem | null {
   try {
     concurrency.take();
@@ -60,13 +62,13 @@ export async function relay(ctx: Context, { ask, url, signal }: Target): Promise
   const headers = { ...headersOf(ctx), ...(body && framingOf(body)) };
   try {
     const response = await ask(url, { method, headers, body, signal });
-    // An aborted request discards what is buffered of its answer, which could then end as if it were whole.
+    // An aborted request discards what is buffered of its response, which could then end as if it were whole.
     signal.addEventListener('abort', () =>
       response.destroy(Object.assign(new Error('aborted'), { code: 'ECONNRESET' })),
     );
     const isEmpty = method === 'HEAD' || response.statusCode === 204 || response.statusCode === 304;
     const isShort = Number(response.headers['content-length']) <= WHOLE_BYTES_MAX;
-    // Only an answer that was read to its end leaves its connection for the next request.
+    // Only a response that was read to its end leaves its connection for the next request.
     const bytes = isEmpty || isShort ? await bytesOf(response) : null;
     return { response, bytes: isEmpty ? null : bytes };
   } catch (error) {
@@ -96,7 +98,7 @@ function bytesOf(response: IncomingMessage): Promise<Buffer> {
 }
 
 /**
- * Answers the client. If a streamed answer fails, Koa destroys the connection, so that it does not look
+ * Answers the client. If a streamed response fails, Koa destroys the connection, so that it does not look
  * complete.
  * @param placeOf where the client finds what a link of the other node points to; null: nowhere
  */
@@ -119,7 +121,9 @@ export function passOn(ctx: Context, { response, bytes }: Relayed, placeOf: (lin
   if (length !== undefined) ctx.set('Content-Length', length);
 }
 
-/** Answers a request to which the other node gave no answer. Once connected, it may have stored an append. */
+/**
+ * Answers a request to which the other node gave no response. Once connected, it may have stored an append.
+ */
 export async function sendUnanswered(ctx: Context, { wasSent }: Unanswered, problem: Problem): Promise<void> {
   if (!wasSent) return sendRefusal(ctx, problem);
   sendProblem(ctx, isAppend(ctx) ? { ...problem, members: { stored: 'unknown' } } : problem);

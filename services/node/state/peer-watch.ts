@@ -22,7 +22,7 @@ const EVENT_CHARACTERS_MAX = 2 ** 22;
 
 interface PeerWatchOptions {
   readonly node: string;
-  /** URL of its HTTP edge. */
+  /** URL of its HTTP adapter. */
   readonly url: string;
   /** The `Authorization` of those who watch. */
   readonly authorization: string | undefined;

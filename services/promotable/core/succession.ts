@@ -4,12 +4,12 @@
  *     following ──no master is heard, and a majority grants its pre-vote──▶ leading, nominated
  *     following ──the last master has named this node as its successor──▶ leading, nominated
  *     following ──no master is heard, no voter answers, and the lock is free──▶ leading
- *     leading ──another node leads, or has a better claim──▶ following
+ *     leading ──another node leads, or is a better candidate──▶ following
  *     leading ──it could not be elected, or could not commit──▶ following, and tries later each time
  *
- * A nominated node claims without the lock, which a silent host can keep for as long as it is away.
- * The way through the lock remains for a sole voter, a force, a bootstrap, and voters of a release
- * without pre-votes.
+ * A nominated node requests votes without the lock, which a silent host can keep for as long as it is away.
+ * The way through the lock remains for a sole voter, a force, a bootstrap, and voters of a release without
+ * pre-votes.
  *
  * Safety does not depend on any of this. Who may take appends is decided by epochs and votes (Raft
  * §5.2); a node that leads at the wrong moment is refused. The rules make one node, and soon, the one
@@ -44,7 +44,7 @@ export interface Following {
   readonly successor: string | null;
 }
 
-/** How a node stands as a master; the fields are those of `Tenure` in master/core/election-view.ts. */
+/** A node's status as a master. The fields are those of `LeaderStatus` in master/core/election-view.ts. */
 export interface Leading {
   readonly isSuperseded: boolean;
   readonly isLockedOut: boolean;
@@ -64,7 +64,7 @@ export type Move = 'probe' | 'ask' | 'look' | 'lead';
 
 export interface SuccessionSettings extends Timers {
   readonly node: string;
-  /** This node may begin the log, and leads without a vote if nobody else does. */
+  /** This node may bootstrap the log, and leads without a vote if nobody else does. */
   readonly isBootstrapNode: boolean;
   /** False with QUORUM_APPEND=false: there are no votes, so only the lock can choose one node. */
   readonly hasPreVotes: boolean;
@@ -72,7 +72,7 @@ export interface SuccessionSettings extends Timers {
 
 /** Intervals that the former master has to return when all have lost their connection. */
 const RETURN_INTERVALS = 3;
-/** Time that a successor has to claim before others try. */
+/** Time that a successor has to request votes before others try. */
 const SUCCESSOR_MS = 2_000;
 /** Records that a node may lack and still be among the first to take the lock: a fetch or two. */
 const LAG_MAX = 4_096;
@@ -83,7 +83,10 @@ const LOOK_MS = 100;
 const ASK_RANK_MS = 150;
 /** Time by which each rank takes the lock later: longer than a node takes to become a master. */
 const LOCK_RANK_MS = 400;
-/** Pause after a tenure that came to nothing: doubled each time, up to the longest; that one after a lock given up. */
+/**
+ * The pause after a failed attempt to lead. It doubles each time, up to `longest`. A node that gave up the
+ * lock pauses for `longest`.
+ */
 const PAUSE_MS = { first: 250, longest: 8_000 };
 /** Election timeouts that a nominated candidate gets for a step: doubled after each failure, for slow machines. */
 const CANDIDATE_TIMEOUTS = { first: 2, most: 16 };
@@ -92,7 +95,7 @@ const TRANSFER_AGAIN_MS = 60_000;
 
 /** The succession of one node. Times are milliseconds of the monotonic clock. */
 export class Succession {
-  /** This node may claim without the lock. It ends once the node has led. */
+  /** This node may request votes without the lock. The nomination ends once the node has led. */
   isNominated = false;
   private readonly timeoutMs: number;
   private nextProbeAt = 0;
@@ -104,7 +107,7 @@ export class Succession {
   /** Since when this node asks for pre-votes; null: it does not. */
   private askingSince: number | null = null;
   private pauseUntil = 0;
-  /** Tenures in a row that came to nothing. */
+  /** The number of consecutive failed attempts to lead. */
   private failures = 0;
   private hasLed = false;
   /** The core has released the lock: others could do better, and need time to try. */
@@ -118,7 +121,7 @@ export class Succession {
 
   /**
    * Decides as a secondary.
-   * @param standing null: this node must not lead now
+   * @param eligibility null if this node must not lead now
    */
   follow(now: number, eligibility: Following | null): readonly Move[] {
     if (eligibility?.isVoter && (eligibility.successor === this.settings.node || eligibility.hasWonPreVote)) {
@@ -168,7 +171,7 @@ export class Succession {
 
   /**
    * Decides as a master.
-   * @param canLeaveFullDisk this node's disk is full, and a node with room could lead
+   * @param canLeaveFullDisk this node's disk is full, and a node with free space could lead
    */
   lead(now: number, leaderStatus: Leading, canLeaveFullDisk: boolean): 'stay' | 'follow' | 'transfer' {
     if (leaderStatus.isLeading) {

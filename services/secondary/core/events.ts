@@ -65,7 +65,7 @@ export type SecondaryEvent =
 export type SecondaryEffect =
   | LogEffect
   | FetchEffect
-  /** Make the promise durable, then report `hardStateSaved`. */
+  /** Make the hard state durable, then report `hardStateSaved`. */
   | { readonly do: 'saveHardState'; readonly hardState: HardState }
   /** Write and sync so many bytes beside the log, then report `diskProbed`. */
   | { readonly do: 'probeDisk'; readonly bytes: number }

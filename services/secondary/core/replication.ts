@@ -77,8 +77,8 @@ export class Replication {
   }
 
   /**
-   * The logs diverge: cuts what the new master's log does not have, and fetches again from there
-   * (KIP-595). A cut below the commit index is refused, and this node stops appending.
+   * The logs diverge: truncates what the new master's log does not have, and fetches again from there
+   * (KIP-595). A truncation below the commit index is refused, and this node stops appending.
    */
   diverged(now: number, ends: MessageOf<'diverged'>, out: SecondaryEffect[]): void {
     const { ballot, integrity, log, gap } = this.parts;
@@ -100,7 +100,7 @@ export class Replication {
     const { ballot, integrity, log } = this.parts;
     if (!ballot.isDurable || !ballot.follows(message)) return;
     if (!integrity.agrees) return integrity.recordTrimmed(message.baseIndex);
-    // The answer shows that the logs match. A full disk has no room for the snapshot before it has dropped.
+    // The answer shows that the logs match. A full disk has no space for the snapshot before it has dropped.
     log.followTrimPoint(out);
     log.takeSnapshot(message, this.parts.master.queue, out);
   }

@@ -124,7 +124,7 @@ export class Reporter {
     this.send({ type: 'ack', ...this.position(index) }, out);
   }
 
-  /** Answers an announcement: this node still follows its reign. `index`: as for a heartbeat. */
+  /** Answers an announcement: this node still follows the announced epoch. `index`: as for a heartbeat. */
   confirm(round: number, index: number, out: SecondaryEffect[]): void {
     this.send({ type: 'ack', ...this.position(index), round }, out);
   }

@@ -2,13 +2,12 @@
  * Runs a secondary as a pure state machine: `step(now, event) → effects`.
  *
  *     unchecked ──a batch or an answer fits the end of the own log──▶ synced
- *         ▲  └──`diverged`: the conflicting tail is cut, and the node fetches again
- *         └───────────── a higher epoch is promised ─────────────────────┘
+ *         ▲  └──`diverged`: truncate the conflicting tail, fetch again   │
+ *         └───────────── a higher epoch is adopted ──────────────────────┘
  *
- * While unchecked, nothing is appended and nothing is acked: the own log is first compared with the
- * new master's. A higher epoch is taken from claims and announcements only, which the reigning
- * master repeats. A batch of an unknown epoch is dropped and fetched later, so a stray message in
- * the queue deposes no master.
+ * While unchecked, nothing is appended and nothing is acked: the own log is first compared with the new
+ * master's. A higher epoch is taken from vote requests and announcements only, which the leader repeats. A
+ * batch of an unknown epoch is dropped and fetched later, so a stray message in the queue deposes no master.
  *
  * This file handles the connection, elections and announcements; replication.ts handles records.
  * Both act on the parts (parts.ts); view.ts shows the state.
@@ -255,7 +254,7 @@ export class SecondaryMachine {
     }
   }
 
-  /** Only in the place of a log that ends within the snapshot; another one is cut first, or differs. */
+  /** A snapshot replaces only a log that ends within it. Any other log is truncated first, or differs. */
   private installSnapshot(snapshot: OutlineView, out: SecondaryEffect[]): void {
     const { log, integrity, ballot } = this.parts;
     const isOfThisLog = snapshot.identity !== null && !isForeign(snapshot.identity, this.view.identity);
@@ -304,8 +303,8 @@ export class SecondaryMachine {
   }
 
   /**
-   * A higher epoch is promised. Nothing is done in it before the promise is durable, and nothing in
-   * the former epoch any more.
+   * The node has adopted a higher epoch. Nothing is done in that epoch before the hard state is durable, and
+   * nothing in the former epoch any more.
    */
   private leaveEpoch(): void {
     this.parts.placement.becomeUnchecked();

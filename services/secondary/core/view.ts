@@ -205,7 +205,7 @@ export class SecondaryView {
     return this.parts.master.needsReserve;
   }
 
-  /** As `standingOf`. */
+  /** This node's eligibility to succeed the master, or null if the node must not lead now. */
   get eligibility(): Eligibility | null {
     return eligibilityOf(this.parts);
   }

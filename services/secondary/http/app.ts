@@ -1,6 +1,4 @@
-/**
- * A secondary's HTTP edge: it is read from, and says how it is; what is the master's it sends there.
- */
+/** A secondary's HTTP adapter: it is read from, and says how it is; what is the master's it sends there. */
 import Router from '@koa/router';
 import type Koa from 'koa';
 import type { Context } from 'koa';
@@ -27,7 +25,7 @@ interface SecondaryAppOptions {
   readonly logger: Logger;
   /** Aborts when the server stops: `HttpServer.stopping`. */
   readonly stopping: AbortSignal;
-  /** Left out: this edge is not measured. */
+  /** Without a metrics page, this adapter is not measured. */
   readonly metrics?: MetricsPage | undefined;
   readonly settings: {
     readonly faultInjection: boolean;

@@ -1,6 +1,6 @@
 /**
- * What the HTTP edge asks of the secondary behind it. `compose.ts` answers; the tests of the edge
- * hand in their own.
+ * What the HTTP adapter asks of the secondary behind it. `compose.ts` answers; the tests of the adapter hand
+ * in their own.
  */
 import type { LogReader } from '#http/reading/log-reader';
 import type { SecondaryReport } from '#node/state/report';

@@ -1,7 +1,7 @@
 /**
- * Keeps batches that arrived before the records they follow. The buffer is bounded in bytes: when
- * it is full, the farthest batch is dropped, because the nearest is needed first; the dropped
- * records are fetched later. All batches in it are of one epoch, the one promised.
+ * Keeps batches that arrived before the records they follow. The buffer is bounded in bytes: when it is full,
+ * the farthest batch is dropped, because the nearest is needed first; the dropped records are fetched later.
+ * All batches in it are of the node's current epoch.
  */
 import { REORDER_BYTES_MAX } from '#protocol/limits';
 import type { SeqRange } from '#protocol/log/replica-log';

@@ -2,12 +2,12 @@
  * Keeps the master of another log that this node has met. A foreign node exchanges no records,
  * keeps every record that it holds, releases its node id, and connects again after a pause.
  *
- *     own log ──`record`: a claim or an announcement of another log──▶ foreign
- *     foreign ──`clear`: a claim or an announcement that this node can follow──▶ own log
+ *     own log ──`record`: a vote request or an announcement of another log──▶ foreign
+ *     foreign ──`clear`: a vote request or an announcement that this node can follow──▶ own log
  */
 import type { Identity } from '#protocol/identity';
 
-/** The sender of a claim or an announcement of another log. */
+/** The sender of a vote request or an announcement of another log. */
 export interface ForeignMaster {
   readonly node: string;
   /** Its log; null: it names none. */
@@ -29,7 +29,7 @@ export class ForeignWatch {
     return isNew;
   }
 
-  /** This node can follow the sender of a claim or an announcement. */
+  /** This node can follow the sender of a vote request or an announcement. */
   clear(): void {
     this.master = null;
     this.heardAt = null;

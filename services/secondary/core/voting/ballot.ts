@@ -1,14 +1,14 @@
 /**
- * Keeps the epoch that this node follows and its one vote in it: Raft's currentTerm and votedFor
- * (§5.2), and the log that the epoch belongs to. A vote waits until the promise is durable.
+ * Keeps the epoch that this node follows and its one vote in it: Raft's currentTerm and votedFor (§5.2), and
+ * the log that the epoch belongs to. A vote waits until the hard state is durable.
  *
- *     durable ──a higher epoch is claimed or announced──▶ being saved
- *     being saved ──saved──▶ durable (a claim is answered)
- *     being saved ──a still higher epoch──▶ being saved (the former claim is not answered)
+ *     durable ──a vote request or an announcement of a higher epoch──▶ being saved
+ *     being saved ──saved──▶ durable (a vote request is answered)
+ *     being saved ──a still higher epoch──▶ being saved (the former vote request is not answered)
  *
- * An epoch binds within its log only. A later branch of the own log is above every epoch of the
- * former branch. A blank node is bound by the log that it promised last, by no other, and only
- * until a master reigns.
+ * An epoch binds within its log only. A later branch of the own log is above every epoch of the former
+ * branch. A blank node is bound by the log whose epoch it adopted last, by no other, and only until a master
+ * leads.
  *
  * A node learns its log (`identity`) from an elected master, or from a sender of a later branch of
  * the log that it knows, and never forgets it. A blank node learns nothing from a candidate.
@@ -23,7 +23,9 @@ import { trace } from '#protocol/trace';
 import { type EpochId, endOf, isSameEpoch, type MessageOf, type Sender, saidEnd } from '#protocol/wire/messages';
 import type { SecondaryEffect } from '../events';
 
-/** A candidate's claim (Raft: RequestVote), and the queue for the vote; null: none was named. */
+/**
+ * A candidate's vote request (the wire message `claim`), and the queue for the vote; null: none was named.
+ */
 export interface VoteRequest {
   readonly message: MessageOf<'claim'>;
   readonly replyTo: string | null;
@@ -41,13 +43,13 @@ export interface BallotParts {
 
 /** `isDurable` is read from outside, and changes by the methods only. */
 export class Ballot {
-  /** Whether the promise is durable. Until then nothing is sent or appended in its epoch. */
+  /** Whether the hard state is durable. Until then nothing is sent or appended in its epoch. */
   isDurable = true;
-  /** The claim that waits for the promise; null: none. */
+  /** The vote request that waits for the hard state; null: none. */
   private waiting: VoteRequest | null = null;
-  /** Commit index of the promise saved last. */
+  /** Commit index of the hard state saved last. */
   private savedCommit: number;
-  /** The claims of the last traced grant and refusal. A candidate repeats its claim. */
+  /** The vote requests of the last traced grant and refusal. A candidate repeats its vote request. */
   private readonly traced = { 'vote.granted': '', 'vote.refused': '' };
 
   constructor(
@@ -57,7 +59,7 @@ export class Ballot {
     this.savedCommit = hardState.commit;
   }
 
-  /** The epoch promised (Raft: currentTerm); 0: none. */
+  /** The node's current epoch (Raft: currentTerm); 0: none. */
   get epoch(): number {
     return this.hardState.epoch;
   }
@@ -72,7 +74,7 @@ export class Ballot {
     return longerOf(this.hardState.identity, this.parts.log.outline.identity) ?? this.parts.logId;
   }
 
-  /** Whether this is the epoch promised. */
+  /** Whether this is the node's current epoch. */
   follows(id: EpochId): boolean {
     return isSameEpoch(id, this.hardState);
   }
@@ -85,7 +87,7 @@ export class Ballot {
     return log === null || isPrefixOf(this.identity, log);
   }
 
-  /** Whether this epoch is above the one promised, or its log makes the two incomparable. */
+  /** Whether this epoch is above the node's current epoch, or its log makes the two incomparable. */
   isAbove({ epoch, log }: Pick<Sender, 'epoch' | 'log'>): boolean {
     const { identity, hardState } = this;
     if (identity === null) return log !== hardState.log || epoch > hardState.epoch;
@@ -93,17 +95,17 @@ export class Ballot {
   }
 
   /**
-   * Whether to follow an announced reign. A blank node's promise to a candidate does not bind it
-   * here: its vote does not count, and the master was elected without it and does not learn of that
-   * promise.
+   * Whether to follow an announced epoch. A blank node is not bound here by an epoch that it adopted from a
+   * candidate: its vote does not count, and the master was elected without it and does not learn of that
+   * epoch.
    */
   isToFollow(sender: Sender): boolean {
     return this.isAbove(sender) || (this.identity === null && !this.follows(sender));
   }
 
   /**
-   * Follows a higher epoch that is claimed, and votes for the candidate if its log is at least as
-   * up to date as this one. The vote waits for `recordSaved`, then `takeWaiting` returns the claim.
+   * Adopts the higher epoch of a vote request, and votes for the candidate if its log is at least as up to
+   * date as this one. The vote waits for `recordSaved`, then `takeWaiting` returns the request.
    */
   adoptEpochOfCandidate(request: VoteRequest, out: SecondaryEffect[]): void {
     const { message } = request;
@@ -122,7 +124,7 @@ export class Ballot {
   }
 
   /**
-   * The master of the epoch promised announces itself: this node belongs to its log from now on.
+   * The master of the current epoch announces itself: this node belongs to its log from now on.
    * @returns false when that is known already
    */
   learnIdentity({ log }: Sender, out: SecondaryEffect[]): boolean {
@@ -132,7 +134,7 @@ export class Ballot {
     return true;
   }
 
-  /** Saves the commit index and the trim point, if either has moved and no promise is being saved. */
+  /** Saves the commit index and the trim point, if either has moved and no hard state is being saved. */
   saveCommit(out: SecondaryEffect[]): void {
     const commit = this.parts.log.durableCommitIndex;
     const { toSave } = this.parts.log.trimPoint;
@@ -142,14 +144,14 @@ export class Ballot {
     out.push({ do: 'saveHardState', hardState: this.hardState });
   }
 
-  /** @returns false for a promise that a higher one has replaced, or that was durable already */
+  /** @returns false for a hard state that a higher one has replaced, or that was durable already */
   recordSaved(saved: HardState): boolean {
     if (this.isDurable || !this.follows(saved) || saved.identity !== this.hardState.identity) return false;
     this.isDurable = true;
     return true;
   }
 
-  /** Removes and returns the claim that can be answered now; null: none. */
+  /** Removes and returns the vote request that can be answered now; null: none. */
   takeWaiting(): VoteRequest | null {
     const { waiting } = this;
     this.waiting = null;
@@ -162,7 +164,7 @@ export class Ballot {
   }
 
   /**
-   * Answers a claim, the first time and again.
+   * Answers a vote request, the first time and again.
    * @param ability whether this node could lead itself, as the next master needs to know
    */
   sendVote(

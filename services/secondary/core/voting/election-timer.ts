@@ -60,7 +60,7 @@ export class ElectionTimer {
   }
 
   /**
-   * A claim or announcement of the epoch followed, or of a later one.
+   * Records a vote request or an announcement of the epoch followed, or of a later one.
    * @param isExcused the master is stalled only by a disk that is about as slow as this node's
    */
   hear(now: number, message: MessageOf<'claim' | 'announce'>, isExcused = false): void {

@@ -10,7 +10,9 @@ import type { QueueProbe } from './election-timer';
 export interface Eligibility {
   /** It has a vote with its present store, in a log that any node may lead. */
   readonly isVoter: boolean;
-  /** Its place among the nodes that could succeed the last master and have not asked yet, from 0. */
+  /**
+   * This node's position among the nodes that could succeed the last master and have not asked yet, from 0.
+   */
   readonly rank: number;
   /** Records that it lacks, as far as it knows. */
   readonly lag: number;

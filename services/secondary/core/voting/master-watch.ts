@@ -1,7 +1,7 @@
 /**
- * Keeps what the reigning master announced last, and whether this node has reached it. A node has
- * reached the master when it has applied, since it connected, everything that the first
- * announcement named. It stays so when it falls behind later.
+ * Keeps what the leader announced last, and whether this node has reached it. A node has reached the master
+ * when it has applied, since it connected, everything that the first announcement named. It stays so when it
+ * falls behind later.
  */
 import type { Voter } from '#protocol/record';
 import { includesVoter } from '#protocol/voters';
@@ -75,7 +75,7 @@ export class MasterWatch {
     return this.leader;
   }
 
-  /** A claim or announcement of the epoch followed, or of a later one, wants answers in `queue`. */
+  /** A vote request or an announcement of the epoch followed, or of a later one, wants answers in `queue`. */
   recordAddress(at: number, queue: string | null): void {
     this.queue = queue;
     this.addressedAt = at;
@@ -124,7 +124,7 @@ export class MasterWatch {
     return true;
   }
 
-  /** Another epoch is followed: the head that was announced may have been cut with its epoch. */
+  /** Another epoch is followed: the head that was announced may have been truncated with its epoch. */
   forget(): void {
     this.last = null;
     this.target = null;

@@ -22,7 +22,10 @@ interface Round {
 
 /** Election timeouts for which a better successor refuses. */
 const REFUSAL_TIMEOUTS = 2;
-/** For the asking node to change its role and claim, which a short election timeout makes no quicker. */
+/**
+ * The time that the asking node gets to change its role and request votes, which a short election timeout
+ * makes no quicker.
+ */
 const TRY_MS_MIN = 500;
 /** As many as a log can have voters. */
 const ASKERS_MAX = 1_024;
