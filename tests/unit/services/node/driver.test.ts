@@ -104,7 +104,7 @@ test('effects of the role are performed by the role, the shared ones here, in on
   expect(told).toEqual(['moved', ['fail', 'Error: the store is broken']]);
 });
 
-test('work on the store that is refused for want of room is tried again', async () => {
+test('work on the store that is refused for want of space is tried again', async () => {
   jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick'] });
   const store = new MemoryLogStore();
   const full = new StorageError('no file descriptor is free', { code: 'full', fatal: false });
@@ -184,7 +184,7 @@ describe('while a backup is being sent, the files of trimmed records are kept', 
   });
 });
 
-test('a write that finds no room frees set-aside folders before the core learns of it', async () => {
+test('a write that finds no space frees set-aside folders before the core learns of it', async () => {
   const store = new MemoryLogStore();
   store.append = () => Promise.reject(new StorageError('no room', { code: 'full', fatal: false }));
   const { driver, told } = driverOf([{ do: 'store', generation: 1, records: [] }], store);
@@ -194,7 +194,7 @@ test('a write that finds no room frees set-aside folders before the core learns 
   expect(told).toMatchObject(['tended', { type: 'storeFailed', fatal: false }]);
 });
 
-test('a promise that is durable is an event', async () => {
+test('a hard state that is durable is an event', async () => {
   const hardState = { ...new MemoryLogStore().hardState, epoch: 3 };
   const { driver, told } = driverOf([{ do: 'saveHardState', hardState }]);
   driver.dispatch({ type: 'go' });
@@ -215,7 +215,7 @@ test('it ticks from the start to the stop, and the broker is left before the sto
   expect(told).toEqual(['started', { type: 'tick' }, { type: 'tick' }, 'closed', 'store closed']);
 });
 
-test('only what the store itself calls passing is told as such', () => {
+test('only what the store itself calls transient is reported as such', () => {
   const full = new StorageError('no space left', { code: 'full', fatal: false });
   const failed = new StorageError('fsync failed', { code: 'failed', fatal: true });
   expect(writeFailureOf(full)).toEqual({ fatal: false, what: 'no space left' });

@@ -28,7 +28,7 @@ test('while nothing moves nobody knows how long it takes', () => {
   expect(meterOf([0, 7], [1_000, 7]).read(10)).toEqual({ remaining: 10, perSecond: 0, secondsLeft: null });
 });
 
-test('a log that was cut has no negative pace', () => {
+test('a log that was truncated has no negative pace', () => {
   expect(meterOf([0, 700], [1_000, 600]).read(10).perSecond).toBe(0);
 });
 

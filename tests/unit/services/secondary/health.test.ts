@@ -11,7 +11,7 @@ function partsOf() {
   return secondaryParts(SETTINGS, { outline: new LogOutline(), hardState: NO_HARD_STATE, checksum: 0 });
 }
 
-test('health shows what the machine and the broker edge have counted', () => {
+test('health shows what the machine and the broker adapter have counted', () => {
   const parts = partsOf();
   parts.counters.gaps = 4;
   const health = secondaryHealth({

@@ -62,7 +62,7 @@ describe('a declaration that does not fit', () => {
   const said = (kind: string, name: string) =>
     `Operation failed: QueueDeclare; 406 (PRECONDITION-FAILED) with message "PRECONDITION_FAILED - inequivalent arg 'x-max-length-bytes' for ${kind} '${name}' in vhost '/': received the value '1' of type 'signedint' but current is none"`;
 
-  it('of a queue: names it, the setting, the difference and both ways to mend it', () => {
+  it('of a queue: names it, the setting, the difference and both ways to repair it', () => {
     const error = amqpErrorOf(new Error(said('queue', 'rlog.entries.s1')), { what: 'x', on: 'channel' });
     expect(error.code).toBe('mismatch');
     expect(error.message).toBe(

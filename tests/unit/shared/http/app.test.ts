@@ -7,7 +7,7 @@ import { sendProblem } from '#http/problem';
 import { HttpService, LogLines } from '#tests/support/http/http-service';
 import { apiToken } from '#tests/support/http/tokens';
 
-/** For each body that arrived after its answer was decided: whether the answer was already sent. */
+/** For each body that arrived after its response was decided: whether the response was already sent. */
 let answeredAtEndOfBody: boolean[] = [];
 let streamed: PassThrough;
 

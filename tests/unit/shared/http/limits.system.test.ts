@@ -39,7 +39,7 @@ function fillLog(): void {
   master.reader.moveHead(LONG_LOG);
 }
 
-/** Asks, and takes nothing of the answer. */
+/** Asks, and takes nothing of the response. */
 async function askAndStall(path = '/messages', accept = '*/*'): Promise<Socket> {
   const socket = await service.connect();
   socket.pause();
@@ -52,7 +52,7 @@ const untilRead = (begun: number) =>
   eventually(`${begun} reads have begun`, () => expect(master.reader.readsBegun).toBeGreaterThanOrEqual(begun));
 
 describe('a reader that takes nothing', () => {
-  it('is cut off, and its place is free again', async () => {
+  it('is cut off, and its slot is free again', async () => {
     await serve({ stalledMs: 2_000, readersMax: 1 });
     fillLog();
     await askAndStall();
@@ -61,7 +61,7 @@ describe('a reader that takes nothing', () => {
     expect(refused.status).toBe(503);
     expect(refused.json()).toMatchObject({ type: '/problems/overloaded' });
     expect(refused.headers['retry-after']).toBe('1');
-    await eventually('there is room again', async () =>
+    await eventually('a slot is free again', async () =>
       expect((await service.ask({ path: '/messages?limit=1' })).status).toBe(200),
     );
   });
@@ -74,7 +74,7 @@ describe('a reader that takes nothing', () => {
     await eventually('it is logged', () => expect(log.lines).toContainEqual(expect.objectContaining(line)));
   });
 
-  it('keeps its place when it only pauses', async () => {
+  it('keeps its slot when it only pauses', async () => {
     await serve({ stalledMs: 400 });
     fillLog();
     const socket = await askAndStall();
@@ -88,7 +88,7 @@ describe('a reader that takes nothing', () => {
     socket.destroy();
   });
 
-  it('is not taken for one that waits behind an answer on the same connection', async () => {
+  it('is not taken for one that waits behind a response on the same connection', async () => {
     await serve({ stalledMs: 100 });
     const socket = await service.connect();
     const wait = 'GET /messages?minSeq=9&timeoutMs=400 HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n';
@@ -110,7 +110,7 @@ describe('a reader that takes nothing', () => {
     expect(statuses.at(-1)).toBe(503);
     expect(stalled.length).toBeGreaterThan(3);
     for (const socket of stalled) socket.destroy();
-    await eventually('there is room again', async () =>
+    await eventually('a slot is free again', async () =>
       expect((await service.ask({ path: '/messages?limit=1' })).status).toBe(200),
     );
   });
@@ -139,7 +139,7 @@ describe('those who wait', () => {
     expect(asked).toEqual([50, 50, 7]);
   });
 
-  it('share a number of places, which are free again when they leave', async () => {
+  it('share a number of slots, which are free again when they leave', async () => {
     await serve({ readersMax: 1 });
     master.reader.moveHead(1);
     const waiting = await askAndStall('/messages?minSeq=9');
@@ -154,7 +154,7 @@ describe('those who wait', () => {
     }
     expect((await service.ask({ path: '/messages' })).status).toBe(200);
     waiting.destroy();
-    await eventually('there is a place', async () =>
+    await eventually('a slot is free', async () =>
       expect((await service.ask({ path: '/messages/1/replication?w=2' })).status).toBe(200),
     );
   });

@@ -69,7 +69,7 @@ async function serve(createApp, gate) {
 async function twoNodes() {
   const gate = new Gate();
   const log = new StreamLog();
-  // Each answer takes several chunks.
+  // Each response takes several chunks.
   log.append(...['a', 'b', 'a'].map((stream) => ({ stream, message: 'x'.repeat(300_000), headers: { h: '1' } })));
   log.append({ stream: 'a', message: 'last', headers: { h: '1' } });
   const fake = Object.assign(new FakeMaster(), { reader: log.reader });
@@ -93,7 +93,10 @@ async function twoNodes() {
   return { gate, log, master, secondary };
 }
 
-/** `answered` resolves with the status once the answer has ended, or an endless one has sent all that it has. */
+/**
+ * `answered` resolves with the status once the response has ended, or an endless one has sent all that it
+ * has.
+ */
 function send(node, path, { body, ...options }) {
   const outgoing = request(node.url + path, { ...options, agent: false }).on('error', () => undefined);
   const answered = new Promise((resolve) =>

@@ -31,7 +31,7 @@ const preflight = (origin: string) =>
     },
   });
 
-describe('every answer', () => {
+describe('every response', () => {
   it.each(['/health', '/messages', '/messages/1', '/nothing', '/', '/problems', '/livez'])(
     'at %s is no frame and no guess',
     async (path) => {
@@ -59,7 +59,7 @@ describe('every answer', () => {
 });
 
 describe('the page of a named origin', () => {
-  it('reads the answers, errors included, with their headers', async () => {
+  it('reads the responses, errors included, with their headers', async () => {
     await serve([PAGE, 'http://localhost:5173']);
     for (const path of ['/messages', '/nothing']) {
       const { headers } = await get(path, { Origin: PAGE });

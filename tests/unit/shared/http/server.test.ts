@@ -100,7 +100,7 @@ describe('a server', () => {
     expect([silent.destroyed, idle.destroyed]).toEqual([true, true]);
   });
 
-  it('cuts who has no answer by the bound', async () => {
+  it('cuts off a client that has no response by the bound', async () => {
     const socket = await service.connect();
     socket.write(GET('/held'));
     await once(held, 'held');

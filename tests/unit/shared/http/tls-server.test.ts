@@ -82,7 +82,7 @@ testWithCertificates(
 );
 
 testWithCertificates(
-  'a stop waits neither for a handshake nor for an idle client, and lets an answer end',
+  'a stop waits neither for a handshake nor for an idle client, and lets a response end',
   async () => {
     await serve();
     const { port } = new URL(url);

@@ -46,7 +46,7 @@ afterEach(() => {
   jest.useRealTimers();
 });
 
-test('a promise is kept when the store has it, and not before', async () => {
+test('a hard state is kept when the store has it, and not before', async () => {
   const { store, keeper, saved } = keeperOf();
   keeper.save(hardState(1));
   expect(saved).toEqual([]);
@@ -54,7 +54,7 @@ test('a promise is kept when the store has it, and not before', async () => {
   expect(saved).toEqual([1]);
 });
 
-test('one promise after the other is kept', async () => {
+test('one hard state after the other is kept', async () => {
   const { store, keeper, saved } = keeperOf();
   for (const epoch of [1, 2]) {
     keeper.save(hardState(epoch));
@@ -63,7 +63,7 @@ test('one promise after the other is kept', async () => {
   expect(saved).toEqual([1, 2]);
 });
 
-test('a newer promise is saved after the one under way, and those between are left out', async () => {
+test('a newer hard state is saved after the one under way, and those between are left out', async () => {
   const { store, keeper, saved } = keeperOf();
   for (const epoch of [1, 2, 3]) keeper.save(hardState(epoch));
   await store.end();
@@ -72,7 +72,7 @@ test('a newer promise is saved after the one under way, and those between are le
   expect(saved).toEqual([1, 3]);
 });
 
-test('a full disk is tried again until there is room', async () => {
+test('a full disk is tried again until there is space', async () => {
   const { store, keeper, saved, failures } = keeperOf();
   keeper.save(hardState(1));
   for (let attempt = 1; attempt <= 20; attempt += 1) {
@@ -86,7 +86,7 @@ test('a full disk is tried again until there is room', async () => {
   expect(failures).toEqual([]);
 });
 
-test('while the disk is full a newer promise takes the place of the older', async () => {
+test('while the disk is full a newer hard state takes the place of the older', async () => {
   const { store, keeper, saved } = keeperOf();
   keeper.save(hardState(1));
   await store.end(full);
@@ -107,7 +107,7 @@ test.each([broken, new Error('surprise')])('a store that is broken for good ends
   expect(store.attempts).toEqual([1]);
 });
 
-test('a store that was closed under a promise ends nothing: the node stops', async () => {
+test('a store that was closed while it saved a hard state ends nothing: the node stops', async () => {
   const { store, keeper, saved, failures } = keeperOf();
   keeper.save(hardState(1));
   keeper.save(hardState(2));
@@ -117,7 +117,7 @@ test('a store that was closed under a promise ends nothing: the node stops', asy
   expect({ saved, failures }).toEqual({ saved: [1], failures: [] });
 });
 
-test('a promise that is made while the last is reported is saved, too', async () => {
+test('a hard state that arrives while the last is reported is saved, too', async () => {
   const store = new HeldStore();
   const saved: number[] = [];
   const keeper: HardStateKeeper = new HardStateKeeper({
@@ -136,7 +136,7 @@ test('a promise that is made while the last is reported is saved, too', async ()
   expect(saved).toEqual([1, 2, 3]);
 });
 
-test('a promise that is made just after the last was reported is not forgotten', async () => {
+test('a hard state that arrives just after the last was reported is not forgotten', async () => {
   const store = new HeldStore();
   const saved: number[] = [];
   const keeper: HardStateKeeper = new HardStateKeeper({

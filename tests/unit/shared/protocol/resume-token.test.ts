@@ -55,7 +55,7 @@ describe('how a reader goes on', () => {
     ['the entry is the last one', 'a:3 b:2', 1, 'a:3 b:2', 0, goOn(6)],
     ['the entry is there, later reigns follow', 'a:3', 3, 'a:3 b:2', 0, goOn(4)],
     ['the node lags', 'a:5', 2, 'a:3', 2, wait],
-    ['the node lags by a reign', 'a:3 b:2', 2, 'a:3', 2, wait],
+    ['the node lags by an epoch', 'a:3 b:2', 2, 'a:3', 2, wait],
     ['the node is blank', 'a:3', 1, '', 0, wait],
     ['another entry has the seq', 'a:5', 2, 'a:3 b:4', 0, cut(4)],
     ['another entry has the seq, all of the reign is gone', 'a:2 b:2', 2, 'a:2 c@3:4', 2, cut(3)],
@@ -65,14 +65,14 @@ describe('how a reader goes on', () => {
     ['a later epoch has begun below the seq', 'a:5', 2, 'a:3 b:0', 0, cut(4)],
     ['a later epoch has begun right at it', 'a:5', 2, 'a:4 b:0', 0, cut(5)],
     ['a later epoch, nothing of the reign is left', 'a:2 b:3', 2, 'a:2 c@3:1', 2, cut(3)],
-    ['what is committed is missing: the node will be cut itself', 'a:5', 5, 'a:3 b:4', 3, wait],
+    ['what is committed is missing: the node will be truncated itself', 'a:5', 5, 'a:3 b:4', 3, wait],
     ['another log', 'a:3', 1, 'b:5', 5, { verdict: 'reset', reason: 'other-log', from: 1 }],
     ['a branch of it has the entry', 'a:3', 1, 'a:4 f!:2', 0, goOn(4)],
     ['a branch of it parts before', 'a:6', 6, 'a:4 f!:3', 0, cut(5)],
     ['a branch of it parts before, and is shorter', 'a:6', 6, 'a:4 f!:1', 0, cut(5)],
     ['a shorter branch in a lower epoch, as after a restore', 'a:1 b@16:5', 6, 'a:1 f!@2:0', 1, cut(1)],
     ['a shorter branch in the same epoch', 'a:1 b@2:5', 6, 'a:1 f!@2:2', 3, cut(1)],
-    ['a branch that gave up a whole reign', 'a:2 b:4', 6, 'a:5 f!@3:3', 8, cut(1)],
+    ['a branch that gave up a whole epoch', 'a:2 b:4', 6, 'a:5 f!@3:3', 8, cut(1)],
     ['a node that has not heard of the force has the entry', 'a:3 f!:0', 2, 'a:4', 0, goOn(4)],
     ['a node that has not heard of the force', 'a:3 f!:1', 2, 'a:5', 5, wait],
     ['two branches of one log', 'a:3 f!:1', 2, 'a:3 g!:1', 2, { verdict: 'reset', reason: 'other-log', from: 1 }],
@@ -262,7 +262,7 @@ test('whatever happens, a reader holds what its node has, drops nothing committe
   expect(read).toBeGreaterThan(1_000);
 });
 
-test('also when lists are forced, and with them what was committed is given up', () => {
+test('also when configurations are forced, and with them what was committed is given up', () => {
   const { resets, read } = followed(true);
   expect(resets).toBeGreaterThan(20);
   expect(read).toBeGreaterThan(1_000);

@@ -26,14 +26,14 @@ test.each(sizes)('of %i voters %i are a majority and one less is none', (size, m
   expect(holdsFirst(majority - 1)).toBe(false);
 });
 
-test('an empty list has no majority and holds nothing', () => {
+test('an empty configuration has no majority and holds nothing', () => {
   expect(isMajority([], () => true)).toBe(false);
   expect(majorityIndex([], () => 7)).toBe(0);
 });
 
 const subset = fc.array(fc.boolean(), { minLength: 9, maxLength: 9 });
 
-test('any two majorities of lists that differ by one voter share a voter', () => {
+test('any two majorities of configurations that differ by one voter share a voter', () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 8 }), subset, subset, (size, inOld, inNew) => {
       const newConfiguration = listOf(size + 1);

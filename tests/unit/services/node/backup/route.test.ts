@@ -96,7 +96,7 @@ it('reads no further than its client does, serves two at once, and ends those th
   await untilRead(2);
   const refused = await service.ask({ path: '/backup' });
   expect([refused.status, refused.json().type]).toEqual([503, '/problems/overloaded']);
-  await eventually('a place is free', async () => expect((await backupOf(service)).length).toBeGreaterThan(32e6));
+  await eventually('a slot is free', async () => expect((await backupOf(service)).length).toBeGreaterThan(32e6));
   // One whole copy takes more than 120 reads, and the buffers of a connection have room for some 40.
   expect(reads).toBeLessThan(300);
   for (const socket of stalled) {
@@ -119,7 +119,7 @@ it('is known to read the store until the client has everything, or is gone', asy
   }
 });
 
-it('cuts the answer when a record cannot be read, and when the node stops', async () => {
+it('aborts the response when a record cannot be read, and when the node stops', async () => {
   await serve();
   await fillLog();
   const { store } = secondary.backups;

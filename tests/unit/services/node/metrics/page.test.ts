@@ -72,7 +72,7 @@ test('a label may hold any text', async () => {
   expect(page.get('rlog_member_lag_entries')?.samples[0]?.labels.member).toBe(odd);
 });
 
-test('a log on disk says how much room the disk has', async () => {
+test('a log on disk says how much free space the disk has', async () => {
   const page = pageWith({}, { kind: 'disk', bytes: 7, losses: [], scrubbedAt: null, syncs: new Distribution([1]) });
   const families = parseMetrics(await page.text());
   const read = (name: string) => families.get(name)?.samples[0]?.value;

@@ -23,7 +23,7 @@ test('an append keeps the tokens that the log must hold', async () => {
   expect(nodes.master.requests).toMatchObject([{ holds: [{ seq: 7, reign: 'aa', log: 'bb' }] }]);
 });
 
-test('an append goes through a secondary to the master, with its token, and the answer back', async () => {
+test('an append goes through a secondary to the master, with its token, and the response back', async () => {
   const answer = await nodes.secondaryService.send('POST', '/nodes/master/messages?w=1', { message: 'm' }, WRITER);
   expect([answer.status, answer.headers.location]).toEqual([201, '/nodes/master/messages/1']);
   expect(answer.json()).toMatchObject({ seq: 1, message: 'm', acks: ['master'] });
@@ -99,7 +99,7 @@ test('a node that stops lets nobody wait for another one', async () => {
   expect((await waiting).json()).toMatchObject({ type: '/problems/shutting-down', stored: 'unknown' });
 });
 
-test('of an append whose answer does not come it is not known whether it is stored', async () => {
+test('of an append whose response does not come it is not known whether it is stored', async () => {
   const server = await new Promise<Server>((resolve) => {
     const made = createServer((request) => request.socket.destroy());
     made.listen(0, '127.0.0.1', () => resolve(made));

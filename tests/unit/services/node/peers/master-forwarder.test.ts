@@ -144,8 +144,8 @@ test('an append to a master that is down is not stored, unless an earlier attemp
 });
 
 test.each([
-  ['before its answer', ''],
-  ['within a short answer', 'HTTP/1.1 201 Created\r\nContent-Length: 99\r\n\r\n{"seq":'],
+  ['before its response', ''],
+  ['within a short response', 'HTTP/1.1 201 Created\r\nContent-Length: 99\r\n\r\n{"seq":'],
 ])('a master that is lost %s may have stored the append', async (_, said) => {
   const master = await scripted((incoming) => incoming.resume().on('end', () => incoming.socket.end(said)));
   const problem = (await (await forwarding(master.url)).ask(APPEND)).json();
@@ -153,7 +153,7 @@ test.each([
   expect(problem).not.toHaveProperty('appended');
 });
 
-test('both bodies are streamed, and an answer that is cut does not end', async () => {
+test('both bodies are streamed, and a response that is cut off does not end', async () => {
   const master = await scripted();
   const outgoing = begin(await forwarding(master.url));
   outgoing.write('first');
@@ -168,7 +168,7 @@ test('both bodies are streamed, and an answer that is cut does not end', async (
   await expect(once(answer, 'end')).rejects.toThrow('aborted');
 });
 
-test('a client that leaves ends its request at the master, and frees its place', async () => {
+test('a client that leaves ends its request at the master, and frees its slot', async () => {
   const master = await scripted();
   const node = await forwarding(master.url, { limits: { ...CLIENT_LIMITS, readersMax: 1 } });
   const outgoing = begin(node).end(APPEND.body);
@@ -180,7 +180,7 @@ test('a client that leaves ends its request at the master, and frees its place',
   expect((await ask(node.url, APPEND)).status).toBe(200);
 });
 
-test('a node that shuts down still passes on the answer that it waits for', async () => {
+test('a node that shuts down still passes on the response that it waits for', async () => {
   const master = await scripted();
   const node = await forwarding(master.url);
   const answer = ask(node.url, APPEND);

@@ -47,7 +47,7 @@ function filesOf(environment: Environment): ServerCertificateFiles | null {
   return readSecondarySettings({ NODE_ID: 's1', FORWARD_TO_MASTER: 'true', ...environment }).http.certificate ?? null;
 }
 
-/** Resolves with the answer of a master with this environment. */
+/** Resolves with the response of a master with this environment. */
 async function answerOf(master: Environment, ask: AskNode): Promise<string> {
   const server = new HttpServer(pino({ level: 'silent' }), undefined, filesOf(master));
   const app = { callback: () => (_: unknown, response: ServerResponse) => response.end('hello') };

@@ -96,7 +96,7 @@ test('a hundred may watch, and the next one is told so', async () => {
   const statusNow = async () => (await nodes.masterService.ask({ method: 'HEAD', path: '/state', headers })).status;
   expect(await statusNow()).toBe(503);
   await crowd[0]?.end();
-  await eventually('there is room again', async () => expect(await statusNow()).toBe(200));
+  await eventually('a slot is free again', async () => expect(await statusNow()).toBe(200));
 });
 
 test('when the node stops, its streams end', async () => {

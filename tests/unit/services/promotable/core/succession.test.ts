@@ -78,7 +78,7 @@ describe('a secondary looks at the lock', () => {
     expect(timesOf('look', eligibility)[0]).toBe(at);
   });
 
-  test('without a vote too, if it may begin the log, but after the others', () => {
+  test('without a vote too, if it may bootstrap the log, but after the others', () => {
     expect(timesOf('look', { isVoter: false }, { succession: successionOf({ isBootstrapNode: true }) })[0]).toBe(5_500);
   });
 
@@ -164,7 +164,7 @@ test.each<[what: string, eligibility: Partial<Following>]>([
 describe('a master follows again', () => {
   test.each<[what: string, leaderStatus: Partial<Leading>, decision: 'stay' | 'follow']>([
     ['not while it leads', {}, 'stay'],
-    ['when another node leads or has a better claim', { isSuperseded: true }, 'follow'],
+    ['when another node leads or is a better candidate', { isSuperseded: true }, 'follow'],
     ['when another node has the lock and stands for election', { isLockedOut: true, hasRival: true }, 'follow'],
     ['not when only its own dead connection may have the lock', { isLockedOut: true }, 'stay'],
     ['when another process has the lock before it leads', { isLockedOut: true, isLeading: false }, 'follow'],

@@ -45,7 +45,7 @@ export function announce(headIndex: number, said: Partial<MessageOf<'announce'>>
   return { type: 'announce', ...SENDER, node: 'master', ...positions, removed: [], httpUrl: 'http://m:1', ...said };
 }
 
-/** Node `s1` with its log. Its epoch is followed, unless `promised` says another. */
+/** Node `s1` with its log. Its epoch is followed, unless `hardState` names another. */
 export class PartsHarness {
   readonly parts;
   readonly view: SecondaryView;
@@ -82,7 +82,7 @@ export class PartsHarness {
     );
   }
 
-  /** A higher epoch is promised, and the promise is not durable yet. */
+  /** Adopts a higher epoch, whose hard state is not durable yet. */
   adoptEpoch(): void {
     this.parts.placement.becomeUnchecked();
     this.parts.ballot.adoptEpochOfLeader(NEXT, []);

@@ -160,7 +160,7 @@ describe('a fetch of a candidate or a master', () => {
   test.each<[what: string, act: Act, said: Partial<MessageOf<'fetch'>>, to: string | null]>([
     ['names no queue', () => undefined, {}, null],
     ['is of another epoch', () => undefined, NEXT, 'queue'],
-    ['comes before the promise is durable', (node) => node.adoptEpoch(), NEXT, 'queue'],
+    ['comes before the hard state is durable', (node) => node.adoptEpoch(), NEXT, 'queue'],
     ['comes to a node whose log differs', (node) => node.differ(), {}, 'queue'],
     ['expects another store', () => undefined, { expects: { ...expectedEnd(), store: 'B' } }, 'queue'],
   ])('is not answered when it %s', (_, act, said, to) => {

@@ -1,4 +1,4 @@
-/** What becomes of records on their way: appended, buffered, acked, fetched, cut or refused. */
+/** What becomes of records on their way: appended, buffered, acked, fetched, truncated or refused. */
 import type { MessageOf } from '#protocol/wire/messages';
 import type { SecondaryEffect } from '#secondary/core/events';
 import { announce, batch, generationIn, INTERVAL_MS, LENGTH, NEXT, PartsHarness, SENDER, told } from './parts-harness';
@@ -14,7 +14,7 @@ function follower(): PartsHarness {
   return node;
 }
 
-/** A node that has promised the later epoch durably, and has not compared its log yet. */
+/** A node that has adopted the later epoch durably, and has not compared its log yet. */
 function uncheckedNode(commit = 0): PartsHarness {
   const node = new PartsHarness({ ...NEXT, commit });
   node.parts.session.becomeUp();
@@ -202,7 +202,7 @@ describe('a log that is not checked against the epoch followed', () => {
     expect([node.view.isSynced, node.view.outline.lastIndex]).toEqual([false, LENGTH]);
   });
 
-  test('is not checked before the promise is durable', () => {
+  test('is not checked before the hard state is durable', () => {
     const node = follower();
     node.adoptEpoch();
     node.deliver(7, batch(LENGTH, 1, NEXT));
@@ -216,7 +216,7 @@ describe('an answer that the logs part', () => {
   const receive = (node: PartsHarness, said: Partial<MessageOf<'diverged'>> = {}) =>
     node.do((replication, out) => replication.diverged(0, { ...ends, ...said }, out));
 
-  test('cuts what the master lacks, and the next fetch asks from there at once', () => {
+  test('truncates what the master lacks, and the next fetch asks from there at once', () => {
     const node = uncheckedNode(2);
     node.do((replication, out) => replication.repair(0, 0, out));
     expect(told(receive(node))).toEqual(['log.truncated', 'truncate', 'visible']);
@@ -227,7 +227,7 @@ describe('an answer that the logs part', () => {
     expect(fetches).toMatchObject([{ from: 3, lastEpoch: 1, lastReign: 'r1' }]);
   });
 
-  test('is refused when it would cut a committed record: the node appends no more', () => {
+  test('is refused when it would truncate a committed record: the node appends no more', () => {
     const node = uncheckedNode(3);
     expect(told(receive(node))).toEqual(
       expect.arrayContaining(['log.master-lacks-committed', 'stopConsuming', 'log.differs']),
@@ -243,13 +243,13 @@ describe('an answer that the logs part', () => {
     expect([receive(node, said), node.view.outline.lastIndex]).toEqual([[], LENGTH]);
   });
 
-  test('changes nothing before the promise is durable', () => {
+  test('changes nothing before the hard state is durable', () => {
     const node = follower();
     node.adoptEpoch();
     expect([receive(node), node.view.outline.lastIndex]).toEqual([[], LENGTH]);
   });
 
-  test('narrows the search of a node that differs, and cuts nothing', () => {
+  test('narrows the search of a node that differs, and truncates nothing', () => {
     const node = uncheckedNode();
     node.differ();
     expect(told(receive(node))).toEqual(['lookUpChecksum', 'fetch']);

@@ -21,8 +21,8 @@ const RECORDS: readonly LogRecord[] = [
 ];
 
 /**
- * Of a node that has promised epoch 2 and holds a log of three records with this checksum, or none
- * of either.
+ * Creates the reporter of a node that has adopted epoch 2 and holds a log of three records with this
+ * checksum, or none of either.
  */
 function reporterOf({ isBlank = false, inMemory = false, promotable = false } = {}): Reporter {
   const outline = new LogOutline();
@@ -89,7 +89,7 @@ describe('a heartbeat', () => {
     ['says its checksum where it is known', 3, null, { index: 3, checksum: CHECKSUM }],
     ['says none where it is not', 2, null, { index: 2 }],
     ['of a log that is not the master’s says where they part', 3, 1, { index: 3, differsAt: 1 }],
-    ['of one whose place is not found yet says 0', 0, 0, { index: 0, differsAt: 0 }],
+    ['of one whose position is not found yet says 0', 0, 0, { index: 0, differsAt: 0 }],
   ])('%s', (_, index, differsAt, says) => {
     expect(sent((out) => reporterOf().heartbeat(index, differsAt, out))).toEqual({
       ...heartbeat,
@@ -137,7 +137,7 @@ test.each([
   [true, true, true],
   [true, false, false],
   [false, true, false],
-])('a node that may lead (%s) and has room (%s) offers itself: %s', (promotable, hasSpace, canLead) => {
+])('a node that may lead (%s) and has space (%s) offers itself: %s', (promotable, hasSpace, canLead) => {
   const reporter = reporterOf({ promotable });
   reporter.hasSpace = hasSpace;
   expect('canLead' in sent((out) => reporter.join(0, out))).toBe(canLead);

@@ -72,7 +72,7 @@ test('a node whose queue the master cannot make joins once an interval, however 
   expect(joins).toEqual([1, 0, 0, 1]);
 });
 
-test('an announcement that asks is answered at once, while no higher epoch is promised', () => {
+test('an announcement that asks is answered at once, while no higher epoch is adopted', () => {
   const hardState = { ...NO_HARD_STATE, epoch: 3, reign: 'r3', identity: 'r1' };
   const machine = new SecondaryMachine(secondaryParts(SETTINGS, { outline: outlineOf(6), hardState, checksum: 0 }));
   machine.step(0, { type: 'up' });

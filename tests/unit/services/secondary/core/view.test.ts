@@ -89,7 +89,7 @@ test('records count as applied once they are durable, and the outline has them b
 test.each<[what: string, acked: number, act: Act]>([
   ['whose log is checked', LENGTH, () => undefined],
   ['whose log is not checked', 0, ({ parts }) => parts.placement.becomeUnchecked()],
-  ['whose promise is not durable', 0, ({ parts }) => void parts.ballot.learnIdentity(LATER, [])],
+  ['whose hard state is not durable', 0, ({ parts }) => void parts.ballot.learnIdentity(LATER, [])],
   ['whose log differs', 0, (node) => node.differ()],
 ])('a node %s may ack up to index %i', (_, acked, act) => {
   const node = new PartsHarness();

@@ -47,7 +47,7 @@ describe('a secondary over HTTP', () => {
     expect((await service.ask({ path: '/readyz' })).status).toBe(200);
   });
 
-  it('asks for patience with an append while it hears no master', async () => {
+  it('asks the client to retry an append while it hears no master', async () => {
     const answer = await service.send('POST', '/messages', { message: 'm' });
     expect(answer.status).toBe(503);
     expect(answer.headers['retry-after']).toBe('1');

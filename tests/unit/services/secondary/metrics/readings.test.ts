@@ -19,7 +19,7 @@ test('the first entry is exported, also when none is kept', () => {
   expect(readings).toMatchObject({ rlog_applied_seq: 1, rlog_first_seq: 2 });
 });
 
-test('what the machine and the broker edge have counted is exported, by the names of /health', () => {
+test('what the machine and the broker adapter have counted is exported, by the names of /health', () => {
   const parts = secondaryParts(SETTINGS, { outline: new LogOutline(), hardState: NO_HARD_STATE, checksum: 0 });
   Object.assign(parts.counters, { duplicates: 1, gaps: 2, fetches: 3, staleEpoch: 4 });
   const broker = { blocked: true, redelivered: 5, dropped: 6, malformed: 7 };

@@ -16,7 +16,7 @@ it.each([
   { what: 'HTTP/1.0 that stays open', waits: false, headers: { connection: 'keep-alive' }, version: '1.0' },
   { what: 'a connection that stays open', waits: false, headers: {} },
   { what: 'no body', waits: false, headers: { connection: 'close', 'content-length': '0' } },
-])('the answer to $what waits for the rest of the body: $waits', async ({ waits, headers, version }) => {
+])('the response to $what waits for the rest of the body: $waits', async ({ waits, headers, version }) => {
   const asked = request(headers, version);
   const rest = restOfBody(asked);
   expect(rest !== null).toBe(waits);

@@ -1,4 +1,4 @@
-/** The OpenAPI documents of both roles. That answers fit them is checked by every test that asks. */
+/** The OpenAPI documents of both roles. That responses fit them is checked by every test that asks. */
 import type Koa from 'koa';
 import pino from 'pino';
 import { z } from 'zod';

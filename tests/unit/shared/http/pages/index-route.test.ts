@@ -6,7 +6,7 @@ import { FakeSecondary } from '#tests/support/fakes/secondary';
 import { HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
 
-/** With a log that has begun: there is something to back up. */
+/** Gives the node a bootstrapped log, so that there is something to back up. */
 async function begun<Node extends FakeMaster | FakeSecondary>(node: Node): Promise<Node> {
   await node.backups.append(new RecordSource().epochRecord());
   return node;

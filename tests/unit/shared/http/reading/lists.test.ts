@@ -239,7 +239,7 @@ describe('consumers', () => {
     expect(await client.consumers()).toEqual([]);
   });
 
-  test('until the names are rebuilt the answer says so, and the client waits', async () => {
+  test('until the names are rebuilt the response says so, and the client waits', async () => {
     log.append(at('idle', 0), ...large(5, 'filler'), at('busy', 6));
     log.store.consumers.purgeBelow(8);
     log.store.consumers.unknownTo = 7;

@@ -102,7 +102,7 @@ describe('a failover', () => {
     expect((await get(next)).status).toBe(409);
   });
 
-  it('between two chunks aborts the answer', async () => {
+  it('between two chunks aborts the response', async () => {
     reader.messageOf = () => 'x'.repeat(100_000);
     reader.moveHead(20, 3);
     failOverDuringRead(3, 20);

@@ -162,7 +162,7 @@ describe('reading the log', () => {
     expect(log.lines.filter(({ level }) => Number(level) >= 50)).toEqual([]);
   });
 
-  it('an answer whose entries are lost under way is cut short, not ended', async () => {
+  it('a response whose entries are lost under way is cut short, not ended', async () => {
     reader.messageOf = () => 'x'.repeat(100_000);
     reader.moveHead(100);
     reader.lostFrom = 50;

@@ -210,7 +210,7 @@ describe('concurrent reads', () => {
     expect(urls.map(({ searchParams }) => searchParams.getAll('stream').join())).toEqual(['s0,s2', 's1']);
   });
 
-  test('also ask alone when the shared request is slow, and take the first answer', async () => {
+  test('also ask alone when the shared request is slow, and take the first response', async () => {
     // This file turns the failover policy off, which would find the evidence and send a copy.
     const { exchange } = Nodes.prototype;
     jest.spyOn(Nodes.prototype, 'exchange').mockImplementationOnce(function (ask, attempt) {

@@ -135,7 +135,7 @@ describe('following the log as events', () => {
     events.socket.destroy();
   });
 
-  it('is read once for all who are at the same place', async () => {
+  it('is read once for all who are at the same position', async () => {
     await start();
     const all = await Promise.all(Array.from({ length: 50 }, () => follow()));
     log.moveHead(10);
@@ -229,7 +229,7 @@ describe('following the log as events', () => {
       events.socket.destroy();
     });
 
-    it('an entry that was cut is told, and where the logs part', async () => {
+    it('an entry that was truncated is told, and where the logs part', async () => {
       await start();
       log.moveHead(3);
       log.beginReign('2b');
@@ -297,7 +297,7 @@ describe('following the log as events', () => {
       },
     );
 
-    it('one who waits and leaves makes room', async () => {
+    it('one who waits and leaves frees a slot', async () => {
       options.readersMax = 1;
       await start();
       log.moveHead(2);
@@ -365,7 +365,7 @@ describe('following the log as events', () => {
       events.socket.destroy();
     });
 
-    it('what the node hears of in time is no cut', async () => {
+    it('what the node hears of in time is no truncation', async () => {
       options.seqGraceMs = 60_000;
       await start();
       log.moveHead(3);
@@ -377,7 +377,7 @@ describe('following the log as events', () => {
     });
   });
 
-  describe('when what was sent is cut', () => {
+  describe('when what was sent is truncated', () => {
     const begin = (reign: string, text: string) => {
       log.beginReign(reign);
       log.messageOf = () => text;
@@ -463,7 +463,7 @@ describe('following the log as events', () => {
       events.socket.destroy();
     });
 
-    it('what takes the place of what was cut is read anew', async () => {
+    it('what replaces truncated entries is read anew', async () => {
       await start();
       log.messageOf = () => 'old';
       const events = await follow();

@@ -12,7 +12,7 @@ const acts = fc.array(
   { maxLength: 60 },
 );
 
-test('it knows each point that was recorded and not cut, and no other', () => {
+test('it knows each point that was recorded and not truncated, and no other', () => {
   fc.assert(
     fc.property(fc.nat({ max: 50 }), acts, (start, steps: Act[]) => {
       const trail = new ChecksumTrail({ index: start, checksum: 7_000 + start });

@@ -85,7 +85,7 @@ test('a late completion says nothing about the records that have taken the index
   expect(indexesOf(groups.stored(next?.generation ?? -1))).toEqual([3]);
 });
 
-test('what is cut is durable no more', () => {
+test('what is truncated is durable no more', () => {
   const groups = new GroupCommit(9);
   groups.dropAfter(5);
   expect(groups.durableIndex).toBe(5);

@@ -175,7 +175,7 @@ function named(all: readonly Kind[], isFirst: boolean): Kind[] {
 }
 
 test.each(Object.entries(estrangements))(
-  'with %s the next lower place where two logs can agree is at or above the last one where they do',
+  'with %s the next lower position where two logs can agree is at or above the last one where they do',
   (_, estranged) => {
     fc.assert(
       fc.property(kinds, fc.nat(30), kinds, kinds, (common, cut, ours, theirs) => {
@@ -197,7 +197,7 @@ test.each(Object.entries(estrangements))(
           if (endEpoch === epoch) expect(endReign).toBe(position.reign);
           expect(endReign).toBe(reignIn(our, endEpoch));
           expect(endIndex).toBeGreaterThanOrEqual(start.length);
-          // The follower's half: each answer cuts something, and never what both have.
+          // The follower's half: each answer truncates something, and never what both have.
           const keptIndex = outlineOf(their.slice(0, at)).truncationIndexFor(parting);
           expect(keptIndex).toBeLessThan(at);
           expect(keptIndex).toBeGreaterThanOrEqual(Math.min(start.length, at));
@@ -225,7 +225,7 @@ test.each([
     4,
   ],
   ['at nothing, when it has no epoch so low', { endEpoch: 1, endReign: 'reign-1', endIndex: 9 }, 0],
-])('a log is cut %s', (_, parting, expected) => {
+])('a log is truncated %s', (_, parting, expected) => {
   const outline = outlineOf(following([], ['epoch', 'entry', 'epoch', 'entry', 'epoch', 'entry']));
   expect(outline.truncationIndexFor(parting)).toBe(expected);
 });

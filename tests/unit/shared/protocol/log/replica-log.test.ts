@@ -131,7 +131,7 @@ test('the commit index never falls, and stops at the end of the log', () => {
   expect(log.commitIndex).toBe(3);
 });
 
-describe('a cut for another log', () => {
+describe('a truncation for another log', () => {
   test('keeps what both have, and tells the store and the readers', () => {
     const log = logOf([1, 1, 2, 2], 2);
     const out: LogEffect[] = [];
@@ -221,7 +221,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 5, arbitrary: fc.record({ do: fc.constant('flush' as const) }) },
   { weight: 5, arbitrary: fc.record({ do: fc.constant('stored' as const), late: fc.boolean() }) },
   { weight: 3, arbitrary: fc.record({ do: fc.constantFrom('storeAll' as const, 'dropUnstored' as const) }) },
-  // Rare and low, so that there is something above it to cut.
+  // Rare and low, so that there is something above it to truncate.
   {
     weight: 1,
     arbitrary: fc.record({ do: fc.constant('commit' as const), at: fc.nat(5), epoch: fc.constant(0) }),
@@ -336,7 +336,7 @@ class Pair {
     this.oracle.commit = Math.min(this.oracle.commit, this.oracle.durable);
   }
 
-  /** Until the log is idle, which a cut asks for. */
+  /** Stores groups until the log is idle, which a truncation requires. */
   private storeAll(): void {
     while (this.oracle.durable < this.oracle.records.length) {
       this.flush();

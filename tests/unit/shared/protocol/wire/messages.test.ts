@@ -258,7 +258,7 @@ test.each([
   expect(isSameEpoch(other, { epoch: 3, reign: 'r3' })).toBe(isSame);
 });
 
-test('the end of a log is said in the fields that claims, votes and joins have', () => {
+test('the end of a log is said in the fields that vote requests, votes and joins have', () => {
   const end: LogEnd = { index: 4, epoch: 2, reign: 'r2', log: 'r1' };
   expect(saidEnd(end, 2)).toEqual(END);
   expect(Object.keys(wireSchemas.claim.shape)).toEqual(expect.arrayContaining(Object.keys(saidEnd(end, 2))));

@@ -56,7 +56,7 @@ test('the same batch again is not kept twice', () => {
   expect(buffer.size).toBe(2);
 });
 
-test('of two batches that begin at the same place the longer is the one that is taken', () => {
+test('of two batches that begin at the same position the longer is the one that is taken', () => {
   const buffer = new ReorderBuffer();
   const longer = batch(5, 3);
   buffer.put(batch(5, 1));

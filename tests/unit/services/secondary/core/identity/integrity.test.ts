@@ -38,7 +38,7 @@ function fetchesIn(out: readonly SecondaryEffect[]): Fetch[] {
   return out.flatMap((effect) => (effect.do === 'send' && effect.message.type === 'fetch' ? [effect.message] : []));
 }
 
-/** Indexes that it has told of as the place where the logs part. */
+/** Indexes that it has told of as the position where the logs part. */
 function placesIn(out: readonly SecondaryEffect[]): unknown[] {
   return out.flatMap((effect) => (effect.do === 'trace' && 'index' in effect.facts ? [effect.facts.index] : []));
 }
@@ -59,7 +59,7 @@ test('logs agree as long as nobody has said otherwise, and nothing is asked for'
   expect([integrity.agrees, integrity.differsAt]).toEqual([true, null]);
 });
 
-test('from the first difference on they do not, and the place is not known yet', () => {
+test('from the first difference on they do not, and the position is not known yet', () => {
   const integrity = integrityOf(outlineOf(10, 5));
   integrity.becomeDiffering(0, 10, []);
   expect([integrity.agrees, integrity.differsAt]).toEqual([false, 0]);

@@ -11,8 +11,8 @@ const SELF = { node: 's1', store: 'A' };
 const VOTERS = [{ node: 'master', store: 'M' }, SELF];
 
 /**
- * Control records of these epochs, each written by its own reign `r<epoch>`: the log is `r<first>`,
- * a list follows its first record.
+ * Control records of these epochs, each written by its own reign `r<epoch>`: the log is `r<first>`, a
+ * configuration follows its first record.
  */
 function outlineOf(epochs: readonly number[]): LogOutline {
   const outline = new LogOutline();
@@ -62,7 +62,7 @@ function voteRequest({ epoch = 9, log = 'r1', lastLog = log, ...end }: VoteReque
 
 const BLANK_VOTE_REQUEST = { log: null, lastIndex: 0, lastEpoch: 0, lastReign: '' } as const;
 
-/** What is made durable when the claim is promised. */
+/** Returns the hard state that is saved when the node adopts the epoch of the vote request. */
 function adoptEpochOf(ballot: Ballot, asked: MessageOf<'claim'>): HardState {
   const out: SecondaryEffect[] = [];
   ballot.adoptEpochOfCandidate({ message: asked, replyTo: 'q' }, out);
@@ -114,7 +114,7 @@ test.each<[what: string, given: Given, expected: Identity | null]>([
   expect(ballotOf(given).id.log).toBe(expected);
 });
 
-describe('an epoch is above the promised one', () => {
+describe('an epoch is above the current one', () => {
   const own: Given = { epochs: [1, 2], hardState: { epoch: 5, reign: 'r5', log: 'r1', identity: 'r1' } };
   const blank: Given = { hardState: { epoch: 50, reign: 'r50', log: 'r9' } };
   test.each<[what: string, given: Given, epoch: number, log: Identity | null, expected: boolean]>([
@@ -124,9 +124,9 @@ describe('an epoch is above the promised one', () => {
     ['by its number for one who looks for a log', own, 6, null, true],
     ['not when who looks for a log has a lower one', own, 5, null, false],
     ['in a later branch of the log, whatever its number', own, 1, 'r1/r7', true],
-    ['for a blank node in any other log than it promised to last: nobody else binds it', blank, 1, 'r1', true],
+    ['for a blank node in any other log than that of its current epoch: nobody else binds it', blank, 1, 'r1', true],
     ['for a blank node in no log at all', blank, 1, null, true],
-    ['for a blank node by its number in the log that it promised to last', blank, 51, 'r9', true],
+    ['for a blank node by its number in the log of its current epoch', blank, 51, 'r9', true],
     ['not for a blank node by a lower one in that log', blank, 49, 'r9', false],
     ['not for a blank node by the same one in that log', blank, 50, 'r9', false],
   ])('%s', (_, given, epoch, log, expected) => {
@@ -134,8 +134,8 @@ describe('an epoch is above the promised one', () => {
   });
 });
 
-describe('a claim gets the vote', () => {
-  // Index 1 and 2 of r1, index 3 of r2: where the claims below end.
+describe('a vote request gets the vote', () => {
+  // Index 1 and 2 of r1, index 3 of r2: where the vote requests below end.
   const own: Given = { epochs: [1, 2] };
   test.each<[what: string, given: Given, claimed: VoteRequested, expected: boolean]>([
     ['when its log is the own one, and ends where that does', own, {}, true],
@@ -158,7 +158,7 @@ describe('a claim gets the vote', () => {
       true,
     ],
     [
-      'not when its records do not reach the branch that it claims',
+      'not when its records do not reach the branch that it names',
       own,
       { log: 'r1/r7', lastLog: 'r1', lastIndex: 9 },
       false,
@@ -191,7 +191,7 @@ describe('a claim gets the vote', () => {
     expect(grants(ballotOf({ commit: 3 }), voteRequest({ lastIndex: 3 }))).toBe(true);
   });
 
-  test('once: another claimant of the same epoch, or of the same node with another store, has it not', () => {
+  test('once: another candidate of the same epoch, or of the same node with another store, has it not', () => {
     const ballot = ballotOf(own);
     expect(grants(ballot, voteRequest())).toBe(true);
     expect(ballot.grants({ ...voteRequest(), node: 'standby' })).toBe(false);
@@ -201,7 +201,7 @@ describe('a claim gets the vote', () => {
   });
 });
 
-describe('what is promised to a claim', () => {
+describe('the hard state for a vote request', () => {
   test('is its epoch, the vote, the log and how far it is committed', () => {
     const expected = { epoch: 9, reign: 'r9', votedFor: 'master/M', log: 'r1', identity: 'r1', commit: 2 };
     expect(adoptEpochOf(ballotOf({ epochs: [1, 2], commit: 2 }), voteRequest())).toEqual(expected);
@@ -220,13 +220,13 @@ describe('what is promised to a claim', () => {
     expect(ballot.accepts({ log: 'r1' })).toBe(false);
   });
 
-  test('of one who looks for a log is promised in the own one', () => {
+  test('of one who looks for a log adopts the epoch in the own log', () => {
     const hardState = adoptEpochOf(ballotOf({ epochs: [1, 2] }), voteRequest(BLANK_VOTE_REQUEST));
     expect(hardState).toMatchObject({ epoch: 9, votedFor: null, log: 'r1', identity: 'r1' });
   });
 });
 
-describe('a promise', () => {
+describe('a hard state', () => {
   test('is nothing to go by before it is durable, and a higher one replaces it', () => {
     const ballot = ballotOf();
     const first = adoptEpochOf(ballot, voteRequest({ epoch: 9 }));
@@ -242,7 +242,7 @@ describe('a promise', () => {
   });
 
   test.each([49, 50, 51])(
-    'to a claimant binds a blank node to no reign of that log that is announced (epoch %i)',
+    'for a candidate does not keep a blank node from following an announced epoch of that log (epoch %i)',
     (epoch) => {
       const ballot = ballotOf({ hardState: { epoch: 50, reign: 'r50', log: 'r1' } });
       expect(ballot.isToFollow({ epoch, reign: 'other', log: 'r1' })).toBe(true);
@@ -256,7 +256,7 @@ describe('a promise', () => {
     },
   );
 
-  test('to a reign makes a blank node one of its log, and gives nobody the vote', () => {
+  test('for a leader makes a blank node one of its log, and gives nobody the vote', () => {
     const ballot = ballotOf();
     const out: SecondaryEffect[] = [];
     ballot.adoptEpochOfLeader(sender(4, 'r1'), out);
@@ -267,7 +267,7 @@ describe('a promise', () => {
   });
 });
 
-describe('when who was promised to is elected', () => {
+describe('when the candidate of the current epoch is elected', () => {
   test('a blank node belongs to its log from then on, once that is durable, and keeps its vote', () => {
     const ballot = ballotOf();
     const before = adoptEpochOf(ballot, voteRequest());
@@ -320,7 +320,7 @@ test('the commit index is saved when it has risen, and nothing else is on its wa
   expect(saved()).toEqual([4]);
 });
 
-describe('the answer to a claim', () => {
+describe('the answer to a vote request', () => {
   function voteOf(ballot: Ballot, asked: MessageOf<'claim'>) {
     const out: SecondaryEffect[] = [];
     ballot.sendVote(asked, 'q', out);
@@ -336,7 +336,7 @@ describe('the answer to a claim', () => {
     expect(voteOf(ballot, voteRequest())).toEqual({ do: 'send', to: 'q', message });
   });
 
-  test('of a blank node says so, even in the epoch of a claimant that has a log', () => {
+  test('of a blank node says so, even in the epoch of a candidate that has a log', () => {
     const ballot = ballotOf();
     adoptEpochOf(ballot, voteRequest());
     const empty = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0, voters: [] };
@@ -344,7 +344,7 @@ describe('the answer to a claim', () => {
     expect(voteOf(ballot, voteRequest())).toMatchObject({ message });
   });
 
-  test('to a claim of another log is a refusal that names the log held here, and changes nothing', () => {
+  test('to a vote request of another log is a refusal that names the log held here, and changes nothing', () => {
     const ballot = ballotOf({ epochs: [1, 2], hardState: { epoch: 5, reign: 'r5', log: 'r1', identity: 'r1' } });
     const refusal = { granted: false, claimed: 9, epoch: 5, reign: 'r5', log: 'r1', lastIndex: 3, voters: VOTERS };
     expect(voteOf(ballot, voteRequest({ log: 'r9' }))).toMatchObject({ message: refusal });

@@ -85,7 +85,7 @@ test.each([
   expect(preVote.isOpen).toBe(isOpen);
 });
 
-test('a short election timeout leaves the asking node half a second to claim', () => {
+test('a short election timeout leaves the asking node half a second to request votes', () => {
   const preVote = new PreVote(B, { heartbeatIntervalMs: 175, electionTimeoutMs: 350 });
   expect([preVote.grants(1_000, A.node, false), preVote.yieldsUntil]).toEqual([true, 1_500]);
 });

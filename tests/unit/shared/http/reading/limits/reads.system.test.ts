@@ -1,4 +1,7 @@
-/** Crowds of readers at the real routes. The tests count bytes and turns of the event loop, and measure no time. */
+/**
+ * Runs many readers at once against the real routes. The tests count bytes and turns of the event loop, and
+ * measure no time.
+ */
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Charge, HeldBytes } from '#http/reading/limits/held-bytes';
@@ -127,31 +130,34 @@ const ROUTES = [
   ['/messages?limit=4&header=h:0', EVENTS],
 ];
 
-test.each(ROUTES)('a crowd at %s as %s reads a bounded number of bytes in each turn', async (path, accept) => {
-  fill(20, { ...LARGE, message: 'x'.repeat(100_000) });
-  await serve();
-  const { end } = StepQueue.prototype;
-  const steps = [];
-  jest.spyOn(StepQueue.prototype, 'end').mockImplementation(function (step, bytes) {
-    steps.push({ turn, bytes });
-    end.call(this, step, bytes);
-  });
-  let isOver = false;
-  const counting = (async () => {
-    for (; !isOver; turn += 1) await nextTurn();
-  })();
-  const sockets = await askAtOnce(150, () => path, accept);
-  const statuses = await Promise.all(sockets.map(statusOf)).finally(() => (isOver = true));
-  await counting;
-  const bytesByTurn = new Map();
-  // Tails share what they read, so their work shows only in their steps.
-  for (const each of accept === EVENTS ? steps : reads)
-    bytesByTurn.set(each.turn, (bytesByTurn.get(each.turn) ?? 0) + each.bytes);
-  expect(new Set(statuses)).toEqual(new Set([200]));
-  expect([...bytesByTurn.values()].reduce((sum, bytes) => sum + bytes)).toBeGreaterThan(14 * MIB);
-  // A turn, as counted here, can have the end of one budget of 4 MiB and the whole of the next.
-  expect(Math.max(...bytesByTurn.values())).toBeLessThan(12 * MIB);
-});
+test.each(ROUTES)(
+  'a burst of readers at %s as %s reads a bounded number of bytes in each turn',
+  async (path, accept) => {
+    fill(20, { ...LARGE, message: 'x'.repeat(100_000) });
+    await serve();
+    const { end } = StepQueue.prototype;
+    const steps = [];
+    jest.spyOn(StepQueue.prototype, 'end').mockImplementation(function (step, bytes) {
+      steps.push({ turn, bytes });
+      end.call(this, step, bytes);
+    });
+    let isOver = false;
+    const counting = (async () => {
+      for (; !isOver; turn += 1) await nextTurn();
+    })();
+    const sockets = await askAtOnce(150, () => path, accept);
+    const statuses = await Promise.all(sockets.map(statusOf)).finally(() => (isOver = true));
+    await counting;
+    const bytesByTurn = new Map();
+    // Tails share what they read, so their work shows only in their steps.
+    for (const each of accept === EVENTS ? steps : reads)
+      bytesByTurn.set(each.turn, (bytesByTurn.get(each.turn) ?? 0) + each.bytes);
+    expect(new Set(statuses)).toEqual(new Set([200]));
+    expect([...bytesByTurn.values()].reduce((sum, bytes) => sum + bytes)).toBeGreaterThan(14 * MIB);
+    // A turn, as counted here, can have the end of one budget of 4 MiB and the whole of the next.
+    expect(Math.max(...bytesByTurn.values())).toBeLessThan(12 * MIB);
+  },
+);
 
 test.each([...ROUTES, ['/consumers', JSON_ARRAY], ['/backup', JSON_ARRAY]])(
   'a reader of %s as %s reads nothing while it waits, or after it has left',
@@ -204,7 +210,7 @@ test.each(['/messages?limit=1&from=', '/messages?header=h:1&from=', '/messages/'
   },
 );
 
-describe('in a crowd', () => {
+describe('among many readers', () => {
   test('a late request reads nothing until most earlier ones are served', async () => {
     fill(6);
     await serve();
@@ -327,7 +333,7 @@ describe('a reader that waits', () => {
 });
 
 describe('readers that take nothing', () => {
-  /** Each answer is far longer than the kernel's buffers. */
+  /** Each response is far longer than the kernel's buffers. */
   const ENTRIES = 100;
 
   function watchHeld() {
@@ -346,7 +352,7 @@ describe('readers that take nothing', () => {
   }
 
   test.each([
-    ['finite answers', (at) => `/messages?from=${at + 1}`, JSON_ARRAY],
+    ['finite responses', (at) => `/messages?from=${at + 1}`, JSON_ARRAY],
     ['tails', (at) => `/messages?from=${at + 1}&limit=${ENTRIES - 20}&header=h:0`, EVENTS],
   ])('of %s hold a bounded number of bytes, and are served whole when they do read', async (_, pathOf, accept) => {
     fill(ENTRIES);
