@@ -31,7 +31,9 @@ export function exitCodeOf(error: RlogError): number {
   return isSilent ? EXIT.unreachable : EXIT.refused;
 }
 
-/** What went wrong, as a person at the command line can mend it: a node speaks of headers. */
+/**
+ * Says what went wrong so that a person at the command line can fix it. A node's own text speaks of headers.
+ */
 export function messageOf(error: RlogError): string {
   if (!(error instanceof RefusedError)) return error.message;
   const { firstVersion } = error.problem;

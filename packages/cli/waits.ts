@@ -35,7 +35,7 @@ export class Waits {
     return this.watched(wait, (master) => reasonIn(master, wanted));
   }
 
-  /** Settles as `change` does: a trim, or another list of members. */
+  /** Settles as `change` does, which is a trim or a configuration change. */
   changed<Result>(change: Promise<Result>): Promise<Result> {
     return this.watched(change, (master) => {
       if (master === null) return NO_MASTER;

@@ -9,7 +9,7 @@ import { duplicateIn, type Fields, isOrdinal, looseStampIn, unknownIn } from './
 import { likelyOptions } from './raw-event';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
-/** An entry to append, and its place in the log that it was exported from. */
+/** An entry to append, and its position in the log that it was exported from. */
 export interface ExportedEntry {
   readonly entry: InputEntry;
   readonly seq: number | undefined;

@@ -30,7 +30,9 @@ export async function* jsonValuesIn(input: Bytes): Batches<Line> {
   yield splitter.end();
 }
 
-/** Within a string: the next place whose byte can change the state, or the last place of the chunk. */
+/**
+ * Within a string, returns the next position whose byte can change the state, or the chunk's last position.
+ */
 function skipText(chunk: Uint8Array, from: number): number {
   const last = chunk.length - 1;
   let at = from;
@@ -74,7 +76,10 @@ export class Splitter {
     if (this.isInArray) throw new InputError(this.line, 'ends the input inside a JSON array: the input is truncated');
   }
 
-  /** Collects up to the end of the next value. @returns the place behind it; -1: the chunk ended first */
+  /**
+   * Collects up to the end of the next value.
+   * @returns the position behind it, or -1 if the chunk ended first
+   */
   private collect(chunk: Uint8Array, start: number): number {
     let from = start;
     for (let at = start; at < chunk.length; at += 1) {
