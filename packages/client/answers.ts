@@ -11,7 +11,7 @@ export interface Entry {
   readonly id: string;
   /** When the master received it, ISO 8601. */
   readonly ts: string;
-  /** Its place in an atomic append of two or more entries, from 1. */
+  /** The entry's position in an atomic append of two or more entries, counted from 1. */
   readonly part?: readonly [number: number, count: number];
   readonly stream?: string;
   /** 1, 2, 3 … within the stream. */

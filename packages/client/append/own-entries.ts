@@ -30,7 +30,7 @@ interface EntryRun {
   readonly repeated: boolean | undefined;
 }
 
-/** Most appends get higher seqs than all before, and are never asked for. They cost one `Run` each. */
+/** Most appends get higher seqs than all before, and are never asked for. They cost one `EntryRun` each. */
 class Generation {
   /** Number of entries. */
   size = 0;

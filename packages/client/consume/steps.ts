@@ -6,7 +6,7 @@ import { isToken, type TailEvent, type TailProgress, type TailStart } from '../r
 import type { StreamLog } from '../streams/stream-log';
 import { type Input, isInput, isPlainStream, isWholeLog } from './input';
 
-/** A stretch of the log, after which a reader can resume. */
+/** A range of the log, after which a reader can resume. */
 export interface Step {
   /** The input entries of one atomic append, a single one, or none. */
   readonly entries: readonly Entry[];

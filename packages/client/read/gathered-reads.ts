@@ -50,7 +50,7 @@ interface Caller {
 
 interface Shared {
   readonly request: PagesRequest;
-  /** Those that still wait, each with the place of its first stream in the request. */
+  /** The callers that still wait, each with the position of its first stream in the request. */
   readonly callers: Map<Caller, number>;
   /** Null unless it is in flight. */
   attempt: Attempt | null;
@@ -58,7 +58,7 @@ interface Shared {
 
 export class GatheredReads {
   private readonly unsent: Shared[] = [];
-  /** The last unsent request, by its terms. */
+  /** The last unsent request, by its parameters. */
   private readonly open = new Map<string, Shared>();
   /** The end of this turn, once reads have left in it. */
   private turnEnd: Promise<void> | null = null;

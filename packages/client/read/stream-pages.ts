@@ -16,7 +16,7 @@ export interface StreamStart {
   readonly holds?: readonly string[];
 }
 
-/** Reads with equal terms can share a request. */
+/** Reads with equal parameters can share a request. */
 export interface PageParams {
   /** `master`: the node that is believed to be the master, without its confirmation. */
   readonly source: 'any' | 'master' | 'linearizable';

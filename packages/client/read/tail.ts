@@ -91,7 +91,7 @@ const TAIL: Names<FilteredTailOptions> = {
 /** A node of 0.3.0 sends a comment only every 15 s. */
 const SILENT_MS_MAX = 45_000;
 
-/** Whether a place to resume at names an entry and its log, which a seq does not. */
+/** Whether a position to resume at names an entry and its log, which a seq does not. */
 export function isToken(text: string): boolean {
   return /^\d+-\w+\.\w+\.[\w~]*\.[\w~]*$/.test(text);
 }

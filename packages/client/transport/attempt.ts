@@ -15,7 +15,8 @@ export class Attempt extends AbortController {
   private branches: readonly Attempt[] = [];
 
   /**
-   * @param moves of the call since its last progress. Each doubles its patience, as the path may be slow.
+   * @param moves how often the call has moved since its last progress. Each move doubles the tolerated
+   * silence, as the path may be slow.
    * @param retries of the call. A request stays open at a silent address until they are spent; null: it has none.
    */
   constructor(

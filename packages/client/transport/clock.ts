@@ -3,9 +3,9 @@
  * SIGSTOP, a debugger or a blocked event loop, because the client can then neither send a probe nor read an
  * answer.
  *
- * The transport sets its timers here, and the clock stops when one of them is overdue by `PAUSE_MS`. The
- * start of each pause therefore counts, so a call to a dead node fails however often the application is
- * paused.
+ * The transport sets its timers here, and the clock stops when one of them is overdue by
+ * `EVENT_LOOP_LAG_MS_MAX`. The start of each pause therefore counts, so a call to a dead node fails however
+ * often the application is paused.
  *
  * A caller's deadline, such as `timeoutMs`, counts real time and does not use this clock.
  */

@@ -34,7 +34,7 @@ export function refusedCopy(error: unknown): CopyAnswer<never> | null {
   return isFinal ? { graceMs: GRACE_MS.long, take: () => Promise.reject(error) } : null;
 }
 
-/** How a request and its copies are sent. `ask` has the token, and for a copy the address. */
+/** How a request and its copies are sent. `spec` has the token, and for a copy the address. */
 export interface Sender<Result> {
   mayCopy(): boolean;
   send(spec: RequestSpec, original: Attempt): Promise<Result>;

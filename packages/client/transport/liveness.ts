@@ -31,7 +31,7 @@ export class Liveness {
   watch(watched: Watched): () => void {
     this.cluster.expireDelays(watched.since);
     if (this.watched.add(watched).size === 1) this.schedule(PROMPT_RESPONSE_MS_MAX);
-    // Callers with deadlines shorter than the policy's patience would otherwise never leave a frozen node.
+    // Callers with deadlines shorter than the tolerated silence would otherwise never leave a frozen node.
     if ('baseUrl' in watched && this.cluster.owesAnswer(watched.baseUrl))
       this.prober.ask({ url: watched.baseUrl, subject: 'life', since: watched.since, everyMs: PROMPT_RESPONSE_MS_MAX });
     if ('needs' in watched && watched.needs === 'master') this.probeBypassedMaster(watched.since);

@@ -195,7 +195,7 @@ export class Nodes {
           if (isNodeSpecific(error) || triesNext) this.recordFailure(attempt);
           const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
-          // A tail that has outlived its patience got keep-alives, which are progress too.
+          // A tail that has outlived its tolerated silence got keep-alives, which are progress too.
           if (tailingSince !== null && this.clock.now() - tailingSince > 2 * UNRESPONSIVE_AFTER_MS * 2 ** moves)
             moves = 0;
           else moves += Number(error instanceof MovedError);

@@ -10,7 +10,7 @@ export interface Waiting {
   readonly since: number;
   /** The other nodes that could serve it; null: none. */
   readonly needs: 'master' | 'any' | null;
-  /** After `patienceMs` of silence: send a copy, or resume behind the last item. Null: neither. */
+  /** After `silenceMsMax` of silence: send a copy, or resume behind the last item. Null: neither. */
   readonly remedy: 'hedge' | 'resume' | null;
   readonly silenceMsMax: number;
   readonly attempt: Pick<Attempt, 'moves' | 'retries'>;
@@ -41,7 +41,7 @@ export function isUnfit(stale: string | null | undefined, needs: Waiting['needs'
 
 /**
  * Returns the time from which the request's budget counts, while neither it nor a probe is answered
- * (silence.ts). That is up to `CALM_MS` before the first probe, which is sent late.
+ * (silence.ts). That is up to `ROUTINE_PROBE_INTERVAL_MS` before the first probe, which is sent late.
  */
 export function silentSinceOf(cluster: Cluster, { baseUrl, since }: Waiting, now: number): number {
   return Math.max(since, now - (cluster.silenceAt(baseUrl)?.currentPartMs(now) ?? 0) - ROUTINE_PROBE_INTERVAL_MS);
