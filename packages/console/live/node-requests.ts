@@ -46,7 +46,7 @@ export class NodeRequests {
   /** The node that serves the page; null: not known yet. */
   self: string | null = null;
 
-  /** @param base URL of the folder of the page, which ends with a slash */
+  /** @param baseUrl the URL of the folder of the page, which ends with a slash */
   constructor(private readonly baseUrl: string) {}
 
   /**

@@ -69,7 +69,7 @@ export interface NodeView {
   readonly commit: number;
   /** Entries that it holds out of order, above `applied`. */
   readonly buffered: readonly SeqRange[];
-  /** The last part of its log that was cut by a new master; null: none since it started. */
+  /** The last range of the node's log that a new master truncated, or null if none since the node started. */
   readonly truncated: SeqRange | null;
   /** The newest epoch in its log, if that has no entry yet; left out: not known. */
   readonly emptyEpoch?: number | null;

@@ -23,7 +23,7 @@ function shown(record: LogRecord): Entry {
   return { seq: record.seq, epoch, id, message, stream, version, type, ts: takenAt(record) };
 }
 
-/** Place of the first record with at least this seq. Seqs never fall. */
+/** Returns the position of the first record with at least this seq. Seqs never fall. */
 function firstAt(durableRecords: readonly LogRecord[], seq: number): number {
   let low = 0;
   let high = durableRecords.length;

@@ -2,8 +2,8 @@
  * A cluster of the user's in the lab: the real cores on the simulation's broker, disks and clock, and
  * the clients. It does what it is told (`perform`), and keeps a list of it.
  *
- * The checkers of the simulation look on. What a user may do goes further than what the log promises
- * to survive; from then on they check what is left (checks/guarantee-ledger.ts).
+ * The checkers of the simulation look on. A user may do more than the log is guaranteed to survive; from then
+ * on the checkers check the guarantees that remain (checks/guarantee-ledger.ts).
  */
 
 import type { AppendOutcome, Biography } from '#console/model/source';
@@ -48,7 +48,7 @@ export class LabCluster implements Stage {
   private readonly plant: () => readonly (() => void)[];
   private playback: Playback;
 
-  /** @param told how the user's appends end, by id */
+  /** @param onOutcome receives the id and the outcome of each of the user's appends */
   constructor(
     readonly setup: Setup,
     onOutcome: (id: string, outcome: AppendOutcome) => void,

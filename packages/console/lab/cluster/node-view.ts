@@ -66,7 +66,10 @@ export function nodeView(id: string, context: NodeContext): NodeView {
   };
 }
 
-/** Seq of the first entry on a disk that the master does not have in that place; null: none, or no node leads. */
+/**
+ * Returns the seq of the first entry on a disk that the master does not have at that position. Null means
+ * that there is no such entry, or that no node leads.
+ */
 function firstDifference(durableRecords: Disk['durableRecords'], master: MasterProcess | null): number | null {
   if (master?.machine.view.phaseName !== 'leader') return null;
   const theirs = master.disk.view;

@@ -1,6 +1,6 @@
 /**
- * Does an act to a cluster. Acts after which the log promises less end the promise first, as the
- * nemesis of the simulation does it (checks/ledger.ts says when).
+ * Does an act to a cluster. If the log guarantees less after an act, the guarantee is ended first, as by the
+ * nemesis of the simulation (checks/ledger.ts says when).
  */
 
 import type { GuaranteeLedger } from '#simulator/checks/guarantee-ledger';
@@ -140,7 +140,7 @@ function lose(node: string, how: 'lose disk' | 'damage disk', cluster: Performed
   checker.lost(disk);
 }
 
-/** Another log could begin beside this one. */
+/** Ends the guarantee if these losses could let another log be bootstrapped beside this one. */
 function endGuarantee(losses: Losses, { world, ledger }: Performed): void {
   if (mayBootstrapBeside(world, losses)) ledger.giveUp('a second log may be bootstrapped beside the existing one');
 }

@@ -22,7 +22,7 @@ export const FIRST_SETUP: Setup = { seed: 1, nodes: 3, leaders: 'master' };
 
 /** The names of the nodes, as the masters' settings have them. */
 export interface NodeNames {
-  /** Those that may lead; the first one begins the log. */
+  /** The nodes that may lead. The first one bootstraps the log. */
   readonly masters: readonly string[];
   /** SECONDARIES; where any node may lead, all of them. */
   readonly secondaries: readonly string[];

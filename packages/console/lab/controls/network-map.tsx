@@ -1,6 +1,6 @@
 /**
- * Shows who reaches the broker. A stroke with the mouse cuts the connections that it crosses, a click
- * on one mends it. The table beside it does the same by keyboard, so the map is for the eye only.
+ * Shows who reaches the broker. A stroke with the mouse cuts the connections that it crosses, and a click on
+ * one reconnects it. The table beside it does the same by keyboard, so the map is for the eye only.
  */
 import { useRef } from 'preact/hooks';
 import type { LabSource } from '../lab-source';

@@ -19,7 +19,7 @@ export interface Opened {
 
 /**
  * Time is at its beginning there, whatever the address says.
- * @param told how the user's appends end, by id
+ * @param onOutcome receives the id and the outcome of each of the user's appends
  * Throws an `AddressError` for an unknown scene, step or rule.
  */
 export function openStage(address: Address, onOutcome: (id: string, outcome: AppendOutcome) => void): Opened {

@@ -45,7 +45,10 @@ export class Session {
   /** Simulated time that is due and has not passed, below a millisecond. */
   private owedMs = 0;
 
-  /** @param told how the user's appends end, by id; after a step back in time possibly again */
+  /**
+   * @param onOutcome receives the id and the outcome of each of the user's appends, possibly again after a
+   * step back in time
+   */
   constructor(private readonly onOutcome: (id: string, outcome: AppendOutcome) => void) {
     this.opened = openStage(this.address, onOutcome);
   }

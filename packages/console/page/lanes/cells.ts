@@ -1,6 +1,6 @@
 /**
- * Says what a node holds of each seq of the log. Pure; a run of a million entries costs what one
- * does, since only the places are looked at where the answer can change.
+ * Says what a node holds of each seq of the log. Pure; a run of a million entries costs what one does, since
+ * only the positions where the answer can change are looked at.
  *
  * A node's own knowledge of the commit position counts, not the master's: a former master may hold
  * other entries at seqs that have been committed since.
@@ -11,11 +11,11 @@ export const CELL_STATES = ['committed', 'held', 'buffered', 'fetching', 'missin
 
 /**
  * - `committed`: held, and known there to be committed
- * - `held`: held, not known to be committed; a new master may cut it
+ * - `held`: held, not known to be committed; a new master may truncate it
  * - `buffered`: received out of order; entries before it are missing
  * - `fetching`: missing, and the node catches up by fetches
  * - `missing`: the master holds it, the node does not
- * - `cut`: cut by a new master, and not replaced yet
+ * - `cut`: truncated by a new master, and not replaced yet
  * - `other`: an entry of another log, or one that is not the master's
  */
 export type CellState = (typeof CELL_STATES)[number];

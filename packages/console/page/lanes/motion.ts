@@ -2,8 +2,8 @@
  * Moves the shown positions of the log smoothly between two states, which come some ten times a
  * second. Pure: time is an argument.
  *
- * All positions move by the same fraction, so an order among them (commit ≤ applied ≤ head) holds
- * at every moment. A position that becomes smaller jumps: a cut is not to look like a slow shrink.
+ * All positions move by the same fraction, so an order among them (commit ≤ applied ≤ head) holds at every
+ * moment. A position that becomes smaller jumps, because a truncation must not look like a slow shrink.
  */
 export type Positions = ReadonlyMap<string, number>;
 

@@ -220,7 +220,7 @@ function paintBar(brush: Brush, { x, y, width }: Box, state: CellState, palette:
   brush.fillRect(x, y + CELL_HEIGHT - 1.5, width, 1.5);
 }
 
-/** Underlines entries that stand where others were cut. */
+/** Underlines entries that stand where others were truncated. */
 function paintTruncationMark(
   brush: Brush,
   { window }: Scene,
