@@ -97,7 +97,9 @@ function renderTable([heading = [], ...rows]: readonly (readonly string[])[]): s
     .join('\n');
 }
 
-/** Who is not ready; why the master does not reign, and what only an operator can do about it. */
+/**
+ * Says which nodes are not ready, why the master does not lead, and what only an operator can do about it.
+ */
 function waitingNote({ nodes, goneLog, dataDir, logName, token }: GreetingFacts): string {
   const waiting = nodes
     .filter(({ notReady }) => notReady !== null && !isRemoved(notReady))

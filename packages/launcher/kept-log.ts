@@ -1,13 +1,13 @@
 /**
- * Which log the nodes follow, and whether the master may begin one although the broker knows one.
+ * Decides which log the nodes follow, and whether the master may bootstrap one although the broker knows one.
  *
- * The first start leaves LOG_ID at `auto`, and keeps the id of its log in the file `log-id`. Every
- * later start passes it, so no node that has lost its disk can begin a second log.
+ * The first start leaves LOG_ID at `auto`, and keeps the id of its log in the file `log-id`. Every later
+ * start passes it, so no node that has lost its disk can bootstrap a second log.
  *
- * Under `auto` a log begins only on a broker that knows of none. RabbitMQ's data can outlive the
- * data folder: a broker that the user gives, or the volume of a container. The first start of an
- * empty folder therefore permits its master to begin one log; it then listens for
- * UNHEALTHY_AFTER_MS and begins unless a node that it hears holds a log.
+ * Under `auto` a log is bootstrapped only on a broker that knows of none. RabbitMQ's data can outlive the
+ * data folder: a broker that the user gives, or the volume of a container. The first start of an empty folder
+ * therefore permits its master to bootstrap one log; the master then listens for UNHEALTHY_AFTER_MS and
+ * bootstraps unless a node that it hears holds a log.
  *
  * A folder that `rlog restore` has made says so once: its log is the one that is meant from then on.
  */

@@ -220,7 +220,7 @@ export class Launcher {
     return nodes as [GreetedNode, ...GreetedNode[]];
   }
 
-  /** Keeps the id of the log for the next starts, once the master reigns in it. */
+  /** Keeps the id of the log for the next starts, once the master leads it. */
   private async keepLogId(kept: string | null): Promise<void> {
     const { settings, signal } = this;
     const master = this.node('master');

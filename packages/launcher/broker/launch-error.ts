@@ -7,8 +7,8 @@
 type LaunchErrorCode = 'unreachable' | 'no-way' | 'start-failed' | 'port-taken' | 'refused';
 
 /**
- * Something could not be started, and the operator can mend it: `message` says how, and is shown
- * without a stack. A caller that aborts gets the reason of its own AbortSignal instead.
+ * Something could not be started, and the operator can fix it: `message` says how, and is shown without a
+ * stack. A caller that aborts gets the reason of its own AbortSignal instead.
  */
 export class LaunchError extends Error {
   readonly code: LaunchErrorCode;
