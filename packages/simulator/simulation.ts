@@ -1,10 +1,9 @@
 /**
- * One simulated run: a seed draws the profile, the cluster starts, clients, readers and nemesis do
- * their work, everything is healed, and then the cluster has to converge and to survive the fault of
- * a host, full disks, and slow disks and links; or, when more happened
- * than is promised to be survived (guarantee-ledger.ts), everybody who waits has to be answered. The
- * result says what was wrong, if anything; the same seed gives the same trace, in Node and in a
- * browser, and however far the caller goes at once.
+ * One simulated run: a seed draws the profile, the cluster starts, clients, readers and nemesis do their
+ * work, everything is healed, and then the cluster has to converge and to survive the fault of a host, full
+ * disks, and slow disks and links; or, when more happened than the log is guaranteed to survive
+ * (guarantee-ledger.ts), everybody who waits has to be answered. The result says what was wrong, if anything;
+ * the same seed gives the same trace, in Node and in a browser, and however far the caller goes at once.
  */
 
 import type { MasterEffect } from '#master/core/events';
@@ -71,14 +70,17 @@ export interface RunResult {
   /** Trims that took effect. */
   readonly trims: number;
   readonly acts: Readonly<Record<string, number>>;
-  /** What the run was still promised in the end. */
+  /** The status of the run's guarantee at its end. */
   readonly guarantee: GuaranteeStatus;
   readonly failure: Failure | null;
 }
 
-/** In which a healed cluster has to converge: some elections, backoffs and changes of the list. */
+/**
+ * A healed cluster has to converge in this time, which allows for some elections, backoffs and configuration
+ * changes.
+ */
 const CONVERGENCE_MS = 60_000;
-/** After which a cluster that is not promised to converge has done what it does. */
+/** After this time, a cluster that is not guaranteed to converge has done what it does. */
 const SETTLE_MS = 10_000;
 const SUPERVISOR_MS = 1_000;
 /** For which a converged cluster is watched. */

@@ -74,7 +74,7 @@ export class RunTrace {
   }
 }
 
-/** An event or an effect in one line, with records as places. */
+/** Describes an event or an effect in one line, with each record as its position, `index@epoch`. */
 function brief(thing: object): string {
   const text = JSON.stringify(thing, (key, value: unknown) => {
     if (key === 'records' && Array.isArray(value))

@@ -32,7 +32,7 @@ interface Parts {
 
 export class Availability {
   private acknowledgedAt = 0;
-  /** The number of reigns when appends had resumed; null: they have not. */
+  /** The number of leaderships at the moment when appends resumed, or null if they have not resumed. */
   private leadershipsAtResume: number | null = null;
   private readonly isReading: boolean;
 

@@ -1,7 +1,7 @@
 /**
- * What some node has called committed, by the identity that it followed then: a force may give up
- * what another branch has committed. Throws when a node moves its commit index back, or calls
- * something else committed at a place (S6).
+ * What some node has called committed, by the identity that it followed then: a force may give up what
+ * another branch has committed. Throws when a node moves its commit index back, or calls something else
+ * committed at a position (S6).
  */
 
 import type { Identity } from '#protocol/identity';

@@ -1,13 +1,14 @@
 /**
- * What a run is still promised to survive. A run starts as promised, and ceases to be with the
- * first act after which docs/guarantees.md promises less:
+ * Records what a run is still guaranteed to survive. A run starts with the status `guaranteed`, and loses it
+ * with the first act after which docs/guarantees.md guarantees less:
  *
- *     promised ──a force is prepared or begun; more is lost than a minority; a second log may begin beside a young one──▶ given up
- *         └──────────────── a disk is set back to an older copy of itself, which nobody can notice ─────────────────────▶ set back
+ *     guaranteed → given up   a force is prepared or begun; more than a minority is lost; a second log may be
+ *                             bootstrapped beside a young one
+ *                → set back   a disk is set back to an older copy of itself, which nobody can notice
  *
- * | standing | what is checked |
+ * | status | what is checked |
  * | --- | --- |
- * | promised | everything |
+ * | guaranteed | everything |
  * | given up | S1, S2, S3, S5 on each disk, S6 and S9 within each branch of a log, S7, S8, bounds, no machine throws; a client whose time is up is answered |
  * | set back | S2, S8, bounds, no machine throws; a client whose time is up is answered |
  *
@@ -22,9 +23,9 @@ export type GuaranteeStatus = 'guaranteed' | 'given up' | 'set back';
 
 export class GuaranteeLedger {
   status: GuaranteeStatus = 'guaranteed';
-  /** An operator has forced a list: branches of one log may go on beside each other. */
+  /** An operator has forced a configuration, so branches of one log may go on beside each other. */
   isForced = false;
-  /** What ended the promise; null: it stands. */
+  /** What ended the guarantee, or null while it holds. */
   why: string | null = null;
 
   get isGuaranteed(): boolean {

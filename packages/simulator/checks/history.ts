@@ -5,12 +5,13 @@
  * S4  an append answered with w ≥ m is in the log at the end, with the seq that was told; with any w where one master keeps its disk
  * S5  one id, one text: one entry; another one only when the id may be forgotten (ID_RETENTION)
  * S7  an append of which every attempt was refused is in no log, now or later
- *     an append that expects a head is in a log behind that entry only, and of two that expect the same one reign acknowledges one
+ *     an append that expects a head is in a log behind that entry only, and of two that expect the same head,
+ *     one leadership acknowledges only one
  *     an append has a higher seq than any that was acknowledged with w ≥ m before it was begun; one id is told one seq
  * U1  in format 3, the entries of a bulk append are numbered as one unit
  * V2  an entry with a condition has the version after the expected one
- * The same class judges a simulated run and one of real processes. What was promised may be given
- * up (guarantee-ledger.ts): then only S7 is left of this, and nothing when a disk was set back.
+ * The same class judges a simulated run and one of real processes. The guarantee may be given up
+ * (guarantee-ledger.ts): then only S7 is left of this, and nothing when a disk was set back.
  */
 import type { Entry, NewEntry } from '#protocol/entry';
 import type { LogFormat } from '#protocol/record';
@@ -41,7 +42,7 @@ export interface Operation {
 interface Acknowledgement {
   /** Of the last entry. */
   readonly seq: number;
-  /** Promised to survive: w ≥ m, or nothing is lost in this run. */
+  /** The append is guaranteed to survive, because w ≥ m or because nothing is lost in this run. */
   readonly isSafe: boolean;
   /** Who acknowledged it; left out: not known. */
   readonly reign?: string;
@@ -129,12 +130,12 @@ export class History {
       throw new Violation('linearizable', `a read shows entries up to ${head}, and ${floor} was acknowledged before`);
   }
 
-  /** Is what was acknowledged of this text still promised? */
+  /** Is what was acknowledged of this text still guaranteed? */
   isCurrent(text: string): boolean {
     return this.ledger.isGuaranteed && (this.operations.get(text)?.seq ?? 0) > 0;
   }
 
-  /** Every store was lost at once: nothing is promised of what was before. */
+  /** Every store was lost at once, so no earlier append is guaranteed to survive. */
   forget(): void {
     this.highestSafe = 0;
     for (const operation of this.operations.values()) {

@@ -1,7 +1,7 @@
 /**
- * Which stores may be lost: never more than a minority of the voters of any list that may be in
- * force, or what was promised with w ≥ m would not have to survive (S4). A voter is lost when its
- * node has another store by now. And when a log may begin, or be taken, beside the one there is.
+ * Decides which stores may be lost: never more than a minority of the voters of any configuration that may be
+ * in force, or what was acknowledged with w ≥ m would not have to survive (S4). A voter is lost when its node
+ * has another store by now. Also decides when a log may be bootstrapped, or adopted, beside the existing one.
  */
 import { blanksNeeded } from '#master/core/election/bootstrap';
 import { logIdOf } from '#protocol/identity';
@@ -9,17 +9,17 @@ import type { LogRecord, MembersControl, Voter } from '#protocol/record';
 import type { World } from '../model/world';
 
 /**
- * May the present store of this node be lost? One that is no voter yet may become one in the moment
- * it is lost, or with a store that is lost already when its ack is late; so it counts as if it
- * were. And while one is lost, a new master that does not know it yet may drop the former one from
- * the list: then the rest of the list has to bear the next loss, too. (Two stores lost within the
- * moment of a list change can leave a list that only an operator's force mends; so it is with
- * Raft's changes of one server at a time.)
+ * May the present store of this node be lost? One that is no voter yet may become one in the moment it is
+ * lost, or with a store that is lost already when its ack is late; so it counts as if it were. And while one
+ * is lost, a new master that does not know it yet may drop the former one from the configuration: then the
+ * remaining voters have to bear the next loss, too. (Two stores lost within the moment of a configuration
+ * change can leave a configuration that only an operator's force repairs; so it is with Raft's changes of one
+ * server at a time.)
  *
- * @param arriving what is on the disk that would take its place: its lists are in force again, too
+ * @param arriving the records of the disk that would replace the store, whose configurations also count
  */
 export function mayLose(world: World, node: string, arriving: readonly LogRecord[] = []): boolean {
-  // Where any node may lead, a new master drops nobody from the list.
+  // Where any node may lead, a new master drops nobody from the configuration.
   const masters = world.options.isPromotable === true ? [] : world.options.masters;
   return [...configurationsInForce(world), ...newestConfigurations(arriving)].every((configuration) => {
     const concerned = concernedBy(world, configuration, node);
@@ -40,9 +40,9 @@ export interface Losses {
 }
 
 /**
- * Could another log take appends while those who hold this one are away? That takes as many blank
- * secondaries as an append needs, and a master that may lead them: one that is blank and may begin,
- * at a broker that knows of no log; or one that holds another log, or finds it at somebody's.
+ * Could another log take appends while those who hold this one are away? That takes as many blank secondaries
+ * as an append needs, and a master that may lead them: one that is blank and may bootstrap, at a broker that
+ * knows of no log; or one that holds another log, or finds it at somebody's.
  */
 export function mayBootstrapBeside(
   world: World,
@@ -76,15 +76,15 @@ export function logAt(world: World, node: string): string | null {
   return hardState.identity === null ? null : logIdOf(hardState.identity);
 }
 
-/** Does it hold no list, and belong to no log? */
+/** Does the node's disk hold no configuration, and belong to no log? */
 function isBlank(world: World, node: string): boolean {
   const { durableRecords, hardState } = world.diskOf(node);
   return hardState.identity === null && !durableRecords.some(({ control }) => control?.control === 'members');
 }
 
 /**
- * The voters of a list, and who may become one: this node, and members that have lost a store, with
- * the store that they lost.
+ * Returns the voters of a configuration, and who may become one: this node, and members that have lost a
+ * store, with the store that they lost.
  */
 function concernedBy(world: World, { voters, members }: MembersControl, node: string): Voter[] {
   const all = [...voters];
@@ -102,7 +102,7 @@ function isLost(world: World, { node, store }: Voter): boolean {
   return world.diskOf(node).lostStores.has(store);
 }
 
-/** Of every log the newest two lists: the newest may be cut again. */
+/** Returns the newest two configurations of every log, because the newest may still be truncated. */
 function configurationsInForce(world: World): MembersControl[] {
   const configurations: MembersControl[] = [];
   for (const { view, durableRecords } of world.disks.values()) {

@@ -8,13 +8,14 @@
  * S3  who is named as a holder in an answer has held the record, durably and in the store it came with last; they are w at least; what is
  *     said to be stored in the answer to a client whose time is up, is
  * S5  no log has an id twice
- * S6  commit does not move back while a process lives; no disk cuts what is committed in the log it follows, nor what it had saved as committed; one
- *     master per epoch; who takes appends has all that is committed
+ * S6  commit does not move back while a process lives; no disk truncates what is committed in the log it
+ *     follows, nor what it had saved as committed; one master per epoch; who takes appends has all that is
+ *     committed
  *     what readers do not see of the beginning was given up by a trim that the disk calls committed, and stays so
- * S8  no disk cuts for a master of another log, or holds records of two logs, or hides what it has
+ * S8  no disk truncates for a master of another log, or holds records of two logs, or hides what it has
  *     whom an operator has removed is no member before an operator admits it, and no master; memory stays within its bounds
  * It knows nothing of how the machines work: it reads disks, positions and what goes out. What is
- * left of this when a run is not promised any more is in guarantee-ledger.ts.
+ * left of this when a run has lost its guarantee is in guarantee-ledger.ts.
  */
 import type { AppendAnswer, MasterEffect, MasterEvent, TrimLog } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
@@ -64,11 +65,11 @@ interface LogEvents {
 }
 
 export class LogChecker implements Watcher {
-  /** Entries that were cut off a disk. */
+  /** The number of entries that were truncated from a disk. */
   truncations = 0;
   /** Those of them that completed an append: the rest may belong to torn units. */
   wholeTruncations = 0;
-  /** Reigns that took appends. */
+  /** The number of leaderships that took appends. */
   leaderships = 0;
   readonly committed = new CommitBook();
   readonly trims = new TrimBook();
@@ -102,8 +103,8 @@ export class LogChecker implements Watcher {
   }
 
   /**
-   * A disk was wiped, damaged or replaced: its records are lost, not cut; what is there now is held
-   * by another store.
+   * A disk was wiped, damaged or replaced: its records are lost, not truncated; what is there now is held by
+   * another store.
    */
   lost(disk: DiskModel): void {
     this.traced.delete(disk);
@@ -264,8 +265,9 @@ export class LogChecker implements Watcher {
   }
 
   /**
-   * Does the log hold all that was ever committed in it? Of a reign: all that was in epochs before
-   * it, for a master that was frozen while its successor went on may still see the acks of its own.
+   * Does the log hold all that was ever committed in it? A leader needs only what was committed in epochs
+   * before its own, because a master that was frozen while its successor went on may still see the acks of
+   * its own epoch.
    */
   checkComplete(
     { node, shown }: Pick<SimProcess, 'node' | 'shown'>,
@@ -308,7 +310,7 @@ export class LogChecker implements Watcher {
       throw new Violation('S8', `${disk.node} holds the log ${identity} and a record of ${log}`);
   }
 
-  /** A cut is judged by the log of whoever said that the logs part. */
+  /** A truncation is judged by the log of whoever said that the logs part. */
   private checkTruncation({ node, disk }: SimProcess, message: WireMessage, effects: readonly { do: string }[]): void {
     if (message.type !== 'diverged' || !effects.some((effect) => effect.do === 'truncate')) return;
     const { identity } = this.tracedOf(disk).outline;
@@ -339,7 +341,7 @@ export class LogChecker implements Watcher {
 
   private checkMaster(process: SimProcess, machine: MasterMachine, effects: readonly MasterEffect[]): void {
     const { node, disk } = process;
-    // What a claimant fetches is bounded by a batch.
+    // What a candidate fetches is bounded by a batch.
     if (machine.view.phaseName === 'leader' && machine.view.inFlightBytes > this.bounds.inFlightBytes)
       throw new Violation('bounds', `${node} has ${machine.view.inFlightBytes} bytes in flight`);
     if (!this.ledger.remembers) return;
@@ -369,8 +371,8 @@ export class LogChecker implements Watcher {
   }
 
   /**
-   * A reign without a record is forgotten when all forget it: an epoch is taken by the first record
-   * that is stored. With forces it is not known by this record alone of which branch it is.
+   * A leadership without a record is forgotten when all forget it: an epoch is taken by the first record that
+   * is stored. With forces it is not known by this record alone of which branch it is.
    */
   private checkFirst(epoch: number, reign: string, log: Identity | null): void {
     if (this.ledger.isForced || !this.ledger.remembers) return;

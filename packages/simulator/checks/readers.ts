@@ -1,9 +1,11 @@
 /**
- * Readers of a run. They look at what a node shows as its HTTP edge would, and throw when that does
- * not fit what they saw before (S9):
+ * Readers of a run. They look at what a node shows as its HTTP adapter would, and throw when that does not
+ * fit what they saw before (S9):
  *
- * tails     follow the log over any nodes by resume tokens: their copy is what the node shows, whenever a node lets them go on; what a node cuts they are
- *           told, and so they are what was trimmed before they had it; nothing that their token calls committed is cut in the same branch. In the end they have the whole log
+ * tails     follow the log over any nodes by resume tokens: their copy is what the node shows, whenever a
+ *           node lets them go on; they are told what a node truncates, and what was trimmed before they had
+ *           it; nothing that their token calls committed is truncated in the same branch. In the end they
+ *           have the whole log
  * commits   read what is committed at any node: per log it never goes back further than what was asked for (minSeq), and never changes
  * expected  whoever was told of an entry with w ≥ m finds it at any node that calls its seq committed
  */
@@ -58,7 +60,7 @@ export class Readers {
     this.isOver = true;
   }
 
-  /** Everything was lost at once, and another log begins. */
+  /** Everything was lost at once, and another log is bootstrapped. */
   forget(): void {
     this.commits.clear();
   }

@@ -1,6 +1,6 @@
 /**
- * Reads streams as a node's HTTP edge does, and compares each result with a scan of the node's whole
- * log, dropped records included (V3; C1 for positions). `end` is the node's head or commit.
+ * Reads streams as a node's HTTP adapter does, and compares each result with a scan of the node's whole log,
+ * dropped records included (V3; C1 for positions). `end` is the node's head or commit.
  */
 import type { LogRecord } from '#protocol/record';
 import { type PageRequest, StreamLookup, type StreamSummary } from '#protocol/stream-lookup';

@@ -1,4 +1,4 @@
-/** A promise of the log was broken: which one, and how it shows. */
+/** Says which guarantee of the log was broken, and how that shows. */
 export class Violation extends Error {
   constructor(
     readonly rule: string,

@@ -1,7 +1,7 @@
 /** What a schedule sees of the masters, to act at the right moment. */
 import type { Nemesis } from '../nemesis/nemesis';
 
-/** Who reigns and has the lock; null: nobody. */
+/** Returns the master that leads and has the lock, or null if there is none. */
 export function leadingMaster(nemesis: Nemesis): string | null {
   const { world, profile } = nemesis;
   const isLeader = (node: string): boolean => {

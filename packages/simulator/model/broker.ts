@@ -29,7 +29,7 @@ export class BrokerModel {
   isBlocked = false;
   /** The control exchange is there: a master was here. */
   hasControl = false;
-  /** The entries exchange is there: a log has begun. */
+  /** The entries exchange is there, so a log has been bootstrapped. */
   knowsLog = false;
   readonly queues = new Map<string, EntriesQueue>();
   /** Two connections may have believed to have the lock. */

@@ -24,7 +24,10 @@ export class DiskPace {
     return Array.from({ length: count }, (_, at) => (at + 1) * this.syncMs(sliceBytes));
   }
 
-  /** The time after which a promise that is made now is durable. Those that wait are saved together. */
+  /**
+   * Returns the time after which a hard state that is saved now is durable. Hard states that wait are saved
+   * together.
+   */
   hardStateMs(now: number): number {
     const startsAt = Math.max(now, this.saving.endsAt);
     if (this.saving.startsAt <= now) this.saving = { startsAt, endsAt: startsAt + 2 * this.syncMs(0) };

@@ -1,11 +1,12 @@
 /**
- * A node's disk: what a crash leaves, and what goes wrong before. Writes and cuts are done one
- * after the other, each after a while; until then they are in the view of the process (its readers
- * and ids), and not on the platter. As the disk store does it, a write that finds no room takes
- * everything that was handed over behind it out of the view again.
+ * A node's disk: what a crash leaves, and what goes wrong before. Writes and truncations are done one after
+ * the other, each after a while; until then they are in the view of the process (its readers and ids), and
+ * not among the durable records. As in the disk store, a write that finds no space takes everything that was
+ * handed over behind it out of the view again.
  *
- *     write ──▶ queued ──▶ on the platter, told ──▶ …
- *                 └──no room, or broken──▶ told so (broken: a part of it is there)        crash: the first queued may be there, or a part of it
+ *     write ──▶ queued ──▶ durable, and reported ──▶ …
+ *                 ├──no space, or broken──▶ reported as failed (broken: a part of the write is there)
+ *                 └──crash──▶ the first queued write may be there, or a part of it
  */
 import { type EntryContent, isSameEntry, parseGeneratedId } from '#protocol/entry';
 import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
@@ -54,7 +55,7 @@ export class DiskModel {
   /** What it was called before each loss. */
   readonly lostStores = new Set<string>();
   hardState: HardState = NO_HARD_STATE;
-  /** No write finds room. */
+  /** No write finds free space. */
   full = false;
   /**
    * The number of entries at which the disk takes no more, and how many more fit into its reserve. A
@@ -64,7 +65,7 @@ export class DiskModel {
   size: { readonly entries: number; readonly reserve: number } | null = null;
   /** What a write takes beside what the faults say, in milliseconds. */
   extraMs = 0;
-  /** … and what it takes to save a promise. */
+  /** The extra time that saving the hard state takes, in milliseconds. */
   hardStateMs = 0;
   /** Syncs of the log that have completed. */
   syncs = 0;
@@ -77,7 +78,7 @@ export class DiskModel {
    */
   durableRecords: LogRecord[] = [];
   base = 0;
-  /** Committed records on the platter that cannot be read. They stay in the stream and id indexes. */
+  /** Committed durable records that cannot be read. They stay in the stream and id indexes. */
   readonly damaged = new Set<number>();
   /** What the process has handed over, durable or not. */
   view: LogRecord[] = [];
@@ -85,12 +86,12 @@ export class DiskModel {
   streams = new StreamIndex();
   /** Rises when something is taken out of the view. */
   generation = 0;
-  /** Running CRC of the platter after each record. */
+  /** The running CRC after each durable record. */
   private running: number[] = [];
   private readonly indexOfId = new Map<string, number>();
   private queue: Task[] = [];
   private isBusy = false;
-  /** Promises that were to be saved, and the newest that was. */
+  /** These count the requested saves of the hard state, and give the newest one that is done. */
   private hardStateSaves = 0;
   private hardStateOrder = 0;
   /** A crash ends all that was under way. */
@@ -115,7 +116,7 @@ export class DiskModel {
     return outline;
   }
 
-  /** Number of the entries that take room. */
+  /** The number of entries that take up space. */
   get entries(): number {
     return (this.durableRecords.at(-1)?.seq ?? 0) - (this.durableRecords[this.base - 1]?.seq ?? 0);
   }
@@ -139,7 +140,7 @@ export class DiskModel {
     }
   }
 
-  /** Running checksum of the first `index` records of the platter. */
+  /** Returns the running checksum of the first `index` durable records. */
   checksumAt(index: number): number {
     return this.running[index - 1] ?? 0;
   }
@@ -192,7 +193,7 @@ export class DiskModel {
     });
   }
 
-  /** What is on the platter, less what a truncation that still waits will take away. */
+  /** The durable records, less what a truncation that still waits will take away. */
   get kept(): readonly LogRecord[] {
     const ends = this.queue.map((task) => ('after' in task ? task.after : Number.POSITIVE_INFINITY));
     return this.durableRecords.slice(0, Math.min(this.durableRecords.length, ...ends));
@@ -207,7 +208,7 @@ export class DiskModel {
     if (isLost) this.lostStores.add(store);
   }
 
-  /** One after the other; a newer one replaces one that still waits, also for room. */
+  /** Hard states are saved in order. A newer one replaces one that still waits, also for free space. */
   saveHardState(hardState: HardState, done: () => void): void {
     this.hardStateSaves += 1;
     this.keepSaving(hardState, this.hardStateSaves, done);

@@ -22,7 +22,10 @@ export interface Faults {
   confirmGroupMs: number;
   /** What is given back goes to the end of the queue instead of its front. */
   requeueToBackRate: number;
-  /** Claims, announcements and what goes to one queue: expired, or dropped from a full queue. */
+  /**
+   * Vote requests, announcements and messages to one queue are lost: they expire, or are dropped from a full
+   * queue.
+   */
   controlLossRate: number;
   /** After a connection is cut the broker notices within this, and frees what is exclusive. */
   brokerNoticesMs: number;
@@ -44,7 +47,7 @@ export interface Faults {
   storeMs: number;
   slowStoreRate: number;
   slowStoreMs: number;
-  /** A write fails for want of room, with nothing written. */
+  /** A write fails for lack of space, with nothing written. */
   fullRate: number;
   /** A write fails for good, with a part of it written. */
   brokenRate: number;

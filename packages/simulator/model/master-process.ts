@@ -356,7 +356,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
     replies.delete(effect.request);
   }
 
-  /** A permission to begin is used up first, on the disk. */
+  /** A permission to bootstrap is used up first, on the disk. */
   private tellBroker(): void {
     this.soon(() =>
       this.declaring((connection) => {

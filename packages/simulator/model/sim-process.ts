@@ -264,7 +264,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
       const message = withChecksum
         ? { ...header, records, prevChecksum: disk.checksumAt(header.prevIndex) }
         : { ...header, records };
-      // A log that was cut meanwhile may not fit its header any more; then the codec has its say.
+      // A log that was truncated meanwhile may not fit its header any more; then the codec has its say.
       const asBytes = this.world.options.asBytes || generation !== disk.generation;
       for (const { bytes } of records) this.servedBytes += bytes.length;
       this.post(connection, to, pack(message, replyTo, asBytes));

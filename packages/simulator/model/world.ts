@@ -98,7 +98,7 @@ export class World {
   readonly forces = new Map<number, ForcePlan>();
   /** How planned changes of master ended, by request. */
   readonly transfers = new Map<number, Transfer>();
-  /** Of the processes and clients: reigns, delays, injected faults. */
+  /** The processes and clients draw their reign ids, delays and injected faults from this generator. */
   readonly random: SeededRandom;
   /** A node whose wall clock is ahead of the others, and by how many milliseconds; null: none. */
   wrongClock: { readonly node: string; readonly aheadMs: number } | null = null;
@@ -405,7 +405,7 @@ export class World {
   }
 }
 
-/** The newest voters lists of a log, for people. */
+/** Describes the newest configurations of a log, for people to read. */
 function configurationsOf(log: readonly LogRecord[]): string {
   const configurations = log.flatMap(({ index, epoch, control }) =>
     control?.control === 'members'

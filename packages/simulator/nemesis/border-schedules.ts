@@ -1,19 +1,22 @@
 /**
  * Directed schedules at the borders of a log's life:
  *
- * list changes   a list is under way when its reign ends, the next reign changes the list in its own way, and the first one comes back
- * births         the first reign is gone a moment after it began, again and again, before anybody knows of the log or just then
- * split votes    two masters claim at once, and voters are gone a moment after they voted
- * lost majority  most nodes are away, an operator forces a list with the rest; then those who were away go on, or are forced, without the others
+ * list changes   a configuration change is under way when its leadership ends, the next leader changes the
+ *                configuration in its own way, and the first leader comes back
+ * births         the leader that bootstraps the log is gone a moment later, again and again, before anybody
+ *                knows of the log or just then
+ * split votes    two masters request votes at once, and voters are gone a moment after they voted
+ * lost majority  most nodes are away, an operator forces a configuration with the rest; then those who were
+ *                away go on, or are forced, without the others
  */
 import { majority, nodeCount } from '#protocol/write-concern';
 import { isElected, leadingMaster, when } from '../checks/watching';
 import type { Nemesis } from './nemesis';
 
 /**
- * Members leave and come, or stores are lost and replaced; not both, for that can leave a list that
- * is stuck for good. (Raft's changes of one server at a time are safe only if a reign's first
- * record is committed before: two reigns could change one list in two ways.)
+ * Members leave and come, or stores are lost and replaced; not both, for that can leave a configuration that
+ * is stuck for good. (Raft's changes of one server at a time are safe only if a leader's first record is
+ * committed beforehand. Otherwise two leaders could change one configuration in two ways.)
  */
 export function configurationChanges(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
@@ -141,7 +144,7 @@ export function bootstraps(nemesis: Nemesis): void {
     const others = profile.secondaries.filter((node) => !blank.includes(node));
     const [first = ''] = blank;
     for (const node of blank) nemesis.cut(node);
-    // Lists later than that of the founder alone, with the others as voters.
+    // These acts write configurations with the others as voters, later than that of the bootstrap node alone.
     nemesis.plan(random.between(2_000, 2_500), () => nemesis.act('remove', first));
     nemesis.plan(random.between(3_000, 3_500), () => nemesis.act('admit', first));
     nemesis.plan(random.between(4_000, 5_000), () => {
@@ -194,8 +197,8 @@ export function splitVotes(nemesis: Nemesis): void {
   }
 
   /**
-   * Those who elect a master are gone before their promises can be durable; then the others, and
-   * they, are asked by the other master.
+   * Those who elect a master are gone before their hard states can be durable; then the others, and they, are
+   * asked by the other master.
    */
   function forget(): void {
     const first = leadingMaster(nemesis) ?? random.pick(profile.masters);
@@ -267,8 +270,8 @@ export function lostMajority(nemesis: Nemesis): void {
   );
 
   /**
-   * The master that is asked was away while the other one reigned, and comes back to what is left
-   * of its followers.
+   * The master that is asked was away while the other one led, and comes back to what is left of its
+   * followers.
    */
   function behind(): void {
     const first = leadingMaster(nemesis) ?? random.pick(masters);
@@ -321,7 +324,7 @@ export function lostMajority(nemesis: Nemesis): void {
   }
 }
 
-/** Is the newest list behind all that is known to be committed? */
+/** Is the newest configuration behind all that is known to be committed? */
 function configurationIsUnderWay({ world }: Nemesis, node: string): boolean {
   const machine = world.masterOf(node)?.machine;
   return (

@@ -66,7 +66,7 @@ export function restartsAfterFailover(nemesis: Nemesis): void {
   }
 }
 
-/** Goes on only if a master reigns with every node as a voter in time. */
+/** Goes on only if a master leads with every node as a voter in time. */
 function whenAllVote(nemesis: Nemesis, next: (master: string) => void): void {
   const complete = (): string | null => {
     const master = leadingMaster(nemesis);

@@ -1,7 +1,7 @@
 /**
- * Who makes trouble: single acts at random, or a schedule that is known to break protocols which
- * random acts leave whole. Whatever it does is undone by `heal`. As long as a run does not go
- * beyond what is promised it never takes more than a minority of voters' stores (ledger.ts).
+ * Who makes trouble: single acts at random, or a schedule that is known to break protocols which random acts
+ * leave whole. Whatever it does is undone by `heal`. As long as a run does not go beyond the guarantees, the
+ * nemesis never takes more than a minority of voters' stores (ledger.ts).
  */
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { GuaranteeLedger } from '../checks/guarantee-ledger';
@@ -261,7 +261,9 @@ export class Nemesis {
     return this.mayDo({ disks: [node] }, mayLose(this.world, node));
   }
 
-  /** May this be lost? What is not promised to be survived ends the promise, or is not done. */
+  /**
+   * May this be lost? A loss that the log is not guaranteed to survive ends the guarantee, or is not done.
+   */
   private mayDo(losses: Losses, isMinority = true): boolean {
     if (!this.ledger.isGuaranteed || (isMinority && !mayBootstrapBeside(this.world, losses))) return true;
     if (this.profile.wild?.isBeyond !== true) return false;
@@ -269,7 +271,7 @@ export class Nemesis {
     return true;
   }
 
-  /** Whoever takes itself for the reigning master. */
+  /** Returns a master that takes itself for the leader, or null. */
   private leadingMaster(): MasterProcess | null {
     const processes = this.profile.masters.map((master) => this.world.masterOf(master));
     return processes.find((process) => process?.machine.view.phaseName === 'leader') ?? null;

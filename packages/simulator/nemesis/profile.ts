@@ -56,7 +56,10 @@ export type WildAction = (typeof WILD_ACTIONS)[number];
 /** A run at the borders of a log's life. */
 interface Wild {
   readonly actions: readonly WildAction[];
-  /** Does what docs/guarantees.md does not promise to survive, too; else it stops short of that. */
+  /**
+   * The run also does what the log is not guaranteed to survive (docs/guarantees.md). Otherwise it stops
+   * short of that.
+   */
   readonly isBeyond: boolean;
   /**
    * Nodes that do not start at once, and when, in milliseconds; after the trouble: when all is
@@ -300,7 +303,7 @@ function drawTame(random: SeededRandom, wish: ProfileWish): Profile {
   };
 }
 
-/** Where reigns follow each other quickly, more is on its way, or missing, when one ends. */
+/** Where leaderships follow each other quickly, more is on its way, or missing, when one ends. */
 function withHoles(faults: Faults, schedule: Schedule, random: SeededRandom): Faults {
   if (schedule !== 'figure 8' || random.chance(0.4)) return faults;
   return { ...faults, dropRate: random.next() * 0.5, skewMs: random.below(800), storeMs: random.between(1, 60) };
@@ -321,7 +324,7 @@ function drawActions(random: SeededRandom, openMembership: boolean): Action[] {
 }
 
 /**
- * An operator who removes members while stores are lost can leave a list that is stuck for good; so
+ * An operator who removes members while stores are lost can leave a configuration that is stuck for good; so
  * it is the one or the other.
  */
 function fits(action: Action, openMembership: boolean): boolean {

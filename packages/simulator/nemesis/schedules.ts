@@ -3,7 +3,7 @@
  *
  * swizzle         nodes are cut off one by one and let back in another order (FoundationDB's swizzle-clogging)
  * chosen order    everybody is cut off, then a chosen few are let back first
- * short reigns    whoever begins to reign is gone a moment later
+ * short reigns    every leadership is short: whoever begins to lead is gone a moment later
  * wipe after ack  a holder loses its store right after an append was safely acknowledged, and the master goes
  * figure 8        two masters take turns, each with slow disks and a few followers (Raft, figure 8)
  *
@@ -151,10 +151,10 @@ function wipeAfterAck(nemesis: Nemesis): void {
 }
 
 /**
- * Raft's figure 8. One master, cut off, goes on with a tail that nobody else has; the other one is
- * elected and is cut off before anybody has a record of its reign; the first one is back with a
- * slow disk, so its old tail reaches others earlier than the first record of its new reign; and it
- * is gone again before that record is anywhere, or a while later. Then the other one is back.
+ * Raft's figure 8. One master, cut off, goes on with a tail that nobody else has; the other one is elected
+ * and is cut off before anybody has a record of its epoch; the first one is back with a slow disk, so its old
+ * tail reaches others earlier than the first record of its new epoch; and it is gone again before that record
+ * is anywhere, or a while later. Then the other one is back.
  */
 function figure8(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;

@@ -1,7 +1,7 @@
 /**
- * Disks that are not what their node had: of a former life, of another log, of another node, older
- * than they were. And what else a wild run does at the borders of a log's life. Unless the run goes
- * beyond what is promised, nothing is done that is not; and if it does, the ledger says so.
+ * Disks that are not what their node had: of a former life, of another log, of another node, older than they
+ * were. And what else a wild run does at the borders of a log's life. Unless the run goes beyond the
+ * guarantees, nothing is done that they do not cover; and if it does, the ledger says so.
  */
 import { isPrefixOf } from '#protocol/identity';
 import { isAtLeastAsUpToDate, type LogEnd } from '#protocol/log/outline';
@@ -82,7 +82,7 @@ export class StrangeDisks {
     return this.nemesis.world;
   }
 
-  /** May it be done? What is not promised to be survived ends the promise, or is not done. */
+  /** May it be done? An act that the log is not guaranteed to survive ends the guarantee, or is not done. */
   private allows(nodes: readonly string[], losses: Losses, what: string): boolean {
     const { ledger, profile } = this.nemesis;
     if (!ledger.isGuaranteed) return true;
