@@ -21,7 +21,7 @@ import { launchLog } from './launch-log';
 export interface LogOptions {
   /** Number of secondaries; 2 when left out. */
   readonly secondaries?: number | undefined;
-  /** Any node may lead, as with `npm start -- --equal`. */
+  /** All nodes are promotable, so any node may lead, as with `npm start -- --equal`. */
   readonly equal?: boolean | undefined;
   /**
    * A RabbitMQ to use. Left out: the one that the variable AMQP_URL names, else a container, else a
