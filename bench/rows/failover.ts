@@ -1,7 +1,7 @@
 /**
- * How long a log of three equal nodes takes no appends when its master dies or hands over: from
- * that moment to the answer of the next append that a majority holds. The client asks
- * the other nodes in turn, again and again with the same id, until one of them takes it as the master.
+ * Measures how long a log of three promotable nodes takes no appends when its master dies or hands over: from
+ * that moment to the answer of the next append that a majority holds. The client asks the other nodes in
+ * turn, again and again with the same id, until one of them takes it as the master.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BenchCluster } from '../cluster';

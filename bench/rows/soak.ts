@@ -154,7 +154,7 @@ function latencySeries(samples: readonly Sample[]): Series[] {
   ];
 }
 
-/** @throws Error where the disk lacks room for so many entries on each node, and half as much again */
+/** @throws Error if the disk lacks space for so many entries on each node, and half as much again */
 function expectSpace(directory: string, entries: number): void {
   const { bavail, bsize } = statfsSync(directory);
   const needed = entries * ENTRY_BYTES * (SECONDARIES + 1) * 1.5;
