@@ -65,7 +65,9 @@ function namesOf(suite: Suite, statuses: readonly string[]): string[] {
     .map(({ fullName, failureMessages }) => [`${file}: ${fullName}`, ...reasonOf(failureMessages?.[0])].join('\n'));
 }
 
-/** The start of the error, and its place in the tests. A CI service may keep only the end of a long log. */
+/**
+ * The start of the error, and its position in the tests. A CI service may keep only the end of a long log.
+ */
 function reasonOf(message = ''): string[] {
   const lines = stripVTControlCharacters(message).replaceAll(ROOT, '.').match(/\S.*/g) ?? [];
   const text = lines.filter((line) => !line.startsWith('at ')).slice(0, REASON_LINES_MAX);
