@@ -154,7 +154,7 @@ test('a master that was told and does not begin is not called begun', async () =
   expect([code, stderr]).toEqual([1, expect.stringContaining('has not begun yet')]);
 });
 
-test('--new begins a log where there is none', async () => {
+test('--new bootstraps a log where there is none', async () => {
   plans = [
     { log: 'rlog', ...LISTENING, new: { ...READY, from: 'master', lastSeq: 0, detail: 'A new log would begin.' } },
   ];

@@ -1,4 +1,4 @@
-/** `rlog append` and `rlog import` of many lines, against the real HTTP edge of a master. */
+/** `rlog append` and `rlog import` of many lines, against the real HTTP adapter of a master. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -1,4 +1,6 @@
-/** The commands of `rlog`, in this process, against the real HTTP edge of nodes that do as the test says. */
+/**
+ * The commands of `rlog`, in this process, against the real HTTP adapter of nodes that do as the test says.
+ */
 import { once } from 'node:events';
 import { LauncherClient } from '#cli/launcher';
 import { PROGRAMS } from '#cli/programs';

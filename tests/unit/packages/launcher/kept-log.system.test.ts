@@ -23,14 +23,14 @@ async function makeStore(folder = join(dataDir, 'secondary-1')): Promise<void> {
   await store.close();
 }
 
-it('the first start permits the master to begin a log, and so does the next one until there is a store', async () => {
+it('the first start permits a bootstrap, and so does the next one until there is a store', async () => {
   for (let start = 1; start <= 2; start += 1) {
     expect(await prepareLog(dataDir, folders)).toEqual({ id: null, isGone: false });
     expect(await readdir(join(dataDir, 'master'))).toHaveLength(1);
   }
 });
 
-it('no birth is permitted while any folder holds a store', async () => {
+it('no bootstrap is permitted while any folder holds a store', async () => {
   await makeStore();
   expect(await prepareLog(dataDir, folders)).toEqual({ id: null, isGone: false });
   expect(existsSync(join(dataDir, 'master'))).toBe(false);
@@ -45,7 +45,7 @@ it('the id is found by the next start, and replaced by a later one', async () =>
   }
 });
 
-it('with all folders lost nothing begins beside the log that was kept', async () => {
+it('with all folders lost no log is bootstrapped beside the log that was kept', async () => {
   await keepLogId(dataDir, ID);
   expect(await prepareLog(dataDir, folders)).toEqual({ id: ID, isGone: true });
   expect(existsSync(join(dataDir, 'master'))).toBe(false);

@@ -77,7 +77,7 @@ describe('the environment of a node', () => {
     expect(first).toMatchObject({ FAULT_INJECTION: 'true', DELAY_MS: '10' });
   });
 
-  it('lets every node lead where they are equal, and keeps what the user has set', () => {
+  it('lets every node lead where all are promotable, and keeps what the user has set', () => {
     const { nodes, environment } = plan(['--equal'], { DEFAULT_W: '3' });
     for (const node of nodes.map(environment))
       expect(node).toMatchObject({

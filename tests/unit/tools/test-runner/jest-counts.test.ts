@@ -43,7 +43,7 @@ test('counts what passed, names what failed or was skipped, and times each file'
   });
 });
 
-test('a failure has the start of its error and its place in the tests', () => {
+test('a failure has the start of its error and its position in the tests', () => {
   const place = join('tests', 'a.test.ts:3:1');
   const error = `\u001b[31mError: wrong\u001b[39m\n\n${'more\n'.repeat(50)}`;
   const failureMessages = [`${error}    at ${join(ROOT, 'node_modules', 'b.js')}\n    at ${join(ROOT, place)}`];

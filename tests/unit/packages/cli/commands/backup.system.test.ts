@@ -1,4 +1,6 @@
-/** `rlog backup`, `restore` and `verify FILE`, in this process, against the real HTTP edges of two nodes. */
+/**
+ * `rlog backup`, `restore` and `verify FILE`, in this process, against the real HTTP adapters of two nodes.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdir, mkdtemp, open, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** `rlog force` against the real HTTP edge of a master whose plan the test changes. */
+/** `rlog force` against the real HTTP adapter of a master whose plan the test changes. */
 import type { ForcePlan } from '#master/core/election/force';
 import { FakeMaster } from '#tests/support/fakes/master';
 import type { HttpService } from '#tests/support/http/http-service';

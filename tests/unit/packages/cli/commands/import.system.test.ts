@@ -1,4 +1,6 @@
-/** `rlog import` of appends that were accepted at the size limits, against the real HTTP edge of a master. */
+/**
+ * `rlog import` of appends that were accepted at the size limits, against the real HTTP adapter of a master.
+ */
 import type { Outcome, UnitRun } from '#master/core/append';
 import { generatedId } from '#protocol/entry';
 import { FakeMaster } from '#tests/support/fakes/master';

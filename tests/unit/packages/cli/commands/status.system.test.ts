@@ -1,4 +1,4 @@
-/** `rlog status`, against the real HTTP edge of a fake master. */
+/** `rlog status`, against the real HTTP adapter of a fake master. */
 import { FakeMaster } from '#tests/support/fakes/master';
 import { serveMaster } from '#tests/support/http/master-service';
 import { runRlog } from '#tests/support/run-rlog';

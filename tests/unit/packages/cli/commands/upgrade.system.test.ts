@@ -1,4 +1,4 @@
-/** `rlog upgrade` and its route, against the real HTTP edge of a fake master. */
+/** `rlog upgrade` and its route, against the real HTTP adapter of a fake master. */
 import { FakeMaster } from '#tests/support/fakes/master';
 import type { HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';

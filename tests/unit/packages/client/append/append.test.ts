@@ -1,4 +1,4 @@
-/** Appends through the client, to the real HTTP edge of a master that does as the test says. */
+/** Appends through the client, to the real HTTP adapter of a master that does as the test says. */
 import { getEventListeners } from 'node:events';
 import { type ClientOptions, RlogClient } from '#client/client';
 import { AbortedError, RefusedError, TimeoutError, UnreachableError } from '#client/errors';

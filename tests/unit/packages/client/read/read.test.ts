@@ -1,4 +1,4 @@
-/** Reads, tails and waits through the client, at the real HTTP edge of nodes with a made log. */
+/** Reads, tails and waits through the client, at the real HTTP adapter of nodes with a made log. */
 import { RlogClient } from '#client/client';
 import type { TailEvent, TailOptions } from '#client/read/tail';
 import { FakeMaster } from '#tests/support/fakes/master';
@@ -109,7 +109,7 @@ describe('a tail', () => {
     expect(events).toEqual([2, 3, 4, 5]);
   });
 
-  it('resumes behind a token, and is told what was cut', async () => {
+  it('resumes behind a token, and is told what was truncated', async () => {
     master.reader.moveHead(5, 3);
     let token = '';
     await follow({ after: 4 }, (event) => {

@@ -72,7 +72,7 @@ describe('a silent read', () => {
     expect(await endWithin(200, call)).toMatchObject({ name: 'UnreachableError' });
   });
 
-  test('fails after retryMs also when slow answers have raised the patience', async () => {
+  test('fails after retryMs also when slow answers have raised the tolerated silence', async () => {
     const { log } = connect((n) => (n < 40 ? delayed(1_000, Response.json({})) : never()), {
       probe: never,
       retryMs: 60_000,

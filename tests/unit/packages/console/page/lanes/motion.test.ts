@@ -29,7 +29,7 @@ test('a state that comes early goes on from what is shown', () => {
   expect(motion.at(1_200)).toEqual(positions(700, 700));
 });
 
-test('a cut, a first state, and whoever asked for less motion see it at once', () => {
+test('a truncation, a first state, and whoever asked for less motion see it at once', () => {
   const motion = moving();
   motion.move(positions(590), 1_200);
   expect(motion.at(1_200)).toEqual(positions(590));

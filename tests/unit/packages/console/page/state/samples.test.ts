@@ -34,7 +34,7 @@ test('a clock that goes back, as in a replay, begins anew', () => {
   expect(times(samples)).toEqual([0.5]);
 });
 
-test('rates are taken over two seconds, and a cut is no negative rate', () => {
+test('rates are taken over two seconds, and a truncation is no negative rate', () => {
   const samples = sampled([0, 0], [10, 4], [30, 8], [20, 8]);
   expect(throughput(samples)).toEqual([null, 10, 15, 5]);
   expect(throughput(sampled([30, 0], [20, 0]))).toEqual([null, 0]);
