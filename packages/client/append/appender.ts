@@ -45,14 +45,31 @@ import {
   PendingAppend,
 } from './pending-append';
 
-/** Longer than an append to a busy log takes, shorter than a person notices. */
+/**
+ * A call is held for this long behind a request in flight, and then leaves in an overlapping request. The
+ * hold is longer than an append to a busy log takes, and shorter than a person notices.
+ */
 const APPEND_HOLD_MS = 100;
-/** Between requests whose calls have been held already, so that they usually arrive in order. */
+/**
+ * Requests whose calls have already been held leave at least this far apart, so that they usually arrive in
+ * order.
+ */
 const REQUEST_GAP_MS_MIN = 2;
-/** Units of a body that a usual link (8 Mbit/s) and a very slow one (160 kbit/s) carry in a ms. */
+/**
+ * A usual link (8 Mbit/s) carries this much of a body's `length` per millisecond. A call with another `w` is
+ * also held for the previous request's upload at this rate, so that the two do not compete for the link.
+ */
 const USUAL_LINK_UNITS_PER_MS = 1_000;
+/**
+ * A very slow link (160 kbit/s) carries this much of a body's `length` per millisecond. The upload time at
+ * this rate extends the hold of a call with the same `w`, which could not be acknowledged sooner anyway. It
+ * also extends the time until a request counts as lost.
+ */
 const SLOW_LINK_UNITS_PER_MS = 20;
-/** Time after which a request that the master does not know counts as lost, its upload aside. */
+/**
+ * A request that the master does not know may still be on its way, so it counts as lost only after this time
+ * plus its upload time. `overdueMs` lengthens the time if the master may be overloaded.
+ */
 const LOST_AFTER_MS = 1_000;
 
 export class Appender {

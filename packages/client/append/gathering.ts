@@ -25,13 +25,22 @@ const LINE_ENTRIES_MAX = 1_000;
 const OVERLAPPED_CALLS_MAX = 3;
 /** Of a new client, in requests. */
 const INITIAL_WINDOW = 6;
-/** Requests in flight beyond which the next one is held. */
+/** While this many requests are in flight, the next one is held, however far the window has grown. */
 const OVERLAPPING_REQUESTS_MAX = 64;
-/** An overlapping request, or a unit, has at most 1/16 of the size limit. A larger one would be overtaken. */
+/**
+ * An overlapping request, or a unit that travels as one line, has at most the size limit divided by this
+ * number. A larger one would be overtaken.
+ */
 const OVERLAP_SIZE_DIVISOR = 16;
-/** After a forwarded request, so many must reach the master directly before requests overlap again. */
+/**
+ * Forwarded requests overtake each other. After one of them, at least this many requests must therefore reach
+ * the master directly before requests overlap again.
+ */
 const DIRECT_REQUESTS_MIN = 16;
-/** An upgrade of the master is noticed after this time. */
+/**
+ * After a master has refused `atomic=lines`, the client avoids that form for this long. It then tries the
+ * form again, to notice an upgrade of the master.
+ */
 const UPGRADE_CHECK_INTERVAL_MS = 10_000;
 
 export class Gathering {

@@ -59,6 +59,10 @@ export interface Sink {
 
 /** An output stream for each entry still fits the 1,000 streams of a unit. */
 const BATCH_SIZE = 500;
+/**
+ * A position without output is saved once in this interval, because each save is a write. It is saved sooner
+ * if a caller waits for it, or if the run closes.
+ */
 const SAVE_INTERVAL_MS = 1_000;
 /** What Docker allows between SIGTERM and SIGKILL. */
 export const STOP_TIMEOUT_MS = 10_000;

@@ -1,6 +1,10 @@
 /** Warns of the failures of a handler that `done` does not report, at a bounded rate. */
 import type { Entry } from '../answers';
 
+/**
+ * Failures within this time after a warning are combined into one, so that a handler that keeps failing does
+ * not cause a warning for each failure.
+ */
 const WARNING_INTERVAL_MS = 10_000;
 const ERROR_LENGTH_MAX = 500;
 

@@ -4,6 +4,10 @@ import { TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
 import { type RunOptions, warn } from './run-options';
 
+/**
+ * Without `handlerTimeoutMs`, nothing ends a handler that hangs, so a call that takes this long causes a
+ * warning.
+ */
 const SLOW_HANDLER_WARNING_MS = 60_000;
 
 /** One call of a handler: its consumer, the seq of its first entry, and the signal of a failure. */

@@ -8,11 +8,20 @@ import { isRefusal, RefusedError, RlogError } from '../errors';
 import type { Nodes } from '../transport/nodes';
 import { pause } from '../transport/retries';
 
-/** A lease lasts 3.5 s, so it survives two missed renewals. */
+/**
+ * The holder renews its lease at this interval. A lease lasts 3.5 s, so it survives two missed renewals.
+ * `take` has the same time as its timeout.
+ */
 const RENEW_INTERVAL_MS = 1_000;
-/** With the time of a lease, a standby has taken over 4 s after a death. */
+/**
+ * A standby claims the lease at this interval. A lease lasts 3.5 s, so a standby has taken over 4 s after the
+ * holder's death. The release of a lease has the same time as its timeout.
+ */
 export const CLAIM_INTERVAL_MS = 500;
-/** A master of an earlier release is asked again only to notice its upgrade. */
+/**
+ * A master of an earlier release has no leases, so the holder asks it again at this longer interval, only to
+ * notice its upgrade.
+ */
 const UPGRADE_CHECK_INTERVAL_MS = 10_000;
 
 export class Lease {

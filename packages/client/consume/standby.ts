@@ -8,7 +8,10 @@ import type { Job } from './job';
 import { CLAIM_INTERVAL_MS, type Lease } from './lease';
 import type { Stored } from './start';
 
-/** A standby notices a restore that drops a position older than this. */
+/**
+ * A standby reads the stored position at this interval, so it notices a restore that drops a position older
+ * than this.
+ */
 const OBSERVE_INTERVAL_MS = 5_000;
 
 export interface Waiting {

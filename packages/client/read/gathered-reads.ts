@@ -19,15 +19,22 @@ import type { ReadRouter } from './read-router';
 import { type PageParams, PagesRequest, type StreamPage, type StreamStart } from './stream-pages';
 
 /**
- * After so long each caller of a shared request also asks alone, and takes the first answer. Once the shared
- * answer has begun, that would only download its entries twice. As any copy, it needs evidence (evidence.ts).
+ * After this time, each caller of a shared request also asks alone, and takes the first answer. Like any
+ * copy, these requests need evidence (evidence.ts), so the check repeats at this interval. They are not sent
+ * once the shared answer has begun, because they would only download its entries twice.
  */
 const HEDGE_AFTER_MS = 1_000;
-/** The default deadline of an update's read is `retryMs` too. At that deadline it would begin anew. */
+/**
+ * A shared request gives up on a silent node this long before its retry budget is spent. The default deadline
+ * of an update's read is `retryMs` too, and at that deadline the read would begin anew.
+ */
 const DEADLINE_MARGIN_MS = 100;
 /** The statuses of an earlier release, or of a proxy that lists its routes. */
 const NO_ROUTE = [403, 404, 405, 414];
-/** For so long a missing route is not asked for, and no request is shared after a slow one. */
+/**
+ * Reads share no request for this long after a shared request was slow, or after a node or proxy lacked the
+ * route. Sharing then resumes, because the cause may have ended.
+ */
 const SHARING_PAUSE_MS = 10_000;
 
 export interface Pages {

@@ -20,7 +20,10 @@ import { readOwnWrites } from './own-writes';
 
 /** Between the attempts of a read that waits while no node follows a master. */
 const OUTAGE_PAUSE_MS = 200;
-/** For so long, a node that has left a probe unanswered holds up a read only briefly. */
+/**
+ * An unanswered probe counts against its node for this long. Meanwhile, the search for a better node waits
+ * only briefly for that node, so that it does not hold up every read.
+ */
 const FAILED_PROBE_EXPIRY_MS = 30_000;
 
 /** A balancer may pick the stale node again. After so many connections in vain, the next ones wait. */

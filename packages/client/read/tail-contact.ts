@@ -4,8 +4,8 @@ import { type Contact, OUTAGE_AFTER_MS } from '../transport/outages';
 import type { Reply } from '../transport/reply';
 
 /**
- * A stale node sends a `stale` comment every second. A keep-alive ends the outage only this long after the
- * last.
+ * A keep-alive ends an outage only if the last `stale` comment is older than this, because a node that is
+ * still stale sends that comment every second.
  */
 const STALE_COMMENT_GAP_MS_MAX = 1_500;
 

@@ -8,7 +8,10 @@ import { type ConflictError, TimeoutError } from '../errors';
 import type { CallOptions } from '../transport/call';
 import type { StreamLog } from './stream-log';
 
-/** A failover may have dropped the entry that conflicts, so it is not awaited for long. */
+/**
+ * The client waits at most this long for a node to show the conflicting entry, because a failover may have
+ * dropped that entry.
+ */
 const CONFLICT_WAIT_MS_MAX = 1_000;
 
 export class OwnConflicts {

@@ -44,7 +44,10 @@ export interface CallKind {
   readonly hasGivenId?: boolean;
 }
 
-/** Time for a node's own timeout answer to arrive; it says more than a local timeout can. */
+/**
+ * A call that the node times waits this long beyond its deadline for the node's own timeout answer, which
+ * says more than the client's timeout can.
+ */
 const NODE_TIMEOUT_GRACE_MS = 1_000;
 /** Less time than this is not worth another attempt. */
 export const ATTEMPT_MS_MIN = 20;

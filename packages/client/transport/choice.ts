@@ -8,7 +8,10 @@ import { networkFailureOf } from './network-failure';
 import { nodeTransport } from './node-transport';
 import type { Transport, TransportRequest } from './transport';
 
-/** Longer than a call needs to probe and to try again. */
+/**
+ * After a request that needs a fresh connection, each request to that host closes its connection for this
+ * long. That is longer than a call needs to probe and to try again.
+ */
 const CONNECTION_DRAIN_MS = 2_000;
 
 /** The last global `fetch` that was examined. */

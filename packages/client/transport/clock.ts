@@ -11,12 +11,13 @@
  */
 
 /**
- * A timer that is later than this may have overtaken answers, because Node runs timers before it reads
- * sockets.
+ * A timer that fires more than this late counts as delayed. It may have overtaken answers, because Node runs
+ * timers before it reads sockets.
  */
 const TIMER_LATENESS_MS_MAX = 50;
 /**
- * An application whose turns are shorter than this is only busy. A probe still ends within its time limit.
+ * The clock stops once a timer is overdue by this long. An application whose turns are shorter is busy but
+ * not paused, and its probes still end within their time limit.
  */
 const EVENT_LOOP_LAG_MS_MAX = 250;
 

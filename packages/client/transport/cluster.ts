@@ -43,13 +43,22 @@ export interface ProbeTiming {
   readonly answeredAt: number;
 }
 
-/** An idle node nearby answers a probe sooner. */
+/**
+ * A node is suspected only after a silence of at least this long, because an idle node nearby answers a probe
+ * sooner. The most urgent probes of a waiting request are also paced by this time.
+ */
 export const SUSPECT_AFTER_MS_MIN = 50;
 /** Longer than a busy node or a garbage collection takes. */
 export const PROBE_MS_MAX = 2_000;
-/** Silence means nothing until so many usual response times have passed. */
+/**
+ * A silence means nothing until this many usual response times have passed, so a slow path is not taken for a
+ * failure. The pauses between probes grow with the response time by the same factor.
+ */
 export const RESPONSE_TIME_FACTOR = 3;
-/** After so long without traffic, the delays say nothing any more. */
+/**
+ * The measured delays are forgotten after this long without traffic, because they no longer say anything
+ * about the nodes.
+ */
 const DELAY_EXPIRY_MS = 10_000;
 const UNTOLD = Number.POSITIVE_INFINITY;
 const NAMED: NodeState = { role: 'master', stale: null, epoch: UNTOLD, head: UNTOLD, commit: UNTOLD };

@@ -11,10 +11,20 @@ import { PROMPT_RESPONSE_MS_MAX } from './prober';
 import { WAIT_RANK } from './request-spec';
 import { ROUTINE_PROBE_INTERVAL_MS, UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
 
-/** On a slow link no answer is prompt. It is evidence once the request has been silent so many times as long. */
+/**
+ * On a slow link no answer is prompt, so a probe's answer is also evidence once the request has been silent
+ * this many times as long as the probe took. Without evidence, the appender waits this many times as long
+ * before it counts a request as lost.
+ */
 export const SLOW_LINK_FACTOR = 10;
-/** The silence before a copy without evidence. Most stalls end sooner. */
+/**
+ * A request gets a copy without evidence only after a silence of this long, because most stalls end sooner.
+ */
 const BLIND_COPY_AFTER_MS = UNRESPONSIVE_AFTER_MS + ROUTINE_PROBE_INTERVAL_MS;
+/**
+ * A client sends one copy without evidence in this interval, because more could keep an overload alive. A
+ * copy that wins does not count.
+ */
 const BLIND_COPY_INTERVAL_MS = 15_000;
 
 /** The addresses that have evidence for a copy, given by the master or by any node. Its own comes last. */

@@ -17,7 +17,10 @@ export const GRACE_MS = {
   /** The original's answer may differ. */
   long: 2_000,
 } as const;
-/** Bytes per millisecond. A proxy may hold a request back until all of it has arrived. */
+/**
+ * A copy is delayed by the time that the body's upload takes at this rate, because a proxy may hold a request
+ * back until all of it has arrived.
+ */
 const UPLOAD_BYTES_PER_MS = 100;
 
 /** The final answer to a copy. */

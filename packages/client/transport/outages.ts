@@ -6,7 +6,10 @@ import { MovedError, RefusedError, type RlogError, UnreachableError } from '../e
 import type { Clock, Timer } from './clock';
 import { isNodeSpecific } from './retries';
 
-/** More than two keep-alives of a tail. A frozen node causes no error until the retry budget is spent. */
+/**
+ * A silence of this long counts as an outage, because a frozen node causes no error until the retry budget is
+ * spent. The time is longer than two keep-alive intervals of a tail.
+ */
 export const OUTAGE_AFTER_MS = 5_000;
 
 const BY_SIGNAL = new WeakMap<AbortSignal, Outages>();

@@ -3,7 +3,7 @@ import { type Cluster, PROBE_MS_MAX, RESPONSE_TIME_FACTOR, SUSPECT_AFTER_MS_MIN 
 import { PROMPT_RESPONSE_MS_MAX, type ProbeOrder } from './prober';
 import { doubtedSince, failsAt, ROUTINE_PROBE_INTERVAL_MS, UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
 
-/** Between the probes of a silent or slow address. */
+/** The backoff between two probes of a silent or slow address never exceeds this limit. */
 const REST_MS_MAX = RESPONSE_TIME_FACTOR * PROBE_MS_MAX;
 
 export interface Times {

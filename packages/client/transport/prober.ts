@@ -5,7 +5,10 @@ import { type Cluster, PROBE_MS_MAX, type Subject } from './cluster';
 import { networkFailureOf } from './network-failure';
 import type { TransportRequest } from './transport';
 
-/** Most requests are answered sooner, and cost neither a probe nor a copy. */
+/**
+ * A response within this time counts as prompt. Most requests are answered sooner, and so cost neither a
+ * probe nor a copy. Probes for a request to the master are also paced by this time.
+ */
 export const PROMPT_RESPONSE_MS_MAX = 300;
 
 export type Connection = Pick<TransportRequest, 'isFresh' | 'isAlone'>;

@@ -8,9 +8,15 @@ export const TIMER_MS_MAX: number = 2 ** 31 - 1;
 const BACKOFF_MS = { base: 100, max: 2_000 };
 /** So long, a failure may be a failover: all nodes are asked in rounds, with this pause between them. */
 const FAILOVER = { lastsMs: 3_000, pauseMs: 60 };
-/** Failures further apart are no series. */
+/**
+ * Failures that are further apart than this, and than the retry budget, are no series, so the later one
+ * starts a new budget.
+ */
 const FAILURE_GAP_MS_MAX = 60_000;
-/** A connection that lasted so long was sound: a tail or a long wait may lose many of them. */
+/**
+ * The loss of a connection that has lasted longer than this starts a new retry budget, because a tail or a
+ * long wait may lose many sound connections.
+ */
 const STABLE_CONNECTION_MS_MIN = 6_000;
 /** A tail or a wait that a node has kept open so long was a success. Less for a short budget, down to `min`. */
 const SERVED_MS = { min: 250, max: 1_000 };

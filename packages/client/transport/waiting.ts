@@ -20,9 +20,15 @@ export interface Waiting {
   readonly copies?: { readonly count: number; readonly lastAt: number; readonly uploadMs: number };
 }
 
-/** Between probes that are not urgent. */
+/**
+ * Probes that are not urgent are sent at this interval. A probe's answer is evidence for a copy for the same
+ * time, and a waiting request is overdue after this time at the latest, unless it is resumed instead.
+ */
 export const ROUTINE_PROBE_INTERVAL_MS = 1_000;
-/** Longer than a failover takes, and than the keep-alive interval of an idle tail. */
+/**
+ * A request fails for the silence of its address only after at least this long. The time is longer than a
+ * failover takes, and than the keep-alive interval of an idle tail.
+ */
 export const UNRESPONSIVE_AFTER_MS: number = ROUTINE_PROBE_INTERVAL_MS + PROBE_MS_MAX;
 
 /** Since when the node has been silent, slow or stale; null: the request has no reason to leave it. */
