@@ -1,5 +1,5 @@
 /**
- * compose.yaml's profiles: more secondaries, a standby master, a log of equal nodes, and three brokers
+ * compose.yaml's profiles: more secondaries, a standby master, a log of promotable nodes, and three brokers
  * of which each is killed in turn.
  */
 
@@ -263,7 +263,7 @@ describe('the profiles equal, more and standby', () => {
   afterAll(() => project.end());
 
   it(
-    'the equal nodes hold a log of their own, which goes on without the node that led it',
+    'the promotable nodes hold a log of their own, which goes on without the node that led it',
     onProject(
       () => project,
       async () => {

@@ -77,7 +77,7 @@ async function underLoad(name: string, breakIt: (load: AppendLoad) => Promise<vo
   await expectWhole(load);
 }
 
-/** What belongs to the log and to that of the profile equal. */
+/** What belongs to the log and to that of the profile `equal` (all nodes promotable). */
 const LOGS = '^rlog(-equal)?\\.';
 
 describe('docker compose up', () => {
@@ -430,7 +430,7 @@ describe('docker compose down and up', () => {
   );
 
   it(
-    'with the log id set is ok, gives a lost volume of the master its log back, and begins no other one',
+    'with the log id set is ok, gives a lost volume of the master its log back, and bootstraps no other one',
     onCluster(async () => {
       const before = await project.agreed(...NODES);
       const { log } = await master.health<Health>();
