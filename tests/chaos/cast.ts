@@ -1,10 +1,8 @@
-/**
- * Who plays in a chaos run: a master, a standby and secondaries, or equal nodes of which any may lead.
- */
+/** Who plays in a chaos run: a master, a standby and secondaries, or nodes that are all promotable. */
 
 export interface Cast {
   readonly nodes: readonly string[];
-  /** Who may lead, the one that begins the log first. */
+  /** The nodes that may lead. The first one bootstraps the log. */
   readonly masters: readonly string[];
   /** Who may follow. */
   readonly secondaries: readonly string[];

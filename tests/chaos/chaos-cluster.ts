@@ -132,7 +132,7 @@ export class ChaosCluster {
     return process?.isRunning === true ? process : null;
   }
 
-  /** Address of the node's HTTP edge; null while it does not listen, since its port may be reused. */
+  /** Address of the node's HTTP adapter; null while it does not listen, since its port may be reused. */
   urlOf(node: string): string | null {
     return this.processOf(node) === null ? null : this.slot(node).url;
   }

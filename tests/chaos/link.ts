@@ -1,9 +1,9 @@
 /**
- * An unreliable reverse proxy between the callers and one node. The node advertises it as its
- * PUBLIC_URL, so redirects lead through it too, and its address outlives the node's restarts.
+ * An unreliable reverse proxy between the callers and one node. The node advertises it as its PUBLIC_URL, so
+ * redirects lead through it too, and its address outlives the node's restarts.
  *
- * It works on HTTP, unlike the proxy in front of the broker, so that each request has its own fate
- * and can overtake another. It serializes the answer itself, so that it can cut the headers too.
+ * It works on HTTP, unlike the proxy in front of the broker, so that each request gets its own faults and can
+ * overtake another. It serializes the response itself, so that it can cut the headers too.
  */
 import { once, setMaxListeners } from 'node:events';
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
@@ -19,16 +19,16 @@ const SILENCE_MS = 8_000;
 const PIECE_BYTES = 4_096;
 const HOP_HEADERS = ['connection', 'keep-alive', 'transfer-encoding'];
 
-/** What happens to one request and its answer. Empty: nothing. */
+/** What happens to one request and its response. Empty: nothing. */
 export interface Fate {
   /** The request arrives this much later, even if the caller has hung up by then. */
   readonly delayMs?: number;
   readonly bytesPerSecond?: number;
-  /** Bytes of the answer, headers included, after which the connection is closed. */
+  /** Bytes of the response, headers included, after which the connection is closed. */
   readonly cutAt?: number;
   /** Time for which a cut connection stays open. */
   readonly silenceMs?: number;
-  /** A streamed answer is not chunked, as in HTTP/1.0, and is cut at the end of a line. */
+  /** A streamed response is not chunked, as in HTTP/1.0, and is cut at the end of a line. */
   readonly isUnframed?: boolean;
 }
 

@@ -1,9 +1,9 @@
 /**
- * `npm run chaos`: a master, a standby, four secondaries (`--equal`: three or five nodes of which any
- * may lead) and a RabbitMQ of their own (`--brokers 3`: a cluster of them) on this machine, hurt for
- * M minutes while the shipped client and CLI use them over unreliable links; then healed, and judged
- * by the same checkers as the simulation; at last a majority of the voters is lost, and an operator
- * forces a new list. Every answer that a caller got is compared with the final log (answers/).
+ * `npm run chaos`: a master, a standby, four secondaries (`--equal`: three or five nodes of which any may
+ * lead) and a RabbitMQ of their own (`--brokers 3`: a cluster of them) on this machine, hurt for M minutes
+ * while the shipped client and CLI use them over unreliable links; then healed, and judged by the same
+ * checkers as the simulation; at last a majority of the voters is lost, and an operator forces a new
+ * configuration. Every answer that a caller got is compared with the final log (answers/).
  */
 import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -232,8 +232,8 @@ class Chaos {
   }
 
   /**
-   * A majority of the voters is lost, and an operator says so: what is left goes on, and nothing of
-   * it is cut.
+   * A majority of the voters is lost, and an operator says so: what is left goes on, and nothing of it is
+   * truncated.
    */
   private async force(): Promise<void> {
     await this.nemesis.act(LAST_ACT, () => this.lastAct.strike());
@@ -246,7 +246,7 @@ class Chaos {
   }
 
   /**
-   * Every log equal to that of whoever reigns, which still takes an append that all nodes have to
+   * Waits until every log equals that of the leader, which must still take an append that all nodes have to
    * hold (L1, L2).
    */
   private async converge(): Promise<void> {
@@ -264,7 +264,7 @@ class Chaos {
     const { masters, secondaries } = this.cluster.cast;
     const healths = await Promise.all(masters.map(async (node) => ({ node, health: await this.health(node) })));
     const holder = healths.find(({ health }) => health.role === 'master' && health.status === 'ok')?.node;
-    if (holder === undefined) return `nobody reigns: ${JSON.stringify(healths)}`;
+    if (holder === undefined) return `nobody leads: ${JSON.stringify(healths)}`;
     if ((await this.clients.append(holder)) !== 'ok') return 'an append for all was not acknowledged';
     const log = await this.observer.entriesOf(holder);
     for (const node of secondaries) {

@@ -1,9 +1,11 @@
 /**
- * What a reader of server-sent events holds by what it was told: each entry that came, less what a
- * `reset` has taken back. Throws at the first event that breaks the promise to readers (S9):
+ * What a reader of server-sent events holds by what it was told: each entry that came, less what a `reset`
+ * has taken back. Throws at the first event that breaks the guarantee to readers (S9):
  *
- * - entries come in order and without a gap but that of a trim, and those of two logs are never mixed without a reset
- * - a reader of what is committed is never told that it is cut, and never sees another entry where it saw one, in whatever order it asked nodes
+ * - entries come in order and without a gap but that of a trim, and those of two logs are never mixed without
+ *   a reset
+ * - a reader of what is committed is never told that it is truncated, and never sees another entry where it
+ *   saw one, in whatever order it asked nodes
  */
 import type { Entry } from '#protocol/entry';
 import { isForeign } from '#protocol/identity';
@@ -56,7 +58,7 @@ export class TailCopy {
     const { reason, from } = JSON.parse(data) as { reason: string; from: number };
     this.resets.push(reason);
     const said = `${node} tells ${name}, which has ${held.length} entries, the last by ${lastEventId}: ${reason}, from ${from}`;
-    if (committed && reason === 'cut') throw new Violation('S9', `what is committed is cut: ${said}`);
+    if (committed && reason === 'cut') throw new Violation('S9', `what is committed is truncated: ${said}`);
     while (reason === 'trimmed' && held.length < from - 1) held.push(null);
     if (from > held.length + 1) throw new Violation('S9', `a reset leaves a hole: ${said}`);
     held.length = from - 1;

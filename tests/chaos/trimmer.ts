@@ -1,6 +1,6 @@
 /**
- * An operator who gives up the beginning of the log now and then, at whoever reigns. The files of a
- * chaos run are too short to be removed whole, so some trims are purges, which split them.
+ * An operator who gives up the beginning of the log now and then, at the current leader. The files of a chaos
+ * run are too short to be removed whole, so some trims are purges, which split them.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Violation } from '#simulator/checks/violation';

@@ -1,6 +1,6 @@
 /**
- * What the troublemakers of a chaos run see of the cluster: who reigns, who has a vote, and whether
- * something has come to pass.
+ * What the troublemakers of a chaos run see of the cluster: who leads, who has a vote, and whether something
+ * has come to pass.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { SeededRandom } from '#simulator/seeded-random';
@@ -30,7 +30,7 @@ const LEADER_STATUSES = ['ok', 'degraded', 'read-only'];
 export class ChaosView {
   constructor(private readonly parts: Pick<ChaosParts, 'cluster' | 'observer'>) {}
 
-  /** The master that reigns, as last seen. */
+  /** The leader, as last seen. */
   holder(): string {
     const { observer, cluster } = this.parts;
     const { masters } = cluster.cast;
@@ -53,7 +53,7 @@ export class ChaosView {
     return answer?.status === 200 ? answer.json() : null;
   }
 
-  /** As the master that reigns says; null: no answer. */
+  /** Returns the members as the leader reports them, or null if the request fails. */
   async members(): Promise<readonly MemberShown[] | null> {
     const { cluster } = this.parts;
     const answer = await cluster.ask(this.holder(), { path: '/members', withinMs: ANSWER_MS }).catch(() => null);

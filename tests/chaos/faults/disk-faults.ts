@@ -47,9 +47,9 @@ export class DiskFaults {
   }
 
   /**
-   * A secondary comes back with a folder that lacks what it has acknowledged to the master that
-   * still reigns. That master has to notice, and the node to become another store. Where another
-   * master reigns by then the node is wiped here: the product does not promise to notice.
+   * A secondary comes back with a folder that lacks what it has acknowledged to the master that still leads.
+   * That master has to notice, and the node to become another store. Where another master leads by then the
+   * node is wiped here: the product does not promise to notice.
    */
   async restoreOlder(node: string): Promise<Struck> {
     const { cluster, random, say } = this.parts;
@@ -80,7 +80,7 @@ export class DiskFaults {
     if (!isSeen && cluster.storeOf(node) === copy.store) {
       const isFollowing = (await this.view.health(node))?.status === 'ok';
       if (isFollowing && reign !== null && reign === (await this.reign()))
-        throw new Violation('S3', `${node} lacks what it has acknowledged to the master that reigns, which counts it`);
+        throw new Violation('S3', `${node} lacks what it has acknowledged to the leader, which counts it`);
       say(`nobody noticed that ${node} came back with an older folder: it is wiped`);
       await cluster.kill(node);
       cluster.wipe(node);
@@ -153,7 +153,7 @@ export class DiskFaults {
     return (members?.find(({ id }) => id === node)?.acked ?? 0) >= head + ACKED_SINCE;
   }
 
-  /** Who reigns, in which epoch; null: no answer. */
+  /** Returns the leader's name and epoch, or null if the leader does not answer. */
   private async reign(): Promise<string | null> {
     const holder = this.view.holder();
     const health = await this.view.health(holder);

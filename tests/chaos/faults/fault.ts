@@ -1,6 +1,6 @@
 /** The kinds of faults of a chaos run, and what is written down of each. */
 
-/** Gives up the promise of the log, so nothing comes behind it. */
+/** This fault gives up the log's guarantee, so no other fault follows it. */
 export const LAST_ACT = 'majority lost, and forced';
 /** Only where any node may lead. */
 export const TRANSFER = 'planned change of master';

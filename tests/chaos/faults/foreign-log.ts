@@ -71,7 +71,7 @@ async function urlOf(process: RealProcess): Promise<string> {
   return String((await process.line('that it listens', ({ msg }) => msg === 'listening')).url);
 }
 
-/** Again and again, until the log has begun. */
+/** Retries the append until the log has been bootstrapped. */
 async function append(url: string, message: string): Promise<void> {
   const headers = { 'Content-Type': 'application/json' };
   const body = JSON.stringify({ message, id: message, w: 2 });

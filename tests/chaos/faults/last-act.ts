@@ -1,8 +1,8 @@
 /**
- * The end of a run: a majority of the voters is lost for good, disks and all, and an operator
- * forces a new list. It is the last act, because what only the lost voters had is given up by it.
- * Of those who are left one is behind, so that it matters from whom the log goes on; and the best
- * one has everything, so that what was acknowledged can still be asked for.
+ * The end of a run: a majority of the voters is lost for good, disks and all, and an operator forces a new
+ * configuration. It is the last act, because what only the lost voters had is given up by it. Of those who
+ * are left one is behind, so that it matters from whom the log goes on; and the best one has everything, so
+ * that what was acknowledged can still be asked for.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Entry } from '#protocol/entry';
@@ -25,8 +25,8 @@ export class LastAct {
   private best = '';
   private cutsBefore = 0;
   /**
-   * The lock goes to and fro between masters of which none reigns: who does not have it says so, and
-   * the next one is asked.
+   * The lock goes to and fro between masters of which none leads. A master without the lock says so, and the
+   * next one is asked.
    */
   private turns = 0;
 
@@ -72,7 +72,8 @@ export class LastAct {
           `${best} held ${text} when an operator forced, and the log has ${JSON.stringify(log[at])}`,
         );
     if (log.length <= left.length) throw new Violation('L1', 'nothing was appended after the force');
-    if (this.cuts() !== this.cutsBefore) throw new Violation('S6', `${best} has cut its log after a force from it`);
+    if (this.cuts() !== this.cutsBefore)
+      throw new Violation('S6', `${best} has truncated its log after a force from it`);
   }
 
   /** Nobody begins anything: no append is taken, nobody is elected, the best log stays as it is. */
@@ -88,7 +89,7 @@ export class LastAct {
         if (outcome === 'ok')
           throw new Violation('S4', `${node} takes an append, with a majority of the voters lost and nothing forced`);
       }
-      if (elections() !== before) throw new Violation('S4', 'a master reigns, with a majority lost and nothing forced');
+      if (elections() !== before) throw new Violation('S4', 'a master leads, with a majority lost and nothing forced');
       await this.checkBest();
       await pause(500);
     }

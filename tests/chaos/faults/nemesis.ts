@@ -71,7 +71,7 @@ export class ChaosNemesis {
     }
   }
 
-  /** The log has begun, with all that are there: there is something to hurt. */
+  /** Waits until the log is bootstrapped and two followers are voters, so that there is something to hurt. */
   async untilBegun(): Promise<void> {
     const { late } = this.parts.cluster.cast;
     const haveVotes = async () => {
