@@ -1,4 +1,4 @@
-/** The hosts differ: host1 has the founder, and its broker is first in every node's AMQP_URL. */
+/** The hosts differ: host1 has the bootstrap node, and its broker is first in every node's AMQP_URL. */
 import { HOST_FAULT_NAMES } from '../support/hosts/faults';
 import { HOSTS } from '../support/hosts/network';
 import { expectSurvived, testOnHosts } from './on-hosts';
