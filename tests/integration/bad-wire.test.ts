@@ -1,10 +1,10 @@
 /**
- * What does not belong into the broker's queues, put there by hand: it is counted, dropped and
- * never asked for again, what follows is applied on every node, and no process dies of it.
+ * What does not belong into the broker's queues, put there by hand: it is counted, dropped and never asked
+ * for again, what follows is applied on every node, and no process dies of it.
  *
- * What parses but is of an epoch that nobody reigns in is another matter: nobody can tell it from a
- * new master's, so it may cost an election. The cluster must then take appends again by itself, and
- * no entry of that epoch may be seen.
+ * What parses but is of an epoch that has no leader is another matter: nobody can tell it from a new
+ * master's, so it may cost an election. The cluster must then take appends again by itself, and no entry of
+ * that epoch may be seen.
  */
 import { randomBytes } from 'node:crypto';
 import type { Channel } from 'amqplib';
@@ -195,7 +195,7 @@ describe('what parses but does not belong there', () => {
   );
 });
 
-describe('an epoch that nobody reigns in', () => {
+describe('an epoch that has no leader', () => {
   it.each([
     ['within the log', 1],
     ['far beyond the log', 5_000],
@@ -214,7 +214,7 @@ describe('an epoch that nobody reigns in', () => {
 
   it.each([
     ['an announcement', 'control queue', announcementOf],
-    ['a claim', 'control queue', voteRequestOf],
+    ['a vote request', 'control queue', voteRequestOf],
     ['a heartbeat', 'replies queue', heartbeatOf],
   ] as const)(
     'costs an election when %s in the %s tells of it, and appends go on by themselves',
@@ -302,7 +302,7 @@ function unknownAfter({ epoch, log }: Sender): Sender {
 
 async function untilLeadsAfter({ epoch }: Sender): Promise<void> {
   const look = async () => expect((await master.health()).epoch).toBeGreaterThan(epoch);
-  await eventually(`the master reigns in an epoch above ${epoch}`, look);
+  await eventually(`the master leads in an epoch above ${epoch}`, look);
 }
 
 /** A batch with one entry after `prevIndex`, which no master has sent. */
@@ -324,7 +324,7 @@ function voteRequestOf(sender: Sender): WireMessage {
   return { type: 'claim', ...sender, node: 'stranger', store: 'store', ...end };
 }
 
-/** The end of a log that nobody has: of this one's identity, in a reign that never was. */
+/** Returns the end of a log that nobody has: it has this log's identity, but a made-up reign. */
 function endIn({ log }: Sender, lastIndex: number, lastEpoch: number) {
   return { lastIndex, lastEpoch, lastReign: randomReign(), lastLog: log, lastSeq: lastIndex };
 }

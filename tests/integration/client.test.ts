@@ -1,4 +1,4 @@
-/** The client and `rlog` against real nodes: what they promise when a node dies under them. */
+/** The client and `rlog` against real nodes: what they guarantee when a node dies under them. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -38,7 +38,7 @@ it(
   }),
 );
 
-testInBrowser('in a browser the client keeps the same promise', async () => {
+testInBrowser('in a browser the client keeps the same guarantee', async () => {
   const site = await serveClient();
   const origin = `http://localhost:${(site.address() as AddressInfo).port}`;
   const browser = await launchBrowser();

@@ -1,4 +1,4 @@
-/** Every operation of the OpenAPI documents, asked of a running cluster: the answers fit them. */
+/** Every operation of the OpenAPI documents, asked of a running cluster: the responses fit them. */
 import type { OpenApiDocument } from '#http/openapi/document';
 import type { Asked } from '#tests/support/http/ask';
 import { Description } from '#tests/support/http/description';

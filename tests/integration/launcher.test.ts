@@ -117,7 +117,7 @@ it('npm start brings up a log that outlives Ctrl-C, a node that was killed, and 
   await expectOrderlyStop(fourth);
 });
 
-it('with every node’s folder lost no other log begins: the greeting says what was lost, and what can be done', async () => {
+it('with every node’s folder lost no other log is bootstrapped: the greeting says what was lost, and what can be done', async () => {
   const first = start();
   await first.isUp();
   const [log] = await logIds();

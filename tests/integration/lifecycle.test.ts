@@ -6,7 +6,7 @@ import type { RealProcess } from '../support/real/process';
 
 describe('a master that is told to stop', () => {
   it(
-    'answers who waits that the entry’s fate is unknown, exits 0 in time, and knows the entry when it is back',
+    'answers who waits that the entry’s outcome is unknown, exits 0 in time, and knows the entry when it is back',
     onCluster({}, async (cluster) => {
       const master = await cluster.start(['secondary-1']);
       const ids = ['a', 'b', 'c'];

@@ -17,7 +17,7 @@ function start(place: Place, env = {}, options = []): NpmStart {
 
 afterEach(async () => {
   for (const { launcher } of started) launcher.signal('SIGINT');
-  // Two launchers may have had one place.
+  // Two launchers may have shared one location.
   await Promise.all(started.map(({ launcher }) => launcher.ended()));
   for (const { place, launcher } of started.splice(0)) await removePlace(place, [launcher]);
 });

@@ -1,7 +1,7 @@
 /**
- * What the tests of the AMQP edge share: a broker, a log name that no other test uses, recorded
- * callbacks that can be waited for, and a second pair of hands that does to the broker what a
- * person would do with its tools.
+ * What the tests of the AMQP adapter share: a broker, a log name that no other test uses, recorded callbacks
+ * that can be waited for, and a second pair of hands that does to the broker what a person would do with its
+ * tools.
  */
 import { randomUUID } from 'node:crypto';
 import { type Channel, type ChannelModel, type ConsumeMessage, connect } from 'amqplib';

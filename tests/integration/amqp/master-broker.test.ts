@@ -193,7 +193,7 @@ describe.each([TEST_QUEUE_TYPE])('members with %s queues', (type) => {
     expect(broker.warnings).toEqual([]);
   });
 
-  it('an exchange of another type is named once at error level, and mended without a restart', async () => {
+  it('an exchange of another type is named once at error level, and repaired without a restart', async () => {
     const { entriesExchange } = cast.topology;
     await operator.do((channel) => channel.assertExchange(entriesExchange, 'direct'));
     const { broker, seen } = cast.master();

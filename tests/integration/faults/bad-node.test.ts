@@ -86,7 +86,7 @@ const FOLLOWERS: Record<
     log.consume(name, { stream, signal }, (entries) => void seen.add(entries.at(-1)?.version)).done,
 };
 
-(missing === null ? describe : describe.skip)('three equal nodes that forward to their master', () => {
+(missing === null ? describe : describe.skip)('three promotable nodes that forward to their master', () => {
   const links = new Map<string, ReturnType<typeof startLink>>();
   const disks = new Map<string, SmallDisk>();
   let cluster: RealCluster;

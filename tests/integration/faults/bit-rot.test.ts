@@ -72,7 +72,7 @@ function appended(cluster: RealCluster, entry: object) {
 
 describe.each([
   ['fixed roles', {}],
-  ['equal nodes', { PROMOTABLE: 'true' }],
+  ['promotable nodes', { PROMOTABLE: 'true' }],
 ])('with %s', (_, env) => {
   it(
     'running nodes repair what a read or the scrub finds, without an election',
@@ -296,7 +296,7 @@ describe('a single node that has trimmed to entry 901', () => {
 });
 
 onSmallDisk(
-  'a backup of a trimmed log takes no room on the master, and works while its disk is full',
+  'a backup of a trimmed log takes no space on the master, and works while its disk is full',
   onCluster({}, async (cluster) => {
     const disk = SmallDisk.mount(`${cluster.dataDirOf('master')}-small`, 32 * 2 ** 20);
     const env = (id: string) => (id === 'master' ? { DATA_DIR: disk.dataDir, DISK_FREE_MIN: '1MiB' } : {});

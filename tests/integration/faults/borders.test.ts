@@ -1,7 +1,7 @@
 /**
- * The borders of a log's life on real processes: births, disks and broker data that are lost,
- * folders of another log, forces, removals. What nodes with another log hold is never touched, and
- * a node is asked again and again until it says what it must.
+ * The borders of a log's life on real processes: bootstraps, disks and broker data that are lost, folders of
+ * another log, forces, removals. What nodes with another log hold is never touched, and a node is asked again
+ * and again until it says what it must.
  */
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -68,7 +68,7 @@ function written(bytes: Buffer): string {
 }
 
 it(
-  'a master with open membership that loses its disk fetches the log that its id names, and begins no other',
+  'a master with open membership that loses its disk fetches the log that its id names, and bootstraps no other',
   onCluster({ secondaries: ['secondary-1', 'secondary-2'], env: { OPEN_MEMBERSHIP: 'true' } }, async (cluster) => {
     const open = { SECONDARIES: '', LOG_ID: 'new' };
     const master = await cluster.startMaster(open);
@@ -100,7 +100,7 @@ it(
 );
 
 it(
-  'two nodes that never had the log are heard first: a young log begins anew, and those who know better keep what they hold',
+  'two nodes that never had the log are heard first: a young log is bootstrapped anew, and those who know better keep what they hold',
   onCluster({ secondaries: ['s1', 's2', 's3', 's4'] }, async (cluster) => {
     const master = await cluster.start(['s1', 's2']);
     await eventually('three voters', async () => expect((await healthOf(master)).voters?.names.length).toBe(3));
@@ -132,7 +132,7 @@ it(
 );
 
 it(
-  'everything is lost but one folder: it is cut by nobody, and an operator begins from it',
+  'everything is lost but one folder: it is truncated by nobody, and an operator begins from it',
   onCluster({}, async (cluster) => {
     const master = await cluster.start();
     for (const text of ABC) await append(master, text);

@@ -88,7 +88,7 @@ async function memberOf(id: string): Promise<MemberHealth | undefined> {
 }
 
 testWithPrivateNode(
-  'with every connection closed through the management api all nodes come back, and the reign goes on',
+  'with every connection closed through the management api all nodes come back, and the leadership goes on',
   withCluster(async () => {
     await atWork();
     const { epoch } = await cluster.master.health();

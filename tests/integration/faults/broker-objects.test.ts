@@ -131,7 +131,7 @@ it(
 );
 
 it(
-  'the control exchange deleted is declared again, and who listened there hears the next claim',
+  'the control exchange deleted is declared again, and who listened there hears the next vote request',
   fault(async () => {
     const sessions = () => cluster.master.process.linesOf('broker session established').length;
     const before = sessions();

@@ -140,7 +140,7 @@ describe.each([
   );
 
   it(
-    'a node that comes back with the former log is cut by nobody',
+    'a node that comes back with the former log is truncated by nobody',
     onCluster({}, async (cluster) => {
       const { log: former } = await begin(cluster);
       await rlog(cluster, 'backup', file);

@@ -1,4 +1,4 @@
-/** Corruption on real disks with little room, with and without other nodes. */
+/** Corruption on real disks with little free space, with and without other nodes. */
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { flipEntry, flipStreamIndex } from '#tests/support/real/flip-bits';

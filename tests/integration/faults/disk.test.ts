@@ -46,7 +46,7 @@ async function startOn(cluster: RealCluster, id: string, disk: SmallDisk): Promi
 }
 
 onSmallDisk(
-  'a master whose disk is full refuses, has nothing half-written, and takes appends again when there is room',
+  'a master whose disk is full refuses, has nothing half-written, and takes appends again when there is space',
   onCluster({}, async (cluster) => {
     const disk = SmallDisk.mount(`${cluster.dataDirOf('master')}-small`, DISK_BYTES);
     await startOn(cluster, 'master', disk);
@@ -80,7 +80,7 @@ onSmallDisk(
 );
 
 onSmallDisk(
-  'a secondary whose disk is full tries again with growing pauses and catches up when there is room',
+  'a secondary whose disk is full tries again with growing pauses and catches up when there is space',
   onCluster({}, async (cluster) => {
     const disk = SmallDisk.mount(`${cluster.dataDirOf(SECONDARY)}-small`, DISK_BYTES);
     await startOn(cluster, SECONDARY, disk);
@@ -108,7 +108,7 @@ onSmallDisk(
 );
 
 onSmallDisk(
-  'nodes whose disks have less free than they are to keep refuse before the disks are full, say so, and go on with room',
+  'nodes whose disks have less free than they are to keep refuse before the disks are full, say so, and go on with space',
   onCluster({}, async (cluster) => {
     const sizeBytes = 4 * DISK_FREE_MIN;
     const disks = ['master', SECONDARY].map((id) => {
@@ -130,7 +130,9 @@ onSmallDisk(
 
     ofSecondary.disk.leave(DISK_FREE_MIN / 2);
     const secondary = cluster.node(SECONDARY);
-    await secondary.process.line('that it lacks room', ({ msg }) => String(msg).startsWith('free disk space is below'));
+    await secondary.process.line('that it lacks space', ({ msg }) =>
+      String(msg).startsWith('free disk space is below'),
+    );
     expect(await secondary.health()).toMatchObject({ storage: { freeBytesMin: DISK_FREE_MIN } });
     const { applied } = await secondary.health<SecondaryHealth>();
     await clients.append('majority', PADDING);
@@ -144,7 +146,7 @@ onSmallDisk(
     expect(await secondary.health()).not.toHaveProperty('storage');
 
     ofMaster.disk.leave(DISK_FREE_MIN / 2);
-    await eventually('the master says that it lacks room', async () =>
+    await eventually('the master says that it lacks space', async () =>
       expect(await cluster.master.health()).toMatchObject({ status: 'read-only', readOnly: true, storage: {} }),
     );
     const refused = await cluster.master.post({ message: 'x', id: 'refused', w: 1 });
@@ -152,7 +154,7 @@ onSmallDisk(
     expect(refused.json()).toMatchObject({ type: '/problems/storage', stored: false });
     await cluster.master.kill();
     const again = await cluster.startMaster(ofMaster.env);
-    await eventually('it reigns again, without room', async () => {
+    await eventually('it leads again, without space', async () => {
       const { status, storage } = await again.health<MasterHealth & { readonly storage?: object }>();
       expect({ status, storage }).toMatchObject({ status: 'read-only', storage: { freeBytesMin: DISK_FREE_MIN } });
       expect((await again.post({ message: 'x', id: 'refused', w: 1 })).json()).toMatchObject({

@@ -1,7 +1,7 @@
 /**
- * What is promised where a master's store is lost or another master takes over, after docs/guarantees.md's
- * table "What each w promises": what a majority holds survives. An entry that was acknowledged with
- * w=1 before that may be there or not; where it is, it is where it was said to be.
+ * Checks the guarantee of docs/guarantees.md for a master whose store is lost, or from which another master
+ * takes over: what a majority holds survives. An entry that was acknowledged with w=1 before that may be
+ * there or not; where it is, it is where it was said to be.
  */
 import type { Entry } from '#protocol/entry';
 import { expectConverged } from '#tests/support/checks/converged';
@@ -9,8 +9,9 @@ import type { Clients } from '#tests/support/http/clients';
 import type { RealCluster } from '#tests/support/real/cluster';
 
 /**
- * As `expectConverged`, with what was promised and no more.
- * @param toldBefore so many acknowledgements had come when the store was lost, or the other master reigned; every later one is held to
+ * Checks that the logs have converged, but requires only the guaranteed entries to survive.
+ * @param toldBefore the number of acknowledgements that had come when the store was lost or the other master
+ *   became the leader. Every entry that was acknowledged later must survive.
  */
 export async function expectGuarantees(
   cluster: Pick<RealCluster, 'agreed'>,

@@ -107,7 +107,7 @@ it(
 );
 
 it(
-  'a force that would cut off the first configuration is refused, and names a trim and an import that help',
+  'a force that would truncate the first configuration is refused, and names a trim and an import that help',
   onCluster(SOLE, async (cluster) => {
     await cluster.start();
     await fill(cluster, ['master']);
@@ -135,7 +135,7 @@ it(
 );
 
 it(
-  'a force names the trim that it cuts off, and the trimmed entries stay deleted after a restart',
+  'a force names the trim that it truncates, and the trimmed entries stay deleted after a restart',
   onCluster(SOLE, async (cluster) => {
     await cluster.start();
     await fill(cluster, ['master']);
@@ -152,7 +152,7 @@ it(
 );
 
 it(
-  'a plan offers no cut for an entry that the disk reads again',
+  'a plan offers no truncation for an entry that the disk reads again',
   onCluster(SOLE, async (cluster) => {
     await crashed(cluster, ['master']);
     const path = join(cluster.dataDirOf('master'), '0000000000000001.log');
@@ -190,7 +190,7 @@ needing('POSIX signals')(
 );
 
 it(
-  'a force finds the last of three equal nodes among the URLs of all',
+  'a force finds the last of three promotable nodes among the URLs of all',
   onCluster({ env: { PROMOTABLE: 'true' } }, async (cluster) => {
     await cluster.start();
     await fill(cluster, NODES);
@@ -202,7 +202,7 @@ it(
 
 describe.each([
   ['fixed roles', {}],
-  ['equal nodes', { PROMOTABLE: 'true' }],
+  ['promotable nodes', { PROMOTABLE: 'true' }],
 ])('with %s', (_, env) => {
   async function expectForced(cluster: RealCluster, holders: readonly string[], asked = cluster.nodes): Promise<void> {
     expect(await rlog(asked, 'force', cluster.log, '--yes')).toMatchObject({
@@ -263,7 +263,7 @@ it(
 );
 
 needing('the full Git history')(
-  'a force keeps the atomic append that 0.5.0 has cut, and 0.5.0 opens the folder again',
+  'a force keeps the atomic append that 0.5.0 has truncated, and 0.5.0 opens the folder again',
   () => {
     let dist: string | null = buildNodesOf('f943f7ec');
     return onCluster({ ...SOLE, distOf: () => dist }, async (cluster) => {

@@ -122,7 +122,7 @@ it(
     const { code, out } = await rlog(again, `force ${cluster.log} --yes`);
     const toStart = [...out.matchAll(/Start (\S+), or/g)].map(([, id]) => id);
     expect([code, toStart]).toEqual([0, cluster.secondaryIds]);
-    await eventually('it reigns, says that it was forced, and has no quorum', async () => {
+    await eventually('it leads, says that it was forced, and has no quorum', async () => {
       const { status, epoch, forcedEpoch } = await again.health();
       expect({ status, forcedEpoch }).toEqual({ status: 'read-only', forcedEpoch: epoch });
     });
@@ -169,7 +169,7 @@ it(
 );
 
 it(
-  'with open membership, a successor does not warn that SECONDARIES omits the founder, and can remove it',
+  'with open membership, a successor does not warn that SECONDARIES omits the bootstrap node, and can remove it',
   onCluster(
     { env: { OPEN_MEMBERSHIP: 'true', PROMOTABLE: 'true', SECONDARIES: 'secondary-1,secondary-2' } },
     async (cluster) => {

@@ -1,9 +1,8 @@
 /**
- * Two masters of one log, on real processes: one reigns, the other stands by and takes over when
- * the holder dies or freezes; what was fenced comes back as a standby. Each test ends with all logs
- * equal, nothing missing, nothing twice, and everything acknowledged where it was said to be, as
- * far as a majority held it when the other took over (guarantees.ts). A standby follows no log, so it
- * is compared once it reigns.
+ * Two masters of one log, on real processes: one leads, the other stands by and takes over when the holder
+ * dies or freezes; what was fenced comes back as a standby. Each test ends with all logs equal, nothing
+ * missing, nothing twice, and everything acknowledged where it was said to be, as far as a majority held it
+ * when the other took over (guarantees.ts). A standby follows no log, so it is compared once it leads.
  */
 
 import { expectConverged } from '#tests/support/checks/converged';
@@ -17,15 +16,15 @@ import { expectGuarantees } from './guarantees';
 const MASTERS = ['master', 'master-2'] as const;
 
 /**
- * Starts both masters at once, and the secondaries; resolves with the one that reigns, and the
- * other. One of them may begin the log.
+ * Starts both masters at once, and the secondaries; resolves with the leader and the standby. One of them may
+ * bootstrap the log.
  */
 async function startBoth(cluster: RealCluster): Promise<{ holder: RealNode; standby: RealNode }> {
   const secondaries = cluster.secondaryIds.map((id) => cluster.startSecondary(id));
   const [first, second] = MASTERS;
   const starts = [cluster.startMaster({ NODE_ID: first }), cluster.startMaster({ NODE_ID: second, STANDBY: 'true' })];
   const [masters] = await Promise.all([Promise.all(starts), ...secondaries]);
-  const both = await eventually('one reigns, the other stands by', async () => {
+  const both = await eventually('one leads, the other stands by', async () => {
     const found = await Promise.all(masters.map(async (node) => ({ node, health: await node.health() })));
     const holder = found.find(({ health }) => health.status === 'ok')?.node;
     const standby = found.find(({ health }) => health.status === 'standby' && health.holder === holder?.id)?.node;
@@ -61,13 +60,13 @@ async function expectStandby(node: RealNode, holder: RealNode): Promise<void> {
   expect((await node.get('/readyz')).status).toBe(503);
 }
 
-/** The logs of whoever reigns and of the secondaries. */
+/** The logs of the leader and of the secondaries. */
 function reignOf(cluster: RealCluster, master: RealNode) {
   return { agreed: () => cluster.agreed(undefined, [master, ...cluster.secondaryIds.map((id) => cluster.node(id))]) };
 }
 
 it(
-  'of two masters one reigns; when it is killed the other takes over, and back, and retries with an id make one entry',
+  'of two masters one leads; when it is killed the other takes over, and back, and retries with an id make one entry',
   onCluster({}, async (cluster) => {
     const { holder, standby } = await startBoth(cluster);
     await expectStandby(standby, holder);
@@ -95,7 +94,7 @@ it(
 
 async function takeOver(holder: RealNode, standby: RealNode): Promise<void> {
   await holder.kill();
-  await eventually('the standby reigns', async () => expect((await standby.get('/readyz')).status).toBe(200));
+  await eventually('the standby leads', async () => expect((await standby.get('/readyz')).status).toBe(200));
 }
 
 it(
@@ -128,8 +127,8 @@ it(
     witnesses.expectTrue(await expectConverged(reignOf(cluster, standby), books));
 
     await standby.kill();
-    await eventually('the old one reigns', async () => expect((await holder.get('/readyz')).status).toBe(200));
-    const cut = await holder.process.line('its cut', ({ msg }) => msg === 'truncating uncommitted records');
+    await eventually('the old one leads', async () => expect((await holder.get('/readyz')).status).toBe(200));
+    const cut = await holder.process.line('its truncation', ({ msg }) => msg === 'truncating uncommitted records');
     expect(cut).toMatchObject({ afterSeq: 20, lastSeq: 22 });
     await expectConverged(reignOf(cluster, holder), books);
   }),

@@ -157,7 +157,7 @@ it(
 );
 
 it(
-  'a cluster that is in memory altogether begins anew when all of it was restarted, and only then',
+  'a cluster that is in memory altogether bootstraps anew when all of it was restarted, and only then',
   onCluster({ env: { LOG_STORE: 'memory' } }, async (cluster) => {
     const before = new Witnesses('before');
     await cluster.start();

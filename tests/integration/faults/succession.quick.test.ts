@@ -1,5 +1,5 @@
 /**
- * Any node may lead (PROMOTABLE=true): three equal nodes go on without any one of them, the master
+ * Any node may lead (PROMOTABLE=true): three promotable nodes go on without any one of them, the master
  * included, and a planned change of master costs no client its append.
  */
 

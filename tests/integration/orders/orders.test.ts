@@ -186,7 +186,7 @@ async function untilAllEqualsLog(after: string) {
 
   const publications = entries.map(({ seq, type, message }) => ({ seq, routingKey: `order.${type}`, message }));
   await eventually(`the queue has every entry, first occurrences in order, after ${after}`, () => {
-    // A Map keeps the place of a key's first insertion.
+    // A Map keeps the position of a key's first insertion.
     expect([...new Map(system.queued.map((each) => [each.seq, each])).values()]).toEqual(publications);
   });
 }

@@ -91,13 +91,15 @@ it(
     }
     for (const node of [master, cluster.node('secondary-1')]) {
       const readers = await Promise.all(Array.from({ length: 20 }, () => stall(node)));
-      const full = await eventually('there is no place', async () => {
+      const full = await eventually('there is no free slot', async () => {
         const answer = await node.get('/messages?limit=1');
         expect(answer.status).toBe(503);
         return answer;
       });
       expect(full.json()).toMatchObject({ type: '/problems/overloaded' });
-      await eventually('there is a place', async () => expect((await node.get('/messages?limit=1')).status).toBe(200));
+      await eventually('there is a free slot', async () =>
+        expect((await node.get('/messages?limit=1')).status).toBe(200),
+      );
       for (const reader of readers) reader.destroy();
     }
     expect((await master.post({ message: 'after', w: 2 })).status).toBe(201);
@@ -153,7 +155,7 @@ it(
   }),
 );
 
-/** An open connection with this much of a request on it, of whose answer nothing is read. */
+/** An open connection with this much of a request on it, of whose response nothing is read. */
 function open(node: RealNode, request: string): Promise<Socket> {
   const { hostname, port } = new URL(node.url);
   return new Promise((resolve, reject) => {
