@@ -1,5 +1,5 @@
 /**
- * The border of a log's life, searched: births, losses, returns, forces. Every search finds the
+ * The border of a log's life, searched: bootstraps, losses, returns, forces. Every search finds the
  * documented exceptions and nothing else. MODEL_DEEPER=2 goes two steps further in each of them.
  */
 import { describeFinding, runSearch } from './run';

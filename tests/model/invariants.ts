@@ -119,7 +119,7 @@ function brokenAcks(state: State): Broken | null {
   return null;
 }
 
-/** Does that node follow a later reign of this log, or a later branch of it? */
+/** Does that node follow a later epoch of this log, or a later branch of it? */
 function isLater(node: Folder, log: Log, epoch: number): boolean {
   const identity = identityOf(node);
   return identity === log.identity

@@ -1,9 +1,9 @@
 /**
- * Logs as the model sees them: paths in one tree. A record is a child of the record before it, so
- * two logs agree exactly as far as their paths are the same objects, and a log that two nodes hold
- * costs nothing to keep or to compare.
+ * Logs as the model sees them: paths in one tree. A record is a child of the record before it, so two logs
+ * agree exactly as far as their paths are the same objects, and a log that two nodes hold costs nothing to
+ * keep or to compare.
  *
- * An entry is a number, an epoch record opens a reign, a list is the real `MembersControl`.
+ * An entry is a number, an epoch record opens an epoch, and a configuration is the real `MembersControl`.
  */
 import { branchOf, type Identity } from '#protocol/identity';
 import type { MembersControl, Voter } from '#protocol/record';
@@ -15,9 +15,7 @@ export interface ModelRecord {
   readonly configuration: MembersControl | null;
   /** Entries are numbered from 1; 0: a control record. */
   readonly entry: number;
-  /**
-   * Of an epoch record: whose reign it opens, and whether a force opened it, which begins a branch.
-   */
+  /** An epoch record says whose leadership it opens, and whether a force opened it, which begins a branch. */
   readonly by?: Voter;
   readonly forced?: boolean;
   /** As in `EpochControl`. */
@@ -39,7 +37,7 @@ export class Log {
   readonly configurationIndex: number;
   /** Number of records that the trims in it give up. */
   readonly trimmed: number;
-  /** Every node that was a voter in one of its lists. */
+  /** Every node that was a voter in one of this log's configurations. */
   readonly everVoters: ReadonlySet<string>;
 
   private constructor(
@@ -61,7 +59,7 @@ export class Log {
 
   static readonly EMPTY = new Log(null, null);
 
-  /** Who began the log, as its first record says. */
+  /** The voter that bootstrapped the log, as its first record says. */
   get bootstrapVoter(): Voter | null {
     return this.path[1]?.record?.by ?? null;
   }
@@ -134,9 +132,7 @@ export function renamed(log: Log, names: ReadonlyMap<string, string>, memo: Map<
   return result;
 }
 
-/**
- * Order among voters means nothing, and is made the same, so that equal lists are equal records.
- */
+/** Order among voters means nothing, and is made the same, so that equal configurations are equal records. */
 export function byName(a: Voter, b: Voter): number {
   return a.node < b.node ? -1 : a.node > b.node ? 1 : a.store < b.store ? -1 : a.store > b.store ? 1 : 0;
 }

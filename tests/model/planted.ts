@@ -14,7 +14,7 @@ const most = { ...SMALL.most, losses: 1, entries: 2 };
 
 export const PLANTED_CHANGES: readonly PlantedChange[] = [
   {
-    name: 'begins on the word of m - 1 on any broker',
+    name: 'bootstraps on the word of m - 1 on any broker',
     rules: {
       ...REAL_RULES,
       mayBootstrap: (facts) => REAL_RULES.mayBootstrap({ ...facts, freshBroker: true }),
@@ -26,7 +26,7 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
     under: ['anyLost', 'young'],
   },
   {
-    name: 'begins on a broker that knows of no log without asking anybody',
+    name: 'bootstraps on a broker that knows of no log without asking anybody',
     rules: {
       ...REAL_RULES,
       mayBootstrap: (facts) => REAL_RULES.mayBootstrap({ ...facts, needsVotes: false }),
@@ -51,7 +51,7 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
   },
   {
     // The commit index alone holds a node back from that, where it is on disk.
-    name: 'follows a master whatever log it has, and trusts it to cut',
+    name: 'follows a master whatever log it has, and trusts it to truncate',
     rules: { ...REAL_RULES, mayFollow: () => true, isForeign: () => false, truncateTo: (_node, common) => common },
     setup: { ...SMALL, most: { ...most, strangeFolders: 'anybody' } },
     start: 'grown',
@@ -78,7 +78,7 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
     under: [],
   },
   {
-    name: 'cuts below its commit index',
+    name: 'truncates below its commit index',
     rules: { ...REAL_RULES, truncateTo: (_node, common) => common },
     setup: { ...SMALL, standby: true, most: { ...most, losses: 0, forces: true } },
     start: 'grown',
@@ -144,7 +144,7 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
     under: ['anyLost'],
   },
   {
-    // Former fault: a log is begun a second time, under its own id.
+    // Former fault: a log is bootstrapped a second time, under its own id.
     name: 'takes the first records of another store for a torn first write',
     rules: { ...REAL_RULES, isTornBootstrap: (bootstrapVoter) => bootstrapVoter !== null },
     setup: { ...SMALL, mode: 'new', most: { ...most, entries: 1 } },
@@ -154,7 +154,7 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
     under: ['anyLost', 'newAsked'],
   },
   {
-    name: 'follows a reign below the epoch that it has promised',
+    name: 'follows a leader below its own current epoch',
     rules: { ...REAL_RULES, isBound: () => false },
     setup: { ...SMALL, standby: true, most: { ...most, losses: 0 } },
     start: 'grown',

@@ -24,7 +24,7 @@ export const REAL_RULES = {
   isTornBootstrap,
   nextConfiguration,
   isForeign,
-  /** Is a voter of a list this very node, with the store that it has now? */
+  /** Is a voter of a configuration this very node, with the store that it has now? */
   sameVoter,
 
   /** May a node follow a master with this identity, as far as the identities go? */
@@ -33,8 +33,8 @@ export const REAL_RULES = {
   },
 
   /**
-   * Has a node promised not to follow this reign any more? An epoch binds within its log, and a
-   * later branch is above all of them.
+   * Does a node's hard state forbid it to follow this leader? An epoch binds within its log, and a later
+   * branch is above all of them.
    */
   isBound(node: Folder, master: Identity | null, { epoch, id }: Pick<Leadership, 'epoch' | 'id'>): boolean {
     const own = identityOf(node);
@@ -42,7 +42,7 @@ export const REAL_RULES = {
     return node.hardStateEpoch > epoch || (node.hardStateEpoch === epoch && node.hardStateReign !== id);
   },
 
-  /** Beside the promise: does this voter vote for the candidate? */
+  /** Does this voter vote for the candidate, if its hard state allows that? */
   grants(voter: Folder, candidate: Candidate): boolean {
     if (!isPrefixOf(identityOf(voter), candidate.identity)) return false;
     const { log } = candidate;
@@ -50,8 +50,8 @@ export const REAL_RULES = {
   },
 
   /**
-   * May a claimant take the log of a node that it has heard? `adoptable`: the later one of which it
-   * has heard enough.
+   * May a candidate take the log of a node that it has heard? `adoptable`: the later one of which it has
+   * heard enough.
    */
   mayAdopt(candidate: Folder, source: Folder, adoptable: Identity | null, isNamed: boolean): boolean {
     const [own, theirs] = [identityOf(candidate), identityOf(source)];
@@ -69,8 +69,8 @@ export const REAL_RULES = {
   },
 
   /**
-   * Where a follower cuts to agree with its master: null where it says that its log differs, and
-   * cuts nothing.
+   * Returns the length to which a follower truncates its log to agree with its master. Null means that the
+   * follower says that its log differs, and truncates nothing.
    */
   truncateTo(node: Folder, common: number): number | null {
     return common < node.commit ? null : common;
@@ -89,7 +89,7 @@ export const REAL_RULES = {
     return { log: source.log.prefix(source.base), base: source.base };
   },
 
-  /** The newest list, as a node knows it that may have dropped its record. */
+  /** The newest configuration, as a node knows it that may have dropped its record. */
   listOf({ log }: Folder): MembersControl | null {
     return log.configuration;
   },

@@ -100,7 +100,7 @@ export function search({ setup, rules = REAL_RULES, depth, ...options }: SearchO
         if (options.checksRecovery && (step.state.flags & FLAGS.majorityLost) === 0 && !goesOn(step.state)) {
           if (
             note(
-              broken('stuck', step.state, null, 'no master can come to reign with all that was acknowledged'),
+              broken('stuck', step.state, null, 'no master can become the leader with all that was acknowledged'),
               reached,
             )
           )

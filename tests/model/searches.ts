@@ -17,10 +17,7 @@ export interface NamedSearch {
 
 const { most } = SMALL;
 const named = { mode: 'never', logIdNamed: true } as const;
-/**
- * What a sole voter can not survive: nothing is lost, but nobody else may reign without an
- * operator.
- */
+/** What a sole voter can not survive: nothing is lost, but nobody else may lead without an operator. */
 const YOUNG_IS_STUCK = 'stuck: anyLost young';
 /** Nobody heard holds the log, and the broker has forgotten it. */
 const YOUNG_IS_FORGOTTEN = 'two logs: anyLost brokerLost young';
@@ -122,7 +119,7 @@ export const SEARCHES: readonly NamedSearch[] = [
     finds: [YOUNG_IS_STUCK, 'stuck: anyLost strangeFolder', 'two logs: anyLost strangeFolder young'],
   },
   {
-    // The former master, which is a voter, neither votes nor follows while it waits: until the list
+    // The former master, which is a voter, neither votes nor follows while it waits: until the configuration
     // has the standby, both secondaries are needed.
     name: 'a disk that is lost while a standby takes over',
     setup: { ...SMALL, standby: true, most },
@@ -162,7 +159,7 @@ export const SEARCHES: readonly NamedSearch[] = [
     finds: [],
   },
   {
-    name: 'a log that is fetched in part where another may begin',
+    name: 'a log that is fetched in part where another may be bootstrapped',
     setup: { ...SMALL, mode: 'new', most },
     start: 'grown',
     depth: 8,

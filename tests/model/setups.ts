@@ -5,7 +5,7 @@ export interface Setup {
   readonly secondaries: number;
   readonly standby: boolean;
   readonly mode: BootstrapMode;
-  /** LOG_ID names the log that was begun first. */
+  /** LOG_ID names the log that was bootstrapped first. */
   readonly logIdNamed: boolean;
   /** Every node keeps its log in memory: what is lost is lost by a restart. */
   readonly inMemory: boolean;
@@ -14,7 +14,7 @@ export interface Setup {
     readonly epochs: number;
     readonly losses: number;
     readonly brokerLosses: boolean;
-    /** A log can be used before the broker is told that it has begun. */
+    /** A log can be used before the broker is told of its bootstrap. */
     readonly brokerUntold: boolean;
     readonly rollbacks: boolean;
     readonly strangeFolders: 'nobody' | 'secondaries' | 'anybody';

@@ -49,7 +49,7 @@ export class Shape {
     return { node: this.names[at] ?? NO_VOTER, store: node(state, at).store };
   }
 
-  /** The list that a log or a branch begins with. */
+  /** The configuration that a log or a branch begins with. */
   firstConfiguration(voter: Voter): MembersControl {
     return { control: 'members', members: this.members, voters: [voter] };
   }
@@ -58,7 +58,7 @@ export class Shape {
     return at === 0 ? this.setup.mode : 'never';
   }
 
-  /** With LOG_ID set, the log that was begun first is the one. */
+  /** With LOG_ID set, the log that was bootstrapped first is the one. */
   isNamed(log: Log): boolean {
     return this.setup.logIdNamed && log.path[1]?.identity === this.reignId(1, 0, 0);
   }

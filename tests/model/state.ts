@@ -1,10 +1,10 @@
 /**
- * What the model keeps of a cluster: each node's folder, the reigns that are on, what the broker
- * remembers, and what clients were promised.
+ * What the model keeps of a cluster: each node's folder, the current leaderships, what the broker remembers,
+ * and what was acknowledged to clients.
  *
- * There is no "up" or "down": every action names the nodes that take part in it, and a node that is
- * down is one that takes part in none. What a process forgets when it stops is its reign alone;
- * everything else is in its folder.
+ * There is no "up" or "down": every action names the nodes that take part in it, and a node that is down is
+ * one that takes part in none. What a process forgets when it stops is its leadership alone; everything else
+ * is in its folder.
  */
 import { type Identity, longerOf } from '#protocol/identity';
 import { Log, renamed } from './log';
@@ -12,7 +12,7 @@ import { Log, renamed } from './log';
 export interface Leadership {
   readonly epoch: number;
   readonly id: string;
-  /** Index of its epoch record: the reign is open when this is committed. */
+  /** Index of its epoch record: the leadership is open when this is committed. */
   readonly opening: number;
   /** Commit index in memory; the folder has it when the master has stopped well. */
   readonly commit: number;
@@ -29,7 +29,7 @@ export interface Folder {
   readonly commit: number;
   readonly hardStateEpoch: number;
   readonly hardStateReign: string;
-  /** Of a blank node: the log that its promise binds it in. Null: none, or its own. */
+  /** The log in which a blank node's hard state binds it. Null means no log, or the node's own. */
   readonly hardStateLog: Identity | null;
 }
 
@@ -39,7 +39,7 @@ export interface ModelNode extends Folder {
   readonly leadership: Leadership | null;
 }
 
-/** What has happened that a promise may depend on. Never cleared. */
+/** What has happened that a guarantee may depend on. Never cleared. */
 export const FLAGS = {
   /**
    * At some moment more than a minority of the nodes had lost what they held and were not voters
@@ -57,7 +57,7 @@ export const FLAGS = {
   /** A node that had lost its folder got that very folder back. */
   folderReturned: 64,
   anyLost: 128,
-  /** A log had begun and was used, and the broker had not been told of it yet. */
+  /** A log was bootstrapped and used, and the broker had not been told of it yet. */
   brokerUntold: 256,
 } as const;
 
@@ -73,7 +73,7 @@ export interface State {
   /** Nodes, by bit, that have lost their folder and are not voters with the new one yet. */
   readonly lost: number;
   readonly losses: number;
-  /** Log ids of which every node has been a voter, by a list that was committed. */
+  /** Log ids of which every node has been a voter, by a configuration that was committed. */
   readonly grownUp: readonly string[];
   /** Trims that were committed: each as the log that ends with it. */
   readonly trims: readonly Log[];

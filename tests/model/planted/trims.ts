@@ -29,7 +29,7 @@ export const PLANTED_TRIMS: readonly PlantedChange[] = [
     under: ['forced'],
   },
   {
-    name: 'forgets the list with its record',
+    name: 'forgets the configuration with its record',
     rules: {
       ...REAL_RULES,
       listOf: ({ log, base }) => (log.configurationIndex <= base ? null : log.configuration),

@@ -1,6 +1,6 @@
 /**
- * A master without a reign: it begins a log, takes one that it hears of, wins the votes, is forced,
- * or finds that its store was set back.
+ * The steps of a master that does not lead: it bootstraps a log, takes one that it hears of, wins the votes,
+ * is forced, or finds that its store was set back.
  */
 import type { VoterAnswer } from '#master/core/election/bootstrap';
 import type { HeardLogs } from '#master/core/election/heard-logs';
@@ -22,8 +22,8 @@ import { fill, takenFrom } from './snapshot';
 type FirstWrite = 'whole' | 'torn' | 'untold';
 
 /**
- * How much of a log is taken: everything, the first records of a new reign or a branch left out, or
- * record 1 alone.
+ * How much of a log is taken: everything, the first records of a new epoch or a branch left out, or record 1
+ * alone.
  */
 type Piece = 'all' | 'a part' | 'record 1';
 
@@ -47,11 +47,11 @@ export class Candidates {
       if (next !== null) steps.push(step(`${name} ${what}`, next));
     };
     for (let other = 0; other < this.shape.masters; other += 1)
-      add(`hears that ${names[other]} reigns`, this.hear(state, at, other));
+      add(`hears that ${names[other]} leads`, this.hear(state, at, other));
     for (const heard of choices) {
       const words = `hearing ${this.shape.namesOf(heard)}`;
       for (const [how, ending] of FIRST_WRITES)
-        add(`begins a log ${words}${ending}`, this.begin(state, at, heard, how));
+        add(`bootstraps a log ${words}${ending}`, this.begin(state, at, heard, how));
       for (const from of heard) {
         for (const piece of PIECES) {
           const what = piece === 'all' ? 'the log' : `${piece} of the log`;
@@ -207,7 +207,7 @@ export class Candidates {
   }
 
   /**
-   * The highest epoch that is known of this log: what is promised in another one, or in a former
+   * The highest epoch that is known of this log: an epoch that was adopted in another log, or in a former
    * branch, binds nobody here.
    */
   private highest(state: State, at: number, heard: readonly number[], identity: Identity | null): number {
@@ -224,7 +224,7 @@ export class Candidates {
   }
 }
 
-/** Those who hear a claim promise it, if they can follow it. */
+/** The nodes that hear a vote request adopt its epoch, if they can follow the candidate. */
 function hardStateOf(
   state: State,
   heard: readonly number[],

@@ -1,5 +1,5 @@
 /**
- * A master that reigns: who takes its records, what it appends, how it changes the list, and what
+ * The steps of a leader: who takes its records, what it appends, how it changes the configuration, and what
  * follows from who holds what.
  */
 import { includesVoter, majorityIndex } from '#protocol/voters';
@@ -9,8 +9,8 @@ import { identityOf, type Leadership, type ModelNode, node, type State, withNode
 import { fill, takenFrom } from './snapshot';
 
 /**
- * What a follower takes: everything, all but the last record, only the cut, or only the word which
- * log that is.
+ * What a follower takes: everything, all but the last record, only the truncation (`cut`), or only the word
+ * which log that is.
  */
 const TAKES = ['all', 'but one', 'cut', 'the word'] as const;
 type Taken = (typeof TAKES)[number];
@@ -18,7 +18,7 @@ type Taken = (typeof TAKES)[number];
 export class Leaderships {
   constructor(private readonly shape: Shape) {}
 
-  /** A reign begins with this log. */
+  /** Starts a leadership with this log. */
   begin(state: State, at: number, log: Log, leadership: Omit<Leadership, 'commit'>): State {
     const { commit } = node(state, at);
     const next = withNode({ ...state, brokerKnows: true }, at, {
@@ -51,7 +51,7 @@ export class Leaderships {
     for (const alive of choices) {
       const changed = this.changeConfiguration(state, at, alive);
       if (changed !== null)
-        steps.push(step(`${name} changes the list to ${configurationWords(node(changed, at).log)}`, changed));
+        steps.push(step(`${name} changes the configuration to ${configurationWords(node(changed, at).log)}`, changed));
     }
     const outside = (what: string, next: State) => steps.push({ what, state: next, fromOutside: true });
     outside(`${name} stops`, withNode(state, at, { leadership: null, commit: leadership.commit }));
@@ -116,7 +116,7 @@ export class Leaderships {
     return this.advance(withNode(state, at, { log: log.append(record) }), at);
   }
 
-  /** How much of the master's log a node holds, as an ack of this reign says it. */
+  /** How much of the master's log a node holds, as an ack to this leadership says it. */
   private held(state: State, at: number, of: number): number {
     const master = node(state, at);
     const other = node(state, of);

@@ -1,6 +1,6 @@
 /**
- * Where a search can start beside an empty cluster: a log that is begun, and one of which all are
- * voters.
+ * Where a search can start beside an empty cluster: a log that has just been bootstrapped, and one of which
+ * all are voters.
  */
 import { Cluster } from '../cluster';
 import { REAL_RULES } from '../rules';
@@ -48,7 +48,7 @@ function onTwoNodes(cluster: Cluster): State {
   return { ...acked, nodes: acked.nodes.map((each) => ({ ...each, leadership: null })) };
 }
 
-/** The standby reigns, and the list is still that of the former master. */
+/** The standby leads, and the configuration is still that of the former master. */
 function takenOver(cluster: Cluster): State {
   const all = cluster.secondaryNumbers;
   const state = grown(cluster);
