@@ -51,7 +51,7 @@ test('the master dies, another node goes on, the first one is back and leads aga
   cluster.kill('a');
   const second = runUntilAnotherLeads(cluster, 'a');
   append(cluster, 'second');
-  // A change of master changes no list: n, the voters and the names stay.
+  // A change of master does not change the configuration: n, the voters and the names stay.
   expect(configurationOf(cluster)).toEqual(configuration);
 
   cluster.reconnect('a');
@@ -146,7 +146,7 @@ test('a log that one node led is led by any once its master runs with PROMOTABLE
   cluster.run(20_000);
   expect(cluster.leader).toBeNull();
   cluster.start('master');
-  cluster.runUntil('the list names all nodes', () => configurationOf(cluster)?.nodes !== undefined, 5_000);
+  cluster.runUntil('the configuration names all nodes', () => configurationOf(cluster)?.nodes !== undefined, 5_000);
   expect(configurationOf(cluster)?.nodes).toEqual(['b', 'c', 'master']);
   append(cluster, 'first');
   cluster.kill('master');
@@ -154,7 +154,7 @@ test('a log that one node led is led by any once its master runs with PROMOTABLE
   append(cluster, 'second');
 });
 
-test('a standby does not lead a log of equal nodes: it would be one node more', () => {
+test('a standby does not lead a log of promotable nodes: it would be one node more', () => {
   const former = running();
   former.run(1_000);
   const cluster = new SimCluster({ secondaries: NODES });

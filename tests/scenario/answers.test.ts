@@ -42,7 +42,7 @@ test('each write concern is answered after as many secondaries as it needs, the 
   for (const slow of [three, all]) expect([slow >= 1_000, slow < 1_100]).toEqual([true, true]);
 });
 
-test('what a full disk refuses never appears, what was there stays, and it works again once there is room', () => {
+test('what a full disk refuses never appears, what was there stays, and it works again once there is space', () => {
   const cluster = ready();
   const kept = cluster.append('kept', 'all');
   awaitAnswer(cluster, kept, 'acknowledged');
@@ -52,7 +52,7 @@ test('what a full disk refuses never appears, what was there stays, and it works
   cluster.run(2_000);
   expect(cluster.messages('master')).toEqual(['kept']);
   cluster.fullDisks.delete('master');
-  cluster.runUntil('the master has noticed the room', () => !cluster.masterMachine.view.isOutOfSpace, 100);
+  cluster.runUntil('the master has noticed the free space', () => !cluster.masterMachine.view.isOutOfSpace, 100);
   awaitAnswer(cluster, cluster.append('next', 'all'), 'acknowledged');
   for (const node of ['master', ...cluster.members]) expect(cluster.messages(node)).toEqual(['kept', 'next']);
 });
@@ -117,7 +117,7 @@ test('five hundred clients that wait for an absent node cost the next append not
   cluster.runUntil('all are released', () => blocked.every((request) => cluster.answerOf(request) === 'acknowledged'));
 });
 
-test('an entry that only the dead master had on its disk is the log of its next reign, under the same seq', () => {
+test('an entry that only the dead master had on its disk is the log of its next epoch, under the same seq', () => {
   const cluster = ready();
   cluster.cut('master');
   const alone = cluster.append('alone', 1);
@@ -175,7 +175,7 @@ test('a queue that is purged or deleted loses nothing', () => {
   expect(cluster.messages('secondary-1')).toEqual(['one', 'two', 'three']);
 });
 
-/** A secondary follows a higher epoch: the master's reign is over. */
+/** A secondary follows a higher epoch: the master's leadership is over. */
 function depose(cluster: SimCluster): void {
   const { epoch } = cluster.masterMachine.view.epoch;
   const { store } = cluster.world.diskOf('secondary-1');
@@ -202,7 +202,7 @@ test('a retry does not hear that its entry is in no log while the entry waits to
   expect(cluster.messages('master')).toEqual(['first', 'text']);
 });
 
-test('a retry whose entry is read while the reign ends is told that it may be kept or cut', () => {
+test('a retry whose entry is read while the leadership ends is told that it may be kept or truncated', () => {
   const cluster = ready();
   awaitAnswer(cluster, cluster.append('text', 'all', 'order-1'), 'acknowledged');
   const retry = cluster.append('text', 1, 'order-1');

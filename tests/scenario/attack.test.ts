@@ -1,4 +1,4 @@
-/** Histories that were looked for on purpose, by reading: each one broke a promise once. */
+/** Histories that were looked for on purpose, by reading: each one broke a guarantee once. */
 import { type Cores, REAL_CORES } from '#simulator/model/world';
 import { SimCluster, type SimOptions } from '../support/fakes/sim-cluster';
 
@@ -26,7 +26,7 @@ function settled(options: SimOptions = {}): SimCluster {
 }
 
 test.each([1, 2, 3, 4, 5])(
-  'a blank master that has heard of a log begins none when it has given the lock up and come back (seed %i)',
+  'a blank master that has heard of a log bootstraps none when it has given the lock up and come back (seed %i)',
   (seed) => {
     const cluster = new SimCluster({ seed, secondaries: ['s1', 's2'], openMembership: true });
     cluster.start('master', 's1', 's2', 's3', 's4');
@@ -49,7 +49,7 @@ test.each([1, 2, 3, 4, 5])(
   },
 );
 
-test('a force that came to nothing before another master reigned is void', () => {
+test('a force that came to nothing before another master led is void', () => {
   const cluster = settled();
   cluster.kill('secondary-1', 'secondary-2');
   cluster.runUntil('no quorum', () => !leads(cluster), 20_000);
@@ -91,7 +91,7 @@ test('a force that was ordered before its master was stopped for long is void', 
   for (const node of ['master', 's1', 's2']) expect(cluster.messages(node)).toEqual([...ABC, 'd']);
 });
 
-test('a reign that was cut off listens again before it may be forced', () => {
+test('a leader that was cut off listens again before it may be forced', () => {
   const cluster = settled();
   cluster.cut('master');
   cluster.runUntil('no quorum', () => !leads(cluster), 20_000);
@@ -118,7 +118,7 @@ describe('while the broker blocks publishers, and so silences the nodes that are
     for (const node of ['master', 's1']) expect(cluster.messages(node)).toEqual([...ABC, 'd']);
   });
 
-  test('no new log begins beside the one that they hold', () => {
+  test('no new log is bootstrapped beside the one that they hold', () => {
     const cluster = settled({ secondaries: ['s1', 's2'] });
     cluster.kill('master', 's2');
     cluster.wipe('master');
@@ -185,7 +185,7 @@ describe('a master that is the only voter, with a disk that was set back, hears 
   });
 });
 
-test('a master that is to begin a log, and was cut off without noticing, begins none beside that of the others', () => {
+test('a master that is to bootstrap a log, and was cut off without noticing, bootstraps none beside that of the others', () => {
   const toBegin: Cores['master'] = (settings, start) => REAL_CORES.master({ ...settings, bootstrap: 'new' }, start);
   const cluster = settled({ secondaries: ['s1', 's2'], cores: { ...REAL_CORES, master: toBegin } });
   cluster.kill('master');
@@ -226,7 +226,7 @@ test('a wiped master finds the log at nodes that its settings do not name', () =
 test('a node that joins while the first write of a log fails is a member like the others', () => {
   const cluster = new SimCluster({ secondaries: ['s1'], openMembership: true });
   cluster.start('master', 's1');
-  cluster.runUntil('the log begins', () => cluster.masterMachine.view.leadership !== null);
+  cluster.runUntil('the bootstrap begins', () => cluster.masterMachine.view.leadership !== null);
   cluster.world.diskOf('master').full = true;
   cluster.start('s2');
   cluster.run(2_000);
@@ -235,7 +235,7 @@ test('a node that joins while the first write of a log fails is a member like th
   acknowledge(cluster, 'a', 3);
 });
 
-test('a master that was away while all members changed is elected by those of the newest list', () => {
+test('a master that was away while all members changed is elected by those of the newest configuration', () => {
   const cluster = settled({ secondaries: ['s1', 's2'] });
   cluster.start('standby');
   cluster.run(1_000);

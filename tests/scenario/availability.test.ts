@@ -12,7 +12,7 @@ function acknowledge(cluster: SimCluster, message: string, w: number): void {
   cluster.runUntil(`${message} is acknowledged`, () => cluster.answerOf(request) === 'acknowledged');
 }
 
-test('a first start without secondaries is read-only and names them, and begins the log with the first that comes', () => {
+test('a first start without secondaries is read-only and names them, and bootstraps the log with the first that comes', () => {
   const cluster = new SimCluster();
   cluster.start('master');
   cluster.run(3_000);
@@ -26,7 +26,7 @@ test('a first start without secondaries is read-only and names them, and begins 
   acknowledge(cluster, 'first', 2);
 });
 
-test('a master alone that was restarted before its log began still begins it with the first secondary', () => {
+test('a master alone that was restarted before its log existed still bootstraps it with the first secondary', () => {
   const cluster = new SimCluster();
   cluster.start('master');
   cluster.run(2_000);
@@ -58,7 +58,7 @@ test('without quorum append a master leads alone, again after a restart', () => 
   acknowledge(cluster, 'together again', 3);
 });
 
-test('a list that lost a voter before it had it is refused by name, until an operator gives the lost store up', () => {
+test('a configuration that lost a voter before it had it is refused by name, until an operator gives the lost store up', () => {
   const cluster = new SimCluster({ secondaries: ['secondary-1'] });
   cluster.start('master', 'secondary-1');
   cluster.runUntil(

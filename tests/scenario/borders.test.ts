@@ -1,7 +1,7 @@
 /**
- * The borders of a log's life: births, lost disks and broker data, disks of another log or of a
- * former life, forces. A machine that throws would be started again by a supervisor
- * (`runSupervised`), and must not lose anything by that.
+ * The borders of a log's life: bootstraps, lost disks and broker data, disks of another log or of a former
+ * life, forces. A machine that throws would be started again by a supervisor (`runSupervised`), and must not
+ * lose anything by that.
  */
 import { decodeWire, encodeWire } from '#protocol/wire/codec';
 import { REAL_CORES } from '#simulator/model/world';
@@ -76,7 +76,7 @@ const ABC = ['a', 'b', 'c'];
 
 describe('the master loses its disk under open membership', () => {
   test.each([[['s1', 's2']], [[]]])(
-    'with %j restarted too, the log is fetched and no second one begins',
+    'with %j restarted too, the log is fetched and no second one is bootstrapped',
     (restarted) => {
       const cluster = settled({ secondaries: ['s1', 's2'], openMembership: true });
       cluster.kill('master', ...restarted);
@@ -87,7 +87,7 @@ describe('the master loses its disk under open membership', () => {
     },
   );
 
-  test('a node that the settings do not name keeps a log from beginning beside its own', () => {
+  test('a node that the settings do not name keeps a log from being bootstrapped beside its own', () => {
     const cluster = new SimCluster({ secondaries: ['s1', 's2'], openMembership: true });
     cluster.start('master', 's1', 's2', 's3', 's4');
     cluster.runUntil('all are voters', () => voters(cluster).length === 5);
@@ -107,7 +107,7 @@ describe('the master loses its disk under open membership', () => {
   });
 });
 
-test('two nodes that never held the log are heard first: a young log begins anew, and those who know better keep every record', () => {
+test('two nodes that never held the log are heard first: a young log is bootstrapped anew, and those who know better keep every record', () => {
   const cluster = new SimCluster({ secondaries: FIVE });
   cluster.start('master', 's1', 's2');
   cluster.runUntil('three voters', () => voters(cluster).length === 3);
@@ -117,7 +117,7 @@ test('two nodes that never held the log are heard first: a young log begins anew
   cluster.wipe('master');
   loseBrokerData(cluster);
   cluster.start('master', 's3', 's4');
-  cluster.runUntil('it begins', () => leads(cluster));
+  cluster.runUntil('it bootstraps a log', () => leads(cluster));
   acknowledge(cluster, 'new', 'majority');
   cluster.start('s1', 's2');
   expect(runSupervised(cluster, 20_000)).toEqual([]);
@@ -133,7 +133,7 @@ test('two nodes that never held the log are heard first: a young log begins anew
   ]);
 });
 
-test('with the log id in the settings nothing begins beside it, whoever is heard first', () => {
+test('with the log id in the settings nothing is bootstrapped beside it, whoever is heard first', () => {
   const cluster = new SimCluster({ secondaries: FIVE });
   cluster.start('master', 's1', 's2');
   cluster.runUntil('three voters', () => voters(cluster).length === 3);
@@ -150,7 +150,7 @@ test('with the log id in the settings nothing begins beside it, whoever is heard
   expect(cluster.messages('master')).toEqual(ABC);
 });
 
-test('everything is lost but one folder: its entries are cut by nobody, and an operator can begin from them', () => {
+test('everything is lost but one folder: its entries are truncated by nobody, and an operator can begin from them', () => {
   const cluster = settled({ secondaries: ['s1', 's2'] });
   cluster.kill('master', 's1', 's2');
   cluster.wipe('master');
@@ -168,14 +168,14 @@ test('everything is lost but one folder: its entries are cut by nobody, and an o
   for (const node of ['master', 's1', 's2']) expect(cluster.messages(node)).toEqual([...ABC, 'd']);
 });
 
-test('everything is lost but one folder that comes last: it is foreign to the log that has begun, and keeps its entries', () => {
+test('everything is lost but one folder that comes last: it is foreign to the newly bootstrapped log, and keeps its entries', () => {
   const cluster = settled({ secondaries: ['s1', 's2'] });
   cluster.kill('master', 's1', 's2');
   cluster.wipe('master');
   cluster.wipe('s2');
   loseBrokerData(cluster);
   cluster.start('master', 's2');
-  cluster.runUntil('a log begins', () => leads(cluster));
+  cluster.runUntil('a log is bootstrapped', () => leads(cluster));
   acknowledge(cluster, 'new', 2);
   cluster.start('s1');
   expect(runSupervised(cluster, 20_000)).toEqual([]);
@@ -217,11 +217,11 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   },
 );
 
-test('a master with the disk of a former life takes no append, cuts nothing, and gives the lock up again and again', () => {
+test('a master with the disk of a former life takes no append, truncates nothing, and gives the lock up again and again', () => {
   const cluster = settled({ secondaries: FIVE });
   const other = new SimCluster({ seed: 7, secondaries: FIVE });
   other.start('master', 's1', 's2');
-  other.runUntil('it begins', () => leads(other));
+  other.runUntil('it bootstraps a log', () => leads(other));
   other.kill('master');
   cluster.kill('master');
   cluster.world.diskOf('master').replaceBy(other.world.diskOf('master'));
@@ -240,7 +240,7 @@ test('what a member had acknowledged counts no more when it comes back with the 
   const cluster = settled({ secondaries: ['s1', 's2'] });
   const other = new SimCluster({ seed: 7, secondaries: ['s1', 's2'] });
   other.start('master', 's1', 's2');
-  other.runUntil('it begins', () => leads(other));
+  other.runUntil('it bootstraps a log', () => leads(other));
   other.runUntil('its member has it', () => other.recordsOf('s2').length > 1);
   other.kill('s2');
   cluster.cut('s1');
@@ -279,7 +279,7 @@ describe('force', () => {
     cluster.wipe('master');
     cluster.wipe('s2');
     cluster.start('master');
-    cluster.runUntil('it claims', () => cluster.masterMachine.view.link.connected);
+    cluster.runUntil('it requests votes', () => cluster.masterMachine.view.link.connected);
     cluster.start('s1');
     expect(cluster.force().state).toBe('listening');
     const states = new Set<string>();
@@ -313,7 +313,7 @@ describe('force', () => {
     expect(cluster.force('best', 'master', 'plan' in shown ? shown.plan : '').state).toBe('ready');
   });
 
-  test('has no plan before a reachable node could answer a late claim', () => {
+  test('has no plan before a reachable node could answer a late vote request', () => {
     const cluster = settled({ secondaries: ['s1', 's2'] });
     cluster.kill('master', 's2');
     cluster.wipe('master');
@@ -324,7 +324,7 @@ describe('force', () => {
     expect(plan()).toMatchObject({ state: 'fetching', from: 's1', lastSeq: 3 });
   });
 
-  test('in the middle of a fetch cuts nothing that a living secondary has', () => {
+  test('in the middle of a fetch truncates nothing that a living secondary has', () => {
     const cluster = settled({ secondaries: ['s1', 's2'] });
     const texts = Array.from({ length: 12_000 }, (_, at) => `m${at}`);
     for (let from = 0; from < texts.length; from += 4_000) appendMany(cluster, texts.slice(from, from + 4_000));
@@ -343,7 +343,7 @@ describe('force', () => {
     expect(cluster.messages('master')).toEqual([...ABC, ...texts]);
   });
 
-  test('never begins from nothing; a new log is begun where there is none, by its own name', () => {
+  test('never begins from nothing; a new log is bootstrapped where there is none, by its own name', () => {
     const cluster = settled({ secondaries: ['s1', 's2'] });
     cluster.kill('master', 's1', 's2');
     for (const node of ['master', 's1', 's2']) cluster.wipe(node);
@@ -352,7 +352,7 @@ describe('force', () => {
     expect(leads(cluster)).toBe(false);
     expect(cluster.force()).toMatchObject({ state: 'refused', problem: 'nothing-to-force' });
     expect(cluster.force().detail).toContain('run rlog force --new, or send {"log": "new"}');
-    cluster.runUntil('it may begin', () => cluster.force('new').state === 'ready', 20_000);
+    cluster.runUntil('it may bootstrap', () => cluster.force('new').state === 'ready', 20_000);
     cluster.runUntil('it leads', () => leads(cluster), 20_000);
     acknowledge(cluster, 'new');
   });
@@ -371,7 +371,7 @@ describe('force', () => {
     cluster.kill('s1');
     cluster.wipe('s1');
     cluster.start('s1');
-    cluster.runUntil('it may begin', () => cluster.force('new').state === 'ready', 20_000);
+    cluster.runUntil('it may bootstrap', () => cluster.force('new').state === 'ready', 20_000);
     cluster.runUntil('it leads', () => leads(cluster), 20_000);
     acknowledge(cluster, 'new');
     expect(cluster.messages('master')).toEqual(['new']);
@@ -418,7 +418,7 @@ describe('force', () => {
     for (const node of ['master', 's2']) cluster.wipe(node);
     loseBrokerData(cluster);
     cluster.start('master', 's2');
-    cluster.runUntil('a second log has begun', () => leads(cluster));
+    cluster.runUntil('a second log is bootstrapped', () => leads(cluster));
     acknowledge(cluster, 'other', 2);
     cluster.start('s1');
     const detail = refusalOfBlankMaster(cluster);
@@ -457,7 +457,7 @@ describe('force', () => {
   });
 });
 
-test('two masters that may both begin: who has lost the log still begins none beside it', () => {
+test('two masters that may both bootstrap: who has lost the log still bootstraps none beside it', () => {
   const both = {
     ...REAL_CORES,
     master: (...[settings, start]: Parameters<typeof REAL_CORES.master>) =>
@@ -479,7 +479,7 @@ test('two masters that may both begin: who has lost the log still begins none be
 });
 
 test.each([true, false])(
-  'an append that is held when its reign ends is answered, and the master leads again (held: %p)',
+  'an append that is held when its leadership ends is answered, and the master leads again (held: %p)',
   (holds) => {
     const cluster = settled({ secondaries: ['s1', 's2'] });
     const { epoch } = cluster.masterMachine.view.epoch;

@@ -37,7 +37,7 @@ function fill(cluster: SimCluster, nodes: readonly string[], reserve = 0): void 
 }
 
 function resumes(cluster: SimCluster): void {
-  cluster.runUntil('all have room', () => cluster.masterMachine.view.fullNodes.length === 0, 5_000);
+  cluster.runUntil('all have space', () => cluster.masterMachine.view.fullNodes.length === 0, 5_000);
   expect(append(cluster, 'all')).toMatchObject({ outcome: 'acknowledged' });
 }
 
@@ -75,7 +75,7 @@ describe('full disks', () => {
     resumes(cluster);
   });
 
-  test('are trimmed by a restarted master whose reign they keep from opening', () => {
+  test('are trimmed by a restarted master whose leadership they keep from opening', () => {
     const cluster = ready();
     fill(cluster, SECONDARIES);
     append(cluster, 1, 3);

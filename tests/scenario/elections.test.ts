@@ -1,6 +1,6 @@
 /**
- * Elections in odd circumstances, most of them found by the simulator: who may begin a log, who may
- * claim, who lets go.
+ * Elections in odd circumstances, most of them found by the simulator: who may bootstrap a log, who may
+ * request votes, and who lets go.
  */
 import type { MessageOf } from '#protocol/wire/messages';
 import { SimCluster, type SimOptions } from '../support/fakes/sim-cluster';
@@ -31,7 +31,7 @@ function leads(cluster: SimCluster, node: string): boolean {
   return cluster.masterOf(node).view.link.connected && cluster.masterOf(node).view.refusal(cluster.now) === null;
 }
 
-test('a standby begins no log of its own beside that of a master who is away', () => {
+test('a standby bootstraps no log of its own beside that of a master who is away', () => {
   const cluster = ready({ secondaries: [] });
   cluster.cut('master');
   cluster.start('standby');
@@ -43,7 +43,7 @@ test('a standby begins no log of its own beside that of a master who is away', (
   acknowledge(cluster, 'next');
 });
 
-test('a broker that has lost its data is no reason to begin anew while others have the log', () => {
+test('a broker that has lost its data is no reason to bootstrap anew while others have the log', () => {
   const cluster = ready();
   cluster.kill('master');
   cluster.wipe('master');
@@ -56,7 +56,7 @@ test('a broker that has lost its data is no reason to begin anew while others ha
   acknowledge(cluster, 'next');
 });
 
-test('a log is begun by as many nodes as an append needs', () => {
+test('a log is bootstrapped by as many nodes as an append needs', () => {
   const cluster = new SimCluster({ secondaries: ['secondary-1', 'secondary-2', 'secondary-3', 'secondary-4'] });
   cluster.start('master', 'secondary-1');
   cluster.run(20_000);
@@ -65,7 +65,7 @@ test('a log is begun by as many nodes as an append needs', () => {
   cluster.runUntil('it leads', () => leads(cluster, 'master'), 10_000);
 });
 
-test('a claimant who cannot win lets one try who can', () => {
+test('a candidate who cannot win lets one try who can', () => {
   const cluster = ready();
   cluster.start('standby');
   cluster.kill('secondary-1');
@@ -80,7 +80,7 @@ test('a claimant who cannot win lets one try who can', () => {
   acknowledge(cluster, 'next');
 });
 
-test('a claim names records that are durable, so a failed write cannot take from under a reign what it was elected for', () => {
+test('a vote request names records that are durable, so a failed write cannot take from a leader what it was elected for', () => {
   const cluster = ready();
   cluster.kill('master');
   cluster.wipe('master');
@@ -124,7 +124,7 @@ test('a first write that was torn behind its first record is no log yet', () => 
   acknowledge(cluster, 'first');
 });
 
-test('a reign that cannot commit lets one try who can', () => {
+test('a leader that cannot commit lets one try who can', () => {
   const cluster = ready({ secondaries: ['secondary-1', 'secondary-2', 'secondary-3'] });
   cluster.start('standby');
   cluster.cut('master');
@@ -216,7 +216,7 @@ test('a source that lost its store is not believed: what it lacks may be committ
   expect(cluster.messages('master')).toEqual(['kept', 'held by two']);
 });
 
-test('a standby that fetched a list of other members than its settings name lets go of the lock, too', () => {
+test('a standby that fetched a configuration with other members than its settings name lets go of the lock, too', () => {
   const cluster = ready({ secondaries: ['s1', 's2', 's3'], openMembership: true });
   cluster.start('guest');
   cluster.runUntil('the guest is a member', () => cluster.masterMachine.view.members.includes('guest'));

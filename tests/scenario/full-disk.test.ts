@@ -1,6 +1,6 @@
 /**
- * A secondary without room: it asks its disk again and again, but less and less often, whatever
- * goes on around it.
+ * A secondary without free space asks its disk again and again, but less and less often, whatever goes on
+ * around it.
  */
 import { SimCluster } from '../support/fakes/sim-cluster';
 
@@ -16,7 +16,7 @@ function acknowledge(cluster: SimCluster, message: string, w: number | 'all'): v
   cluster.runUntil(`${message} is acknowledged`, () => cluster.answerOf(request) === 'acknowledged');
 }
 
-test('appends that go on do not cut the pauses of a secondary whose disk is full', () => {
+test('appends that go on do not shorten the pauses of a secondary whose disk is full', () => {
   const cluster = new SimCluster();
   cluster.start('master', ...cluster.members);
   const voters = () => cluster.masterMachine.view.outline.newestConfiguration().members?.voters.length;

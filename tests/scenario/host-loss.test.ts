@@ -131,7 +131,7 @@ test('a master without its queues does not run out of room for unpublished entri
   expect(viewOf(cluster, 'b').leaderStatus.isLeading && cluster.broker.holder).toBeNull();
 });
 
-test('a founder that returns and finds the lock free does not depose the master', () => {
+test('a bootstrap node that returns and finds the lock free does not depose the master', () => {
   const cluster = running({ faults: { reconnectMs: 5_000 } });
   const heal = fail(cluster, 'a', 'freeze');
   appendFor(cluster, 2_000);
@@ -265,7 +265,7 @@ test('a candidate that is cut off follows again, and deposes nobody at its retur
   const cluster = fiveRunning();
   cluster.faults.syncMs = 100;
   cluster.kill('a');
-  cluster.runUntil('b claims', () => cluster.world.masterOf('b')?.machine.view.epoch.epoch === 2, 2_000);
+  cluster.runUntil('b requests votes', () => cluster.world.masterOf('b')?.machine.view.epoch.epoch === 2, 2_000);
   cluster.run(20);
   cluster.world.bar('b');
   cluster.run(5_000);

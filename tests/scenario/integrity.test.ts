@@ -17,7 +17,7 @@ test.each([1, 2, 37, 99, 100])('a log that differs from entry %i on is named wit
   const index = cluster.masterMachine.view.outline.indexOf(seq) ?? 0;
   cluster.tamper('secondary-1', index);
   cluster.start('secondary-1');
-  cluster.runUntil('it has found the place', () => cluster.secondary('secondary-1').differsAt === seq, 10_000);
+  cluster.runUntil('it has found the position', () => cluster.secondary('secondary-1').differsAt === seq, 10_000);
   cluster.runUntil(
     'the master knows',
     () => cluster.masterMachine.view.member(cluster.now, 'secondary-1').differsAt === seq,
@@ -54,7 +54,7 @@ test('a log that differs is handed to no new master: what was acknowledged stays
     cluster.kill('secondary-1');
     cluster.tamper('secondary-1', cluster.masterMachine.view.outline.indexOf(7) ?? 0);
     cluster.start('secondary-1');
-    cluster.runUntil('it has found the place', () => cluster.secondary('secondary-1').differsAt === 7, 10_000);
+    cluster.runUntil('it has found the position', () => cluster.secondary('secondary-1').differsAt === 7, 10_000);
     cluster.run(seed * 37);
     cluster.kill('master');
     cluster.wipe('master');
@@ -70,7 +70,7 @@ test('a log that differs is handed to no new master: what was acknowledged stays
   }
 });
 
-test('a node whose log differs is none to commit with: the gate closes when the other one is down', () => {
+test('a node whose log differs is none to commit with: the quorum check fails when the other one is down', () => {
   const cluster = readyWith(20);
   cluster.kill('secondary-1');
   cluster.tamper('secondary-1', cluster.masterMachine.view.outline.indexOf(7) ?? 0);

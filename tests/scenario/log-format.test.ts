@@ -66,7 +66,7 @@ describe('bootstrap', () => {
     ['an absent secondary', ALL.slice(0, 2), {}],
     ['a sole master', ['master'], { secondaries: [] }],
     ['memory stores', ALL, { inMemory: true }],
-    ['equal nodes', ['a', 'b', 'c'], { promotable: ['a', 'b', 'c'] }],
+    ['promotable nodes', ['a', 'b', 'c'], { promotable: ['a', 'b', 'c'] }],
   ])('writes the format record with %s', (_, nodes, options) => {
     const cluster = started(3, nodes, options);
     for (const node of nodes) expect(kinds(cluster, node).slice(0, 3)).toEqual(['epoch', 'format', 'members']);

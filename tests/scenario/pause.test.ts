@@ -76,7 +76,7 @@ test.each<[what: string, meanwhile: (cluster: SimCluster) => void]>([
     },
   ],
   [
-    'another reign begins',
+    'another leadership begins',
     (cluster) => {
       cluster.kill('master');
       cluster.start('master');

@@ -37,7 +37,7 @@ test('a member with another store counts by it, even when its join was lost', ()
   acknowledge(cluster, 'next');
 });
 
-test('the checksums of a tail that was cut are forgotten, so nobody is taken for different by them', () => {
+test('the checksums of a tail that was truncated are forgotten, so nobody is taken for different by them', () => {
   const cluster = ready();
   cluster.start('standby');
   cluster.cut('master');

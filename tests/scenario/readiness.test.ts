@@ -23,7 +23,7 @@ function votersAt(cluster: SimCluster, master: string): string[] {
   return [...cluster.masterOf(master).view.committedVoters].sort();
 }
 
-describe.each([3, 4, 5])('%i equal nodes', (count) => {
+describe.each([3, 4, 5])('%i promotable nodes', (count) => {
   const nodes = NAMES.slice(0, count);
 
   test.each(nodes)('survive the loss of %s as soon as each was ready', (lost) => {

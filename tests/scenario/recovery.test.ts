@@ -94,7 +94,7 @@ test('a master that comes back to find another epoch is deposed, and its clients
   expect(cluster.messages(holder)).toEqual(['kept', 'elsewhere']);
 });
 
-test('everything in memory restarted begins anew, once every member of the settings was heard', () => {
+test('everything in memory restarted bootstraps anew, once every member of the settings was heard', () => {
   const cluster = ready({ inMemory: true });
   cluster.kill('master', 'secondary-1', 'secondary-2');
   for (const node of ['master', 'secondary-1', 'secondary-2']) cluster.wipe(node);
@@ -114,7 +114,7 @@ test('a secondary with a new disk is caught up and takes the place of its former
   cluster.wipe('secondary-1');
   const before = cluster.masterMachine.view.outline.newestConfiguration().members?.voters;
   cluster.start('secondary-1');
-  cluster.runUntil('the list has its new store', () => {
+  cluster.runUntil('the configuration has its new store', () => {
     const list = cluster.masterMachine.view.outline.newestConfiguration().members?.voters ?? [];
     return list.length === 3 && list.some((voter) => !before?.some(({ store }) => store === voter.store));
   });
@@ -158,7 +158,7 @@ test('an unknown node stays outside where the membership is closed', () => {
   expect(cluster.messages('guest')).toEqual([]);
 });
 
-test('a majority lost for good is given up by force alone, and the list says so', () => {
+test('a majority lost for good is given up by force alone, and the configuration says so', () => {
   const cluster = ready();
   cluster.kill('master', 'secondary-2');
   cluster.wipe('master');
@@ -212,5 +212,5 @@ test.each([1, 2, 3, 4, 5, 6])('two masters and repeated deaths never lose what a
   const texts = cluster.messages(holder).filter((text) => !text.startsWith('unanswered'));
   expect(texts).toEqual([...acknowledged, 'last']);
   const isEqual = (node: string) => JSON.stringify(cluster.log(node)) === JSON.stringify(cluster.log(holder));
-  cluster.runUntil('all have the last list, too', () => cluster.members.every(isEqual));
+  cluster.runUntil('all have the last configuration, too', () => cluster.members.every(isEqual));
 });

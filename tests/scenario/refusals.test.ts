@@ -39,7 +39,7 @@ test('when no node is missing but their stores are, the refusal names the voters
   cluster.runUntil('it takes appends', taken, 30_000);
 });
 
-test('a standby that has heard everybody and may not begin the log says that it waits for the one who may', () => {
+test('a standby that has heard everybody and may not bootstrap the log says that it waits for the one who may', () => {
   const cluster = new SimCluster();
   cluster.start('standby', ...cluster.members);
   cluster.run(3_000);
@@ -47,5 +47,5 @@ test('a standby that has heard everybody and may not begin the log says that it 
     'a master that may bootstrap the log: this one may not',
   );
   cluster.start('master');
-  cluster.runUntil('the other begins it', () => cluster.masterMachine.view.refusal(cluster.now) === null, 30_000);
+  cluster.runUntil('the other bootstraps it', () => cluster.masterMachine.view.refusal(cluster.now) === null, 30_000);
 });

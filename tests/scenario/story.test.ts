@@ -53,7 +53,7 @@ test('without a quorum the master is read-only, and a refused message never appe
   expect(cluster.messages('master')).toEqual(['kept']);
 
   cluster.start('secondary-2');
-  cluster.runUntil('the gate is open', () => cluster.masterMachine.view.quorum.ok, 2_000);
+  cluster.runUntil('the quorum check passes', () => cluster.masterMachine.view.quorum.ok, 2_000);
   const next = cluster.append('taken', 2);
   cluster.runUntil('it is answered', () => cluster.answerOf(next) === 'acknowledged');
   expect(cluster.messages('secondary-2')).toEqual(['kept', 'taken']);
