@@ -1,6 +1,6 @@
 /**
- * Planted bugs at the borders of a log's life: birth, identity, force, removal, and what a disk
- * keeps beside the log.
+ * Planted bugs at the borders of a log's life: bootstrap, identity, force, removal, and what a disk keeps
+ * beside the log.
  */
 
 import type { BootstrapSituation } from '#master/core/election/campaign';
@@ -42,13 +42,13 @@ const votesBeforeHardState = secondariesThat((step, { ballot }) => (now, event) 
 });
 
 /**
- * As before there was a commit index on disk: what is committed is not known after a start, and to
- * be told to cut it is taken for impossible.
+ * As before there was a commit index on disk: what is committed is not known after a start, and to be told to
+ * truncate it is taken for impossible.
  */
 const throwsBelowCommit = secondariesThat((step) => (now, event) => {
   const out = step(now, event);
   const refuses = out.some((effect) => effect.do === 'trace' && effect.event === 'log.master-lacks-committed');
-  if (refuses) throw new Error('told to cut what is committed');
+  if (refuses) throw new Error('told to truncate what is committed');
   return out;
 });
 

@@ -1,22 +1,25 @@
 /**
- * Bugs that are planted to see that the simulator finds them: a machine that is wrapped, or a leaf
- * of it that is replaced. They live here alone; no branch of the product knows them. `seeds` says
- * within how many seeds each has to be found.
+ * Bugs that are planted to see that the simulator finds them: a machine that is wrapped, or a leaf of it that
+ * is replaced. They live here alone; no branch of the product knows them. `seeds` says within how many seeds
+ * each has to be found.
  *
  * Changes of the rules that nothing can show, and why:
- * - A lost store leaves the list and the new one enters in one record. A lost store never votes, so of k voters at most k − 1 can decide by the old list, and
- *   they need ⌊k/2⌋ + 1. By the new list at least ⌊k/2⌋ of the same k − 1 are needed beside the new store. Together that is more than k − 1: every two
- *   majorities share a node. Two steps are kept for a disk that was away and is put back.
- * - Epochs that are compared without their reigns. A reign of a log is won by a majority that votes once in an epoch, so no log has two reigns of one
- *   epoch, and epochs of different logs are told apart by identity before they are compared.
- * - What a foreign node says is counted. It never says that it holds anything of this epoch: it has not compared its log with this one. What its former store
- *   had said is another matter, and planted.
+ * - A lost store leaves the configuration and the new one enters in one record. A lost store never votes, so
+ *   of k voters at most k − 1 can decide by the old configuration, and they need ⌊k/2⌋ + 1. By the new
+ *   configuration at least ⌊k/2⌋ of the same k − 1 are needed beside the new store. Together that is more
+ *   than k − 1: every two majorities share a node. Two steps are kept for a disk that was away and is put
+ *   back.
+ * - Epochs that are compared without their reigns. A leader is elected by a majority that votes once in an
+ *   epoch, so no log has two reigns of one epoch, and epochs of different logs are told apart by identity
+ *   before they are compared.
+ * - What a foreign node says is counted. It never says that it holds anything of this epoch: it has not
+ *   compared its log with this one. What its former store had said is another matter, and planted.
  *
- * Not found in 250 seeds, though it could matter: a list that changes before the first record of
- * its reign is committed. A reign that waits for the commit of the list that it finds waits for
- * that record, too, unless an own former reign had committed this list. For harm that list must
- * have an even number of voters, and the other master must have changed it meanwhile: this one adds
- * a voter, and the other one takes one out.
+ * Not found in 250 seeds, though it could matter: a configuration that changes before the first record of its
+ * epoch is committed. A leader that waits for the commit of the configuration that it finds waits for that
+ * record, too, unless it had committed this configuration itself in an earlier epoch. For harm that
+ * configuration must have an even number of voters, and the other master must have changed it meanwhile: this
+ * one adds a voter, and the other one takes one out.
  */
 
 import { Election } from '#master/core/election/election';
@@ -75,7 +78,7 @@ class PublishesBeforeStore extends MasterMachine {
   }
 }
 
-/** A client whose reign is over is told that its entry is stored, whether it is or not. */
+/** A client whose master no longer leads is told that its entry is stored, whether it is or not. */
 class SaysStored extends MasterMachine {
   override step(now: number, event: MasterEvent): MasterEffect[] {
     return super.step(now, event).map((effect) => {
@@ -122,7 +125,7 @@ function keepsItsName(disk: DiskModel): void {
   Reflect.defineProperty(disk, 'store', { get: () => store, set: () => undefined });
 }
 
-/** Votes of voters for this claim. */
+/** Returns the votes that voters have granted in this election. */
 function votesFor({ voters, granted }: Election): readonly Voter[] {
   return granted.filter((voter) => includesVoter(voters, voter));
 }

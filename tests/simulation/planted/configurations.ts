@@ -1,7 +1,7 @@
 /**
- * Planted bugs in the rules by which the list of voters changes, and by which what needs a majority
- * is answered. The step itself is a pure function of the product (configuration-change.ts); what is planted
- * is when it is taken, and how often at once.
+ * Planted bugs in the rules by which the configuration changes, and by which what needs a majority is
+ * answered. The step itself is a pure function of the product (configuration-change.ts); what is planted is
+ * when it is taken, and how often at once.
  */
 
 import { Leadership } from '#master/core/leadership/leadership';

@@ -1,7 +1,7 @@
 /**
- * Planted bugs in the rules for ids (admission/idempotency.ts) and for the head that an append expects.
- * Each has its own seam: the look-up that is handed to the core, the records that are read for it,
- * the name of the reign that it asks for, and the head that it compares with.
+ * Planted bugs in the rules for ids (admission/idempotency.ts) and for the head that an append expects. Each
+ * has its own seam: the look-up that is handed to the core, the records that are read for it, the reign (the
+ * epoch's random id) that it asks for, and the head that it compares with.
  */
 import { Admission } from '#master/core/admission/admission';
 import type { KnownIds } from '#master/core/admission/idempotency';

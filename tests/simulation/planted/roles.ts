@@ -1,14 +1,14 @@
 /**
- * Planted bugs in the change of roles, where any node may lead: what a role begins with, who is asked
- * to lead, and whom a master counts.
+ * Planted bugs in the change of roles, where any node may lead: what a role begins with, who is asked to
+ * lead, and whom a master counts.
  *
  * Not here:
- * - A node whose log differs, or that was removed, and leads: no simulated disk changes its records,
- *   and a removed node is rarely first at the lock. See tests/scenario/all-promotable.test.ts.
- * - A former master that takes its tail for checked: every other master has a higher epoch, and so
- *   the tail is checked all the same.
+ * - A node whose log differs, or that was removed, and leads: no simulated disk changes its records, and a
+ *   removed node is rarely first at the lock. See tests/scenario/all-promotable.test.ts.
+ * - A former master that takes its tail for checked: every other master has a higher epoch, and so the tail
+ *   is checked all the same.
  * - A commit index that begins anew: as after a restart, it may be too low.
- * - A master without the lock that is deaf to claims: a pre-vote replaces it all the same.
+ * - A master without the lock that is deaf to vote requests: a pre-vote replaces it all the same.
  */
 import { Handover } from '#master/core/leadership/handover';
 import { Membership } from '#master/core/members/membership';
@@ -39,7 +39,7 @@ function keepsMachine(): () => void {
   });
 }
 
-/** The nodes that a master replicates to, as `read` takes them from the newest list. */
+/** The nodes that a master replicates to, as `read` takes them from the newest configuration. */
 function membersBy(read: (configuration: MembersControl) => readonly string[]): () => () => void {
   const former = Object.getOwnPropertyDescriptor(Membership.prototype, 'members');
   return () =>
