@@ -49,7 +49,7 @@ export class PrefixWatch {
   }
 
   private check(node: Watched, entry: Entry, at: number): void {
-    if (entry.seq !== at + 1) throw new Error(`${node.id} shows seq ${entry.seq} in place ${at + 1}`);
+    if (entry.seq !== at + 1) throw new Error(`${node.id} shows seq ${entry.seq} at position ${at + 1}`);
     const text = JSON.stringify(entry);
     const first = this.order[at];
     if (first === undefined) this.order[at] = text;

@@ -78,7 +78,7 @@ export function deployments(target: Target) {
     await eventually('the other one continues', () => expect(database.effects).toEqual([...'abcd']));
   });
 
-  it('a wider input continues at the position, and reports each stretch that a narrower one has passed', async () => {
+  it('a wider input continues at the position, and reports each range that a narrower one has passed', async () => {
     const warnings = [];
     const start = (types, more = {}) =>
       running(target.log.consume('wider', { stream: 'kinds', types, standby: true, ...more }, copyTo('kinds-out')));

@@ -51,7 +51,7 @@ export function emmett(target: Target) {
     await expect(append).rejects.toBeInstanceOf(ExpectedVersionConflictError);
   });
 
-  it('leaves the fate of an append unknown if it cannot look up who has won', async () => {
+  it('leaves the outcome of an append unknown if it cannot look up who has won', async () => {
     const answers = [502, 409, 403].map((status) =>
       Response.json({ type: status === 409 ? '/problems/wrong-expected-version' : undefined }, { status }),
     );

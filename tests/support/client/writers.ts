@@ -1,4 +1,4 @@
-/** Calls that the client or the master's edge rejects: they store nothing, and they stop a writer. */
+/** Calls that the client or the master's HTTP adapter rejects: they store nothing, and they stop a writer. */
 import { RlogClient } from '#client/index';
 import { all, type Target, toolsFor } from './target';
 

@@ -63,7 +63,7 @@ export class FakeLogReader implements LogReader {
     this.changes.emit('moved');
   }
 
-  /** What is appended from now on is another reign's, of the next epoch. */
+  /** Entries that are appended from now on belong to the next epoch, which has this reign. */
   beginReign(reign: string): void {
     this.keepUp(this.head);
     this.openEpoch(reign);
@@ -76,10 +76,7 @@ export class FakeLogReader implements LogReader {
     this.outline.append({ index: lastIndex + 1, epoch: this.epoch, seq: lastSeq, control });
   }
 
-  /**
-   * The outline of a log with this head; one that is cut goes on in the epoch that its new end is
-   * of.
-   */
+  /** Brings the outline to this head. A log that is truncated goes on in the epoch of its new end. */
   private keepUp(head: number): void {
     const { outline } = this;
     const last = outline.indexOf(head);

@@ -77,7 +77,7 @@ class ModelReader {
     this.owed = false;
   }
 
-  /** The node has cut its log back to this seq. */
+  /** The node has truncated its log to this seq. */
   truncate(node: ModelNode, head: number): void {
     if (node !== this.node || this.next === null || this.next <= head + 1) return;
     this.next = head + 1;
@@ -143,7 +143,7 @@ export class RaftModel {
   readonly reader: ModelReader;
   private epoch = 0;
 
-  /** @param forces whether lists may be forced, which gives up what was committed */
+  /** @param forces whether configurations may be forced, which gives up what was committed */
   constructor(
     count: number,
     private readonly forces: boolean,
@@ -160,7 +160,7 @@ export class RaftModel {
   }
 
   /**
-   * `candidate` asks `voters`, itself among them. The first node is born with the log, the others
+   * `candidate` asks `voters`, itself among them. The first node bootstraps the log, and the others start
    * blank.
    */
   elect(candidate: ModelNode, voters: readonly ModelNode[]): boolean {
@@ -186,7 +186,7 @@ export class RaftModel {
   }
 
   /**
-   * `leader` brings `node` up to `count` records further: it cuts what parts, and commits what a
+   * `leader` brings `node` up to `count` records further: it truncates what diverges, and commits what a
    * majority has.
    */
   replicate(leader: ModelNode, node: ModelNode, count: number): void {

@@ -25,7 +25,10 @@ import type { Timeline } from '#simulator/timeline';
 export interface SimOptions {
   readonly seed?: number;
   readonly secondaries?: readonly string[];
-  /** Nodes of which any may lead, instead of a master, a standby and secondaries; the first begins the log. */
+  /**
+   * Nodes of which any may lead, instead of a master, a standby and secondaries; the first bootstraps the
+   * log.
+   */
   readonly promotable?: readonly string[];
   /** Number of hosts, each with a broker; left out: one. */
   readonly hosts?: number;
@@ -60,7 +63,7 @@ export class SimCluster {
   readonly world: World;
   readonly faults: Faults;
   readonly answers = new Map<number, AppendAnswer>();
-  /** Nodes whose next stores fail for want of room. */
+  /** Nodes whose next stores fail for want of space. */
   readonly fullDisks = {
     add: (node: string) => {
       this.world.diskOf(node).full = true;

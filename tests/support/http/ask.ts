@@ -21,13 +21,13 @@ export interface Asked {
   readonly body?: string | Buffer;
   /** Aborting hangs up; the promise rejects. */
   readonly signal?: AbortSignal;
-  /** Without an answer for so long, the promise rejects. */
+  /** Without a response for so long, the promise rejects. */
   readonly withinMs?: number;
   /** For a test that needs to keep its connection. */
   readonly agent?: Agent;
 }
 
-/** @param base the server's address, without a slash at its end */
+/** @param base the server's base URL, without a slash at its end */
 export function ask(
   base: string,
   { method = 'GET', path, headers = {}, body, ...bounds }: Asked,

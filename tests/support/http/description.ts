@@ -1,6 +1,6 @@
 /**
- * Compares the answers of an app with the OpenAPI document that it serves: the status, the media
- * type and every member of the body must be in it.
+ * Compares the responses of an app with the OpenAPI document that it serves: the status, the media type and
+ * every member of the body must be in it.
  */
 import type Router from '@koa/router';
 import type Koa from 'koa';
@@ -10,7 +10,7 @@ import type { OpenApiDocument } from '#http/openapi/document';
 import { routesOf } from '#http/pages/document-routes';
 import { textResponseOf } from '#http/text-response';
 
-/** Where a route, and its answers, are described. */
+/** Where a route, and its responses, are described. */
 export const WHERE =
   'describe it in services/master/http/openapi/operations.ts, services/secondary/http/operations.ts, or the schema that they name';
 
@@ -57,7 +57,7 @@ function documentFrom({ stack }: Router['stack'][number]): OpenApiDocument {
   return JSON.parse(textResponseOf(ctx)?.text ?? '') as OpenApiDocument;
 }
 
-/** A document that answers can be compared with. */
+/** A document that responses can be compared with. */
 export class Description {
   private readonly parsers = new Map<unknown, z.ZodType>();
 

@@ -72,10 +72,10 @@ interface Followed {
 }
 
 interface FollowedEnd {
-  /** 0: there was no answer. */
+  /** The status is 0 if there was no response. */
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** Body of an answer that is no event stream. */
+  /** The body of a response that is no event stream. */
   readonly text: string;
 }
 

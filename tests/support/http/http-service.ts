@@ -1,6 +1,6 @@
 /**
- * A Koa app behind a real listening server, and requests to it that may be as odd as a test needs.
- * An answer that the app's own OpenAPI document does not describe fails the request.
+ * A Koa app behind a real listening server, and requests to it that may be as odd as a test needs. A response
+ * that the app's own OpenAPI document does not describe fails the request.
  */
 import { type IncomingHttpHeaders, request } from 'node:http';
 import { connect, type Socket } from 'node:net';

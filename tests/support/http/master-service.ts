@@ -1,4 +1,4 @@
-/** Serves the HTTP edge of a master, at a real listening server. */
+/** Serves the HTTP adapter of a master, at a real listening server. */
 import pino, { type Logger } from 'pino';
 import { createMasterApp } from '#master/http/app';
 import type { MasterPort } from '#master/ports';

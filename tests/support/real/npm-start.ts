@@ -19,7 +19,7 @@ const ROOT = resolve(__dirname, '../../..');
 /** A build, a broker and three nodes, while other work keeps the machine busy. */
 const READY_MS = 240_000;
 
-/** Where a launcher works: starts in one place find each other's data, and each other. */
+/** Where a launcher works: starts in one location find each other's data, and each other. */
 export interface Place {
   readonly dataDir: string;
   readonly logName: string;

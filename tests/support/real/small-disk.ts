@@ -1,10 +1,10 @@
 /**
- * A disk of a test's own that can be full: a tmpfs of a few MiB, mounted for the test, and a file
- * that takes what room there is.
+ * A disk of a test's own that can be full: a tmpfs of a few MiB, mounted for the test, and a file that takes
+ * all of its free space.
  *
- * It needs Linux, root and the right to mount, which containers often do not give; `whyNoSmallDisk`
- * says what is missing. A limit of the process (RLIMIT_FSIZE) was rejected: it ends in EFBIG, not
- * in ENOSPC, and never passes.
+ * It needs Linux, root and the right to mount, which containers often do not give; `whyNoSmallDisk` says what
+ * is missing. A limit of the process (RLIMIT_FSIZE) was rejected: it ends in EFBIG, not in ENOSPC, and never
+ * passes.
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -51,7 +51,7 @@ export class SmallDisk {
     return join(this.mountPoint, 'data');
   }
 
-  /** From now on there is no room for anything. */
+  /** From now on there is no space for anything. */
   fill(): void {
     const file = openSync(this.filler, 'a');
     for (let bytes = PIECE_BYTES; bytes >= LEAST_BYTES; ) {
@@ -60,7 +60,7 @@ export class SmallDisk {
     closeSync(file);
   }
 
-  /** From now on there is room for so many bytes, and for no more. */
+  /** From now on there is space for so many bytes, and for no more. */
   leave(bytes: number): void {
     const { bavail, bsize } = statfsSync(this.mountPoint);
     writeFileSync(this.filler, Buffer.alloc(Math.max(bavail * bsize - bytes, 0)));
