@@ -34,7 +34,7 @@ function rawResponse(fate: Fate) {
   return text(socket);
 }
 
-it('cuts an answer at any byte, after the node has served the request', async () => {
+it('cuts a response at any byte, after the node has served the request', async () => {
   const whole = await rawResponse({});
   expect(whole).toContain(BODY);
   for (let cutAt = 0; cutAt < whole.length; cutAt += 1)
@@ -43,7 +43,7 @@ it('cuts an answer at any byte, after the node has served the request', async ()
   expect(link.counts).toMatchObject({ lost: 1, cut: whole.length - 1 });
 });
 
-it('an unframed answer that is cut looks complete', async () => {
+it('an unframed response that is cut looks complete', async () => {
   const cutAt = (await rawResponse({ isUnframed: true })).indexOf(BODY) + 1;
   nextFate = () => ({ isUnframed: true, cutAt });
   expect(await ask(link.url, { path: '/' })).toMatchObject({ status: 200, text: 'one\n' });

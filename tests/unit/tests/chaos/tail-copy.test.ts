@@ -65,7 +65,7 @@ it.each([
   ['an entry is of another log, without a reset', event(3, { log: 'bb' })],
   ['an entry has no token', { ...event(3), id: '3' }],
   ['a reset begins beyond what it holds', reset('other-log', 4)],
-  ['what is committed is cut', reset('cut', 2)],
+  ['what is committed is truncated', reset('cut', 2)],
 ])('breach: %s', (_, wrong) => {
   const copy = copyOf(true, 2);
   expect(() => copy.take('node', wrong)).toThrow(/^S9: /);

@@ -44,7 +44,7 @@ it('a stream is followed to its end, from the last id', async () => {
   expect(events).toEqual(EVENTS);
 });
 
-it('an answer that is no stream is handed over as it is', async () => {
+it('a response that is no stream is handed over as it is', async () => {
   const { end } = await served(503, 'application/problem+json', '{"type":"/problems/foreign-log"}', () => undefined);
   expect(end).toMatchObject({ status: 503, text: '{"type":"/problems/foreign-log"}' });
 });
