@@ -59,13 +59,13 @@ const REQUEST_GAP_MS_MIN = 2;
  * A usual link (8 Mbit/s) carries this much of a body's `length` per millisecond. A call with another `w` is
  * also held for the previous request's upload at this rate, so that the two do not compete for the link.
  */
-const USUAL_LINK_UNITS_PER_MS = 1_000;
+const USUAL_LINK_LENGTH_PER_MS = 1_000;
 /**
  * A very slow link (160 kbit/s) carries this much of a body's `length` per millisecond. The upload time at
  * this rate extends the hold of a call with the same `w`, which could not be acknowledged sooner anyway. It
  * also extends the time until a request counts as lost.
  */
-const SLOW_LINK_UNITS_PER_MS = 20;
+const SLOW_LINK_LENGTH_PER_MS = 20;
 /**
  * A request that the master does not know may still be on its way, so it counts as lost only after this time
  * plus its upload time. `overdueMs` lengthens the time if the master may be overloaded.
@@ -253,7 +253,7 @@ export class Appender {
     if (this.mayOverlap(last)) return this.pausedUntil;
     // Calls with the same `w` could not be acknowledged sooner, so they do not compete for the link.
     const hasSameW = this.latestW.since <= last.first.order;
-    const rate = hasSameW ? SLOW_LINK_UNITS_PER_MS : USUAL_LINK_UNITS_PER_MS;
+    const rate = hasSameW ? SLOW_LINK_LENGTH_PER_MS : USUAL_LINK_LENGTH_PER_MS;
     const overdueMs = this.overdueMs(last);
     const awaitsEvidence = hasSameW && last.wasOvertaken && overdueMs > LOST_AFTER_MS;
     const backedOff = this.failedAt + (awaitsEvidence ? overdueMs : Math.min(this.failedAt - last.sentAt, overdueMs));
@@ -453,7 +453,8 @@ export class Appender {
   /** The master does not know `request`: it is still on its way, was lost, or waits at a former master. */
   private recallOverdue(request: AppendRequest): void {
     request.wasOvertaken = true;
-    const silenceMsMax = (this.overdueMs(request) + request.length / SLOW_LINK_UNITS_PER_MS) * 2 ** this.counts.overdue;
+    const silenceMsMax =
+      (this.overdueMs(request) + request.length / SLOW_LINK_LENGTH_PER_MS) * 2 ** this.counts.overdue;
     if (!this.inFlight.includes(request) || this.failedAt - request.sentAt < silenceMsMax) return;
     this.counts.overdue += 1;
     this.recall(({ number }) => number <= request.number);

@@ -23,12 +23,12 @@ import { type PageParams, PagesRequest, type StreamPage, type StreamStart } from
  * copy, these requests need evidence (evidence.ts), so the check repeats at this interval. They are not sent
  * once the shared answer has begun, because they would only download its entries twice.
  */
-const HEDGE_AFTER_MS = 1_000;
+const HEDGE_INTERVAL_MS = 1_000;
 /**
  * A shared request gives up on a silent node this long before its retry budget is spent. The default deadline
  * of an update's read is `retryMs` too, and at that deadline the read would begin anew.
  */
-const DEADLINE_MARGIN_MS = 100;
+const RETRY_BUDGET_MARGIN_MS = 100;
 /** The statuses of an earlier release, or of a proxy that lists its routes. */
 const NO_ROUTE = [403, 404, 405, 414];
 /**
@@ -151,7 +151,7 @@ export class GatheredReads {
     const { nodes } = this.router;
     const { request, callers } = shared;
     const retries = nodes.newRetries();
-    const attempt = new Attempt(0, { spentAt: (silentSince) => retries.spentAt(silentSince) - DEADLINE_MARGIN_MS });
+    const attempt = new Attempt(0, { spentAt: (silentSince) => retries.spentAt(silentSince) - RETRY_BUDGET_MARGIN_MS });
     shared.attempt = attempt;
     let hasBegun = false;
     const hedge = (): void => {
@@ -159,7 +159,7 @@ export class GatheredReads {
       clearInterval(timer);
       this.hedge(shared, hasBegun);
     };
-    const timer = callers.size > 1 ? setInterval(hedge, HEDGE_AFTER_MS) : undefined;
+    const timer = callers.size > 1 ? setInterval(hedge, HEDGE_INTERVAL_MS) : undefined;
     try {
       const exchange = this.router.routeRead(
         (spec, attempt) => nodes.exchange(spec, attempt),

@@ -90,7 +90,7 @@ export class Cluster {
   private readonly delays = new Map<string, number>();
   private delaysAt = 0;
   /** A shorter silence is normal. It follows the quickest address, so one frozen node does not raise it. */
-  doubtMs: number = SUSPECT_AFTER_MS_MIN;
+  suspectAfterMs: number = SUSPECT_AFTER_MS_MIN;
   /** The addresses whose open connections may lead to a bad node. */
   private readonly suspect = new Set<string>();
   /** The addresses that have answered nothing since a caller gave up on them. */
@@ -207,7 +207,7 @@ export class Cluster {
     this.delaysAt = now;
     if (ms === this.delayOf(url) || !this.line.includes(url)) return;
     this.delays.set(url, ms);
-    this.doubtMs = Math.max(
+    this.suspectAfterMs = Math.max(
       SUSPECT_AFTER_MS_MIN,
       RESPONSE_TIME_FACTOR * Math.min(...this.urls.map((each) => this.delayOf(each))),
     );
@@ -216,7 +216,7 @@ export class Cluster {
   expireDelays(now: number): void {
     if (now - this.delaysAt < DELAY_EXPIRY_MS) return;
     this.delays.clear();
-    this.doubtMs = SUSPECT_AFTER_MS_MIN;
+    this.suspectAfterMs = SUSPECT_AFTER_MS_MIN;
   }
 
   /** No answer to an earlier probe is awaited any more. */
@@ -312,7 +312,7 @@ export class Cluster {
   leadership(url: string, now: number, since?: number): 1 | 2 | null {
     const state = this.stateOf(url, 'life', since);
     if (!state || !isMaster(state) || this.isReplaced(url, since)) return null;
-    return state.stale === null && this.silentMs(url, now) < this.doubtMs ? 2 : 1;
+    return state.stale === null && this.silentMs(url, now) < this.suspectAfterMs ? 2 : 1;
   }
 
   /** The best node for a need; of equal ones, the first in the line. Null if a search finds none. */

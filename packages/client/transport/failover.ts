@@ -13,11 +13,11 @@ import { lastSentAt, requestToGuessFor, serving, targetsOf } from './evidence';
 import { probesOf, type Times } from './probe-pace';
 import { PROMPT_RESPONSE_MS_MAX, type ProbeOrder } from './prober';
 import {
-  doubtedSince,
   failsAt,
   isUnfit,
   ROUTINE_PROBE_INTERVAL_MS,
   silentSinceOf,
+  suspectedSince,
   UNRESPONSIVE_AFTER_MS,
   type Waiting,
 } from './waiting';
@@ -62,7 +62,7 @@ export function decide(
     const move = needs === 'master' ? formerMasters.get(baseUrl) : undefined;
     if (move !== undefined) return { end: move };
     const probeMs = Math.min(
-      Math.max(needs === 'master' ? PROMPT_RESPONSE_MS_MAX : silenceMsMax, cluster.doubtMs),
+      Math.max(needs === 'master' ? PROMPT_RESPONSE_MS_MAX : silenceMsMax, cluster.suspectAfterMs),
       ROUTINE_PROBE_INTERVAL_MS,
     );
     const overdueAt = since + (remedy === 'resume' ? silenceMsMax : probeMs);
@@ -83,7 +83,7 @@ function seek(cluster: Cluster, search: Seeking, now: number): Decision {
   const endsAt = search.endsAt();
   if (now >= endsAt || among.some((url) => cluster.rankOf(url, search, now) === Number.POSITIVE_INFINITY))
     return { end: null };
-  const everyMs = Math.min(2 + (now - since) / 2, cluster.doubtMs);
+  const everyMs = Math.min(2 + (now - since) / 2, cluster.suspectAfterMs);
   const probes = among.map((url): ProbeOrder => ({ url, subject: 'positions', since, everyMs }));
   return { probes, nextAt: Math.min(endsAt, now + 2 * everyMs) };
 }
@@ -103,11 +103,11 @@ function silenceOf(cluster: Cluster, request: Waiting, now: number): RlogError |
 
 function moveOf(cluster: Cluster, request: Waiting, now: number): RlogError | null {
   const { baseUrl, since, needs } = request;
-  const doubted = doubtedSince(cluster, request, now);
-  if (doubted === null) return null;
+  const suspectedAt = suspectedSince(cluster, request, now);
+  if (suspectedAt === null) return null;
   const own = cluster.stateOf(baseUrl, 'life');
   const better = cluster.besides(baseUrl).find((url) => {
-    const other = cluster.stateOf(url, 'life', Math.max(doubted, now - PROBE_MS_MAX));
+    const other = cluster.stateOf(url, 'life', Math.max(suspectedAt, now - PROBE_MS_MAX));
     if (needs === null || other?.stale !== null || other.role === null) return false;
     // An epoch has one master, so this is another address of the node, or the master to which it forwards.
     const isSame = own?.epoch === other.epoch && own.stale !== 'no-quorum';
@@ -130,7 +130,7 @@ function hedgeOf(
   const sentAt = lastSentAt(request);
   // A balancer may keep a stale node for long, and only a copy after that reaches another.
   const maxMs = isUnfit(cluster.stateOf(baseUrl, 'stale', since)?.stale, needs) ? PROBE_MS_MAX : BACKOFF_MS_MAX;
-  const backoffMs = Math.min(Math.max(silenceMsMax, cluster.doubtMs) * 2 ** Math.max(0, count - 1), maxMs);
+  const backoffMs = Math.min(Math.max(silenceMsMax, cluster.suspectAfterMs) * 2 ** Math.max(0, count - 1), maxMs);
   // A new master has never seen the request, so any node that knows of it gives evidence.
   const isOutdated = needs === 'master' && cluster.electedAt > sentAt;
   // Copies may have taken the last connections of a bounded pool, which the probes need.

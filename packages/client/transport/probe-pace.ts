@@ -1,7 +1,7 @@
 /** Decides which addresses a waiting request probes, and how often. */
 import { type Cluster, PROBE_MS_MAX, RESPONSE_TIME_FACTOR, SUSPECT_AFTER_MS_MIN } from './cluster';
 import { PROMPT_RESPONSE_MS_MAX, type ProbeOrder } from './prober';
-import { doubtedSince, failsAt, ROUTINE_PROBE_INTERVAL_MS, UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
+import { failsAt, ROUTINE_PROBE_INTERVAL_MS, suspectedSince, UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
 
 /** The backoff between two probes of a silent or slow address never exceeds this limit. */
 const REST_MS_MAX = RESPONSE_TIME_FACTOR * PROBE_MS_MAX;
@@ -17,13 +17,15 @@ export interface Times {
 /** The slower the answers and the longer the silence, the rarer the probes. A fixed rate would sustain an overload. */
 export function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaitedAt, newestAt }: Times): ProbeOrder[] {
   const { baseUrl, since, needs } = request;
-  const doubted = doubtedSince(cluster, request, now);
+  const suspectedAt = suspectedSince(cluster, request, now);
   const ownMs = needs === 'master' ? PROMPT_RESPONSE_MS_MAX : ROUTINE_PROBE_INTERVAL_MS;
   const othersMs =
-    needs === 'master' && doubted !== null && now - doubted < UNRESPONSIVE_AFTER_MS ? SUSPECT_AFTER_MS_MIN : ownMs;
+    needs === 'master' && suspectedAt !== null && now - suspectedAt < UNRESPONSIVE_AFTER_MS
+      ? SUSPECT_AFTER_MS_MIN
+      : ownMs;
   const isAtSecondary = needs === 'master' && cluster.stateOf(baseUrl, 'life', since)?.role === 'secondary';
   const urls =
-    doubted !== null || needs === 'any' || isAtSecondary ? [baseUrl, ...cluster.besides(baseUrl)] : [baseUrl];
+    suspectedAt !== null || needs === 'any' || isAtSecondary ? [baseUrl, ...cluster.besides(baseUrl)] : [baseUrl];
   // A call must not fail for a few probes that a balancer has given to a frozen node.
   const isLastChance = failsAt(cluster, request, now) - now <= UNRESPONSIVE_AFTER_MS;
   const restMsOf = (url: string): number => {

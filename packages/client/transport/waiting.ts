@@ -32,9 +32,9 @@ export const ROUTINE_PROBE_INTERVAL_MS = 1_000;
 export const UNRESPONSIVE_AFTER_MS: number = ROUTINE_PROBE_INTERVAL_MS + PROBE_MS_MAX;
 
 /** Since when the node has been silent, slow or stale; null: the request has no reason to leave it. */
-export function doubtedSince(cluster: Cluster, { baseUrl, since, needs }: Waiting, now: number): number | null {
+export function suspectedSince(cluster: Cluster, { baseUrl, since, needs }: Waiting, now: number): number | null {
   const silentMs = cluster.silentMs(baseUrl, now);
-  if (needs === 'master' && silentMs >= cluster.doubtMs) return Math.max(since, now - silentMs);
+  if (needs === 'master' && silentMs >= cluster.suspectAfterMs) return Math.max(since, now - silentMs);
   // A slow address is rarely probed, so its silence would show late.
   if (needs === 'master' && cluster.delayOf(baseUrl) > PROMPT_RESPONSE_MS_MAX) return since;
   return isUnfit(cluster.stateOf(baseUrl, 'life', since)?.stale, needs) ? since : null;
