@@ -15,7 +15,7 @@ import { MASTER } from '#master/role';
 import { adapterOptionsOf, traceTo } from '#node/broker-adapter';
 import { controlOptionsOf } from '#node/control/control-link';
 import { PromotableLink } from '#node/control/promotable-link';
-import { type RoleInstance as HostedTenure, NodeHost, type RoleInstancePlan } from '#node/host/host';
+import { type RoleInstance as HostedInstance, NodeHost, type RoleInstancePlan } from '#node/host/host';
 import { steadyHeapGrowth } from '#process/heap';
 import type { ProcessHandle } from '#process/lifecycle';
 import { logEvent } from '#process/logger';
@@ -41,7 +41,7 @@ interface Parts {
   readonly logger: Logger;
 }
 
-interface Common extends HostedTenure {
+interface Common extends HostedInstance {
   readonly store: LogStore;
 }
 

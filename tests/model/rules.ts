@@ -90,7 +90,7 @@ export const REAL_RULES = {
   },
 
   /** The newest configuration, as a node knows it that may have dropped its record. */
-  listOf({ log }: Folder): MembersControl | null {
+  configurationOf({ log }: Folder): MembersControl | null {
     return log.configuration;
   },
 

@@ -61,7 +61,7 @@ export class NodeRequests {
 
   /** Resolves with a response of any status, whose body is still unread. */
   send({ node, path, method = 'GET', body, signal, token }: RequestSpec, accept: string): Promise<Response> {
-    const place = node === null || node === this.self ? path : `/nodes/${encodeURIComponent(node)}${path}`;
+    const target = node === null || node === this.self ? path : `/nodes/${encodeURIComponent(node)}${path}`;
     const init: RequestInit = {
       method,
       headers: { Accept: accept, ...this.headers(body !== undefined, token ?? this.token) },
@@ -69,7 +69,7 @@ export class NodeRequests {
       redirect: 'manual',
     };
     if (body !== undefined) init.body = JSON.stringify(body);
-    return fetch(`${this.baseUrl}${place.slice(1)}`, init).catch(unanswered(signal));
+    return fetch(`${this.baseUrl}${target.slice(1)}`, init).catch(unanswered(signal));
   }
 
   /** As `ask`; rejects with a `Refusal` for every problem. */

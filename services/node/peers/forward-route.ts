@@ -69,7 +69,7 @@ async function forward(ctx: Context, template: string, parts: ForwardParts): Pro
   const url = await find(node, ctx, parts, signal);
   if (url === null) return sendRefusal(ctx, unknownNode(node, directory));
   const relayed = await relay(ctx, { ask, url: urlAt(url, path), signal });
-  if (!(relayed instanceof Unanswered)) return passOn(ctx, relayed, (link) => placeOf(link, node, directory));
+  if (!(relayed instanceof Unanswered)) return passOn(ctx, relayed, (link) => proxiedLinkOf(link, node, directory));
   const unreachable = { kind: PROBLEM_KINDS.nodeUnreachable, detail: `${node} does not answer: ${relayed.message}` };
   return sendUnanswered(ctx, relayed, stopping.aborted ? STOPPING : unreachable);
 }
@@ -125,7 +125,7 @@ async function reportOf(
 }
 
 /** Where the client finds, through this node, what the other one points to; null: nowhere. */
-function placeOf(location: string, node: string, directory: NodeDirectory): string | null {
+function proxiedLinkOf(location: string, node: string, directory: NodeDirectory): string | null {
   if (location.startsWith('/')) return `/nodes/${node}${directory.routeAt(node, location)}`;
   const { pathname, search } = new URL(location);
   const other = directory.nodeAt(location);

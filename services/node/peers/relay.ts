@@ -100,17 +100,22 @@ function bytesOf(response: IncomingMessage): Promise<Buffer> {
 /**
  * Answers the client. If a streamed response fails, Koa destroys the connection, so that it does not look
  * complete.
- * @param placeOf where the client finds what a link of the other node points to; null: nowhere
+ * @param proxiedLinkOf where the client finds what a link of the other node points to; null: nowhere
  */
-export function passOn(ctx: Context, { response, bytes }: Relayed, placeOf: (link: string) => string | null): void {
+export function passOn(
+  ctx: Context,
+  { response, bytes }: Relayed,
+  proxiedLinkOf: (link: string) => string | null,
+): void {
   const { statusCode: status = 502 } = response;
   const { location, link, 'content-length': length } = response.headers;
   const headers = Object.entries(response.headers).flatMap(([name, value]) =>
     RESPONSE_HEADERS.test(name) ? [[name, String(value)] as const] : [],
   );
-  const place = location === undefined ? null : placeOf(location);
-  if (place !== null) headers.push(['Location', place]);
-  if (typeof link === 'string') headers.push(['Link', link.replace(/(?<=^<)\/[^>]*/, (path) => placeOf(path) ?? path)]);
+  const proxiedLink = location === undefined ? null : proxiedLinkOf(location);
+  if (proxiedLink !== null) headers.push(['Location', proxiedLink]);
+  if (typeof link === 'string')
+    headers.push(['Link', link.replace(/(?<=^<)\/[^>]*/, (path) => proxiedLinkOf(path) ?? path)]);
   // The rest of a stalled body would be taken for a request.
   if (status === 408) headers.push(['Connection', 'close']);
   if (bytes !== null) return respondWithText(ctx, { status, headers: headers.flat(), text: bytes });

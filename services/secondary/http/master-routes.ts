@@ -17,7 +17,7 @@ import type { SecondaryPort } from './ports';
 /** Seconds after which a client may ask again: an election takes about one. */
 const RETRY_AFTER_S = 1;
 
-const PLACES = {
+const PATH_PARAMS = {
   id: z.string().describe('Node id.'),
   name: z.string().describe('The name of the lease.'),
   seq: z.string().describe('Seq of the entry.'),
@@ -29,11 +29,11 @@ const HOLDER = z.object({ holder: z.string().describe('The holder of the lease.'
 export const REDIRECTED_OPERATIONS: Operations = Object.fromEntries(
   Object.entries(MASTER_ROUTES).flatMap(([method, paths]) =>
     paths.map((path) => {
-      const name = /:(id|name|seq)/.exec(path)?.[1] as keyof typeof PLACES | undefined;
+      const name = /:(id|name|seq)/.exec(path)?.[1] as keyof typeof PATH_PARAMS | undefined;
       const operation = {
         summary: 'Served by the master only',
         description: 'Redirects to the master.',
-        ...(name === undefined ? {} : { path: z.object({ [name]: PLACES[name] }) }),
+        ...(name === undefined ? {} : { path: z.object({ [name]: PATH_PARAMS[name] }) }),
         ...(method === 'delete' && name === 'name' && { query: HOLDER }),
         ...((method === 'post' || method === 'put') && { body: { 'application/json': z.looseObject({}) } }),
         responses: {},

@@ -71,7 +71,7 @@ export class Filling implements RecordSink {
    * last epoch if that epoch had no entry yet.
    * @param after the position in the former log after which the backup's records begin
    */
-  async begin({ epoch, reign }: BackupPosition): Promise<void> {
+  async bootstrap({ epoch, reign }: BackupPosition): Promise<void> {
     if (this.options.sameLog) return;
     const { self } = this;
     const { lastIndex, lastEpoch, lastSeq: seq } = this.store.opened;

@@ -206,7 +206,7 @@ async function fill(
   try {
     const filling = new Filling(store, options, configuration);
     const point = new RestorePoint(until, backups);
-    await filling.begin(first.header.after);
+    await filling.bootstrap(first.header.after);
     for (const backup of backups) {
       await scanBackup(
         nodeFileSystem,

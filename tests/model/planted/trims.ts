@@ -32,7 +32,7 @@ export const PLANTED_TRIMS: readonly PlantedChange[] = [
     name: 'forgets the configuration with its record',
     rules: {
       ...REAL_RULES,
-      listOf: ({ log, base }) => (log.configurationIndex <= base ? null : log.configuration),
+      configurationOf: ({ log, base }) => (log.configurationIndex <= base ? null : log.configuration),
     },
     setup: { ...SMALL, most: { ...most, losses: 0 } },
     start: 'trimmed',

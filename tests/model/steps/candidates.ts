@@ -81,7 +81,7 @@ export class Candidates {
     const { log, life, hardStateEpoch } = own;
     const self = this.shape.voter(state, at);
     if (
-      rules.listOf(own) !== null ||
+      rules.configurationOf(own) !== null ||
       (how === 'torn' && log.length > 0) ||
       (how === 'untold' && !setup.most.brokerUntold)
     )
@@ -138,7 +138,7 @@ export class Candidates {
     const { rules, setup } = this.shape;
     const own = node(state, at);
     const { log } = own;
-    const configuration = rules.listOf(own);
+    const configuration = rules.configurationOf(own);
     if (configuration === null || !this.shape.isAllowed(log) || !isWhole(own)) return null;
     const identity = identityOf(own);
     // A foreign node changes nothing: the same choice without it is another one.

@@ -24,7 +24,7 @@ export class ModelNode {
   log: ModelRecord[] = [];
   /** An index. */
   commit = 0;
-  hardState = 0;
+  currentEpoch = 0;
   /** Epoch in which it leads; 0: it does not. */
   leads = 0;
   outline = new LogOutline();
@@ -166,10 +166,10 @@ export class RaftModel {
   elect(candidate: ModelNode, voters: readonly ModelNode[]): boolean {
     if (candidate.log.length === 0) return false;
     this.epoch += 1;
-    candidate.hardState = this.epoch;
+    candidate.currentEpoch = this.epoch;
     candidate.leads = 0;
     const granted = voters.filter((voter) => voter === candidate || this.grants(voter, candidate));
-    for (const voter of granted) [voter.hardState, voter.leads] = [this.epoch, 0];
+    for (const voter of granted) [voter.currentEpoch, voter.leads] = [this.epoch, 0];
     if (granted.length < this.majority) return false;
     this.begin(candidate);
     return true;
@@ -179,7 +179,7 @@ export class RaftModel {
   force(node: ModelNode): void {
     if (!this.forces || node.log.length === 0) return;
     this.epoch += 1;
-    node.hardState = this.epoch;
+    node.currentEpoch = this.epoch;
     this.begin(node);
     node.append({ control: 'members', voters: [], members: [], forced: true });
     for (const other of this.nodes) if (other !== node) other.leads = 0;
@@ -190,8 +190,8 @@ export class RaftModel {
    * majority has.
    */
   replicate(leader: ModelNode, node: ModelNode, count: number): void {
-    if (leader.leads === 0 || leader === node || node.hardState > leader.leads || !follows(node, leader)) return;
-    [node.hardState, node.leads] = [leader.leads, 0];
+    if (leader.leads === 0 || leader === node || node.currentEpoch > leader.leads || !follows(node, leader)) return;
+    [node.currentEpoch, node.leads] = [leader.leads, 0];
     let common = 0;
     while (node.log[common] !== undefined && node.log[common] === leader.log[common]) common += 1;
     if (common < node.log.length) this.truncate(node, common);
@@ -214,7 +214,7 @@ export class RaftModel {
   }
 
   private grants(voter: ModelNode, candidate: ModelNode): boolean {
-    return voter.hardState < this.epoch && follows(voter, candidate) && candidate.isAtLeast(voter);
+    return voter.currentEpoch < this.epoch && follows(voter, candidate) && candidate.isAtLeast(voter);
   }
 
   private truncate(node: ModelNode, length: number): void {

@@ -11,7 +11,7 @@ export const BROKER: Point = { x: MAP.width / 2, y: MAP.height / 2 };
 const RADIUS = { x: 130, y: 84 } as const;
 
 /** The nodes around the broker, the first one on top. */
-export function placesOf(count: number): readonly Point[] {
+export function pointsOf(count: number): readonly Point[] {
   return Array.from({ length: count }, (_, at) => {
     const angle = (2 * Math.PI * at) / count - Math.PI / 2;
     return { x: BROKER.x + RADIUS.x * Math.cos(angle), y: BROKER.y + RADIUS.y * Math.sin(angle) };

@@ -5,7 +5,7 @@
 import { useRef } from 'preact/hooks';
 import type { LabSource } from '../lab-source';
 import type { LabStatus, NodeStatus } from '../play/calls';
-import { BROKER, crosses, distanceTo, MAP, type Point, placesOf } from './network-layout';
+import { BROKER, crosses, distanceTo, MAP, type Point, pointsOf } from './network-layout';
 import { useAct } from './use-act';
 
 interface NetworkMapProps {
@@ -23,21 +23,21 @@ export function NetworkMap({ lab, status: { nodes, broker } }: NetworkMapProps) 
   const act = useAct(lab);
   /** Where the pointer was last, and whether it has cut something; null: it is up. */
   const stroke = useRef<{ readonly at: Point; readonly hasCut: boolean } | null>(null);
-  const places = placesOf(nodes.length);
-  const nodesWhere = (isCut: boolean, fits: (place: Point) => boolean) =>
-    nodes.filter((node, at) => node.isCut === isCut && fits(places[at] ?? BROKER));
+  const points = pointsOf(nodes.length);
+  const nodesWhere = (isCut: boolean, fits: (point: Point) => boolean) =>
+    nodes.filter((node, at) => node.isCut === isCut && fits(points[at] ?? BROKER));
   const draw = (event: OnMap) => {
     if (stroke.current === null) return;
     const { at: from, hasCut } = stroke.current;
     const to = pointAt(event);
-    const crossed = nodesWhere(false, (place) => crosses(from, to, place));
+    const crossed = nodesWhere(false, (point) => crosses(from, to, point));
     for (const { id } of crossed) act(() => lab.perform({ do: 'cut', node: id }));
     stroke.current = { at: to, hasCut: hasCut || crossed.length > 0 };
   };
   const reconnect = (event: OnMap) => {
     const at = pointAt(event);
     if (stroke.current?.hasCut === false)
-      for (const { id } of nodesWhere(true, (place) => distanceTo(at, place) < TOUCH))
+      for (const { id } of nodesWhere(true, (point) => distanceTo(at, point) < TOUCH))
         act(() => lab.perform({ do: 'join', node: id }));
     stroke.current = null;
   };
@@ -56,7 +56,7 @@ export function NetworkMap({ lab, status: { nodes, broker } }: NetworkMapProps) 
         }}
       >
         {nodes.map((node, at) => (
-          <Connection key={node.id} node={node} place={places[at] ?? BROKER} />
+          <Connection key={node.id} node={node} point={points[at] ?? BROKER} />
         ))}
         <g class={broker.isUp ? 'lab-map-broker' : 'lab-map-broker lab-map-down'}>
           <rect x={BROKER.x - 32} y={BROKER.y - 14} width={64} height={28} rx={6} />
@@ -70,7 +70,7 @@ export function NetworkMap({ lab, status: { nodes, broker } }: NetworkMapProps) 
   );
 }
 
-function Connection({ node, place: { x, y } }: { readonly node: NodeStatus; readonly place: Point }) {
+function Connection({ node, point: { x, y } }: { readonly node: NodeStatus; readonly point: Point }) {
   const { id, isCut, isUp } = node;
   return (
     <g class={isUp ? 'lab-map-node' : 'lab-map-node lab-map-down'}>

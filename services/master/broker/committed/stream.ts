@@ -93,7 +93,7 @@ export class CommittedStream implements SessionWork {
   private async serve(session: AmqpSession): Promise<void> {
     for (let attempt = 1; this.isUp(session); attempt += 1) {
       try {
-        if (this.isLeader) await this.publishWhileLeading(session);
+        if (this.mayPublish) await this.publishWhileAllowed(session);
         attempt = 1;
       } catch (error) {
         if (!(error instanceof AmqpError || error instanceof StorageError)) throw error;
@@ -109,13 +109,13 @@ export class CommittedStream implements SessionWork {
   }
 
   /** The entries that are committed at this node are those of the log only while this node leads. */
-  private get isLeader(): boolean {
+  private get mayPublish(): boolean {
     const { reader, canTrim } = this.options;
     return (reader.position().logHead !== null || canTrim?.() === true) && reader.foreign() === null;
   }
 
   /** Resolves when the leadership is over. */
-  private async publishWhileLeading(session: AmqpSession): Promise<void> {
+  private async publishWhileAllowed(session: AmqpSession): Promise<void> {
     const { queue: stream } = this;
     const { bounds, trace, reader } = this.options;
     const { epoch } = reader.position();
@@ -151,7 +151,7 @@ export class CommittedStream implements SessionWork {
   }
 
   private isCurrent({ session, publisher, epoch }: PublishRun): boolean {
-    const isSameLeadership = this.isLeader && this.options.reader.position().epoch === epoch;
+    const isSameLeadership = this.mayPublish && this.options.reader.position().epoch === epoch;
     return isSameLeadership && publisher.isOpen && this.isUp(session);
   }
 

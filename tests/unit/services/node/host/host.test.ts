@@ -49,7 +49,7 @@ async function hosted({ kind = 'disk', closed = Promise.resolve() } = {}) {
     }),
   });
   const instance = (at: number) =>
-    eventually(`tenure ${at} starts`, async () => started[at] ?? Promise.reject(new Error(exits.join())));
+    eventually(`instance ${at} starts`, async () => started[at] ?? Promise.reject(new Error(exits.join())));
   const exit = (pattern: RegExp) =>
     eventually('it exits', async () => expect(exits).toEqual([expect.stringMatching(pattern)]));
   return { host, exits, exit, started, instance, first: await instance(0) };

@@ -90,10 +90,10 @@ describe('requests are counted', () => {
     router.get('/messages/:seq', (ctx) => {
       ctx.body = {};
     });
-    const onAnswer = page.requests.count.bind(page.requests);
+    const onResponse = page.requests.count.bind(page.requests);
     const logger = pino({ level: 'silent' });
     service = await HttpService.start(({ stopping }) =>
-      createHttpApp({ logger, router, stopping, onResponse: onAnswer }),
+      createHttpApp({ logger, router, stopping, onResponse: onResponse }),
     );
   });
   afterEach(() => service.stop());

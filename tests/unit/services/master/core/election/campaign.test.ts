@@ -25,7 +25,7 @@ describe('a vote request', () => {
     candidate.campaign.sendVoteRequest(0, out);
     candidate.campaign.sendVoteRequestTo('q1', out);
     expect([out, candidate.verdict()]).toEqual([[], 'pending']);
-    expect(candidate.hardState().verdict()).toBe('won');
+    expect(candidate.savesOwnVote().verdict()).toBe('won');
   });
 
   test('goes to all nodes once the hard state is durable, with the end of the log and the store', () => {
@@ -38,26 +38,26 @@ describe('a vote request', () => {
   });
 
   test('is repeated quickly for an election timeout, then every heartbeat interval', () => {
-    const candidate = new Candidate({}).hardState();
+    const candidate = new Candidate({}).savesOwnVote();
     const sent = [124, 125, 249, 250, 1_000, 1_499, 1_500].filter((now) => candidate.tick(now).length > 0);
     expect(sent).toEqual([125, 250, 1_000, 1_500]);
   });
 
   test('is sent at once to a node that has not received it', () => {
     const out: MasterEffect[] = [];
-    new Candidate({}).hardState().campaign.sendVoteRequestTo('q1', out);
+    new Candidate({}).savesOwnVote().campaign.sendVoteRequestTo('q1', out);
     expect(out).toMatchObject([{ do: 'send', to: 'q1', message: { type: 'claim', epoch: 5 } }]);
   });
 
   test('is won with a majority of the voters', () => {
-    const candidate = new Candidate({}).hardState();
+    const candidate = new Candidate({}).savesOwnVote();
     expect(candidate.verdict()).toBe('pending');
     candidate.hear(S2);
     expect(candidate.verdict()).toBe('won');
   });
 
   test('is not won for a log that has changed since, as the votes are about the log that it described', () => {
-    const candidate = new Candidate({}).hardState();
+    const candidate = new Candidate({}).savesOwnVote();
     candidate.log.append(entry(5));
     candidate.hear(S2);
     expect(candidate.verdict()).toBe('pending');
@@ -67,7 +67,7 @@ describe('a vote request', () => {
     ['an earlier branch than the one in the vote request', 'r1/r4'],
     ['another log than the one in the vote request', 'r9'],
   ])('is not won with the records of %s', (_, log) => {
-    const candidate = new Candidate({ log }).hardState();
+    const candidate = new Candidate({ log }).savesOwnVote();
     candidate.hear(S2, { log });
     expect(candidate.verdict()).toBe('pending');
   });
@@ -75,7 +75,7 @@ describe('a vote request', () => {
 
 describe('a candidate that is behind', () => {
   test('fetches from the node that refused, stores, and campaigns again', () => {
-    const candidate = new Candidate({}).hardState();
+    const candidate = new Candidate({}).savesOwnVote();
     const asked = candidate.hear(S1, BEHIND);
     expect(asked).toMatchObject([
       { do: 'trace', event: 'log.catching-up', facts: { from: 's1', index: 6 } },
@@ -146,13 +146,13 @@ test.each<[what: string, said: Partial<MessageOf<'vote'>>, replyTo: string | nul
   ['which is not ahead', { granted: false }, 'q-s1'],
   ['of another log', { ...BEHIND, log: 'r9', lastLog: 'r9' }, 'q-s1'],
 ])('nothing is fetched from a node %s', (_, said, replyTo) => {
-  const candidate = new Candidate({}).hardState();
+  const candidate = new Candidate({}).savesOwnVote();
   expect(candidate.hear(S1, said, replyTo)).toEqual([]);
   expect([candidate.campaign.isCatchingUp, candidate.receive(FOLLOWING)]).toEqual([false, []]);
 });
 
 test('a candidate that is elected fetches nothing from a node that is ahead', () => {
-  const candidate = new Candidate({}).hardState();
+  const candidate = new Candidate({}).savesOwnVote();
   candidate.hear(S2);
   expect(candidate.hear(S1, BEHIND)).toEqual([]);
   expect(candidate.verdict()).toBe('won');
@@ -160,18 +160,18 @@ test('a candidate that is elected fetches nothing from a node that is ahead', ()
 
 describe('an operator’s force', () => {
   test('leads without votes, after two intervals in which a node that is ahead can answer', () => {
-    const candidate = new Candidate({ forced: true }).hardState();
+    const candidate = new Candidate({ forced: true }).savesOwnVote();
     expect(candidate.verdict(2 * INTERVAL_MS - 1)).toBe('pending');
     expect(candidate.verdict(2 * INTERVAL_MS)).toBe('won');
   });
 
   test('gives up a branch of which there is no record', () => {
-    expect(new Candidate({ log: 'r1/r4' }).hardState().verdict(60_000)).toBe('pending');
-    expect(new Candidate({ forced: true, log: 'r1/r4' }).hardState().verdict(60_000)).toBe('won');
+    expect(new Candidate({ log: 'r1/r4' }).savesOwnVote().verdict(60_000)).toBe('pending');
+    expect(new Candidate({ forced: true, log: 'r1/r4' }).savesOwnVote().verdict(60_000)).toBe('won');
   });
 
   test('may come during the campaign', () => {
-    const candidate = new Candidate({}).hardState();
+    const candidate = new Candidate({}).savesOwnVote();
     expect(candidate.verdict(60_000)).toBe('pending');
     candidate.campaign.force();
     expect(candidate.verdict(60_000)).toBe('won');
@@ -179,7 +179,7 @@ describe('an operator’s force', () => {
 
   test.each<[what: string, candidate: () => Candidate]>([
     ['a candidate that is fetching a log that is ahead', () => behind({ forced: true })],
-    ['a candidate without a log', () => new Candidate({ forced: true, records: [] }).hardState()],
+    ['a candidate without a log', () => new Candidate({ forced: true, records: [] }).savesOwnVote()],
     ['a campaign whose own vote is not durable', () => new Candidate({ forced: true })],
   ])('does not help %s', (_, candidate) => {
     expect(candidate().verdict(60_000)).toBe('pending');
@@ -188,16 +188,16 @@ describe('an operator’s force', () => {
 
 describe('a master that needs no votes', () => {
   test('leads at once with the log that it has', () => {
-    expect(new Candidate({ needsVotes: false }).hardState().verdict()).toBe('won');
+    expect(new Candidate({ needsVotes: false }).savesOwnVote().verdict()).toBe('won');
   });
 
   test('does not bootstrap a log by that where the broker knows of one', () => {
-    const blank = new Candidate({ needsVotes: false, records: [], log: null }).hardState();
+    const blank = new Candidate({ needsVotes: false, records: [], log: null }).savesOwnVote();
     expect(blank.verdict(60_000, NOWHERE)).toBe('pending');
   });
 
   test('does not lead a log without a configuration while another node holds one', () => {
-    const torn = new Candidate({ needsVotes: false, records: logOf([SELF]).slice(0, 1) }).hardState();
+    const torn = new Candidate({ needsVotes: false, records: logOf([SELF]).slice(0, 1) }).savesOwnVote();
     expect(torn.verdict(60_000)).toBe('pending');
   });
 
@@ -217,10 +217,10 @@ test.each<[what: string, expected: boolean, given: Given]>([
 });
 
 describe('what is missing, in words', () => {
-  const blank = (given: Given = {}) => new Candidate({ records: [], log: null, ...given }).hardState();
+  const blank = (given: Given = {}) => new Candidate({ records: [], log: null, ...given }).savesOwnVote();
 
   test.each<[words: string, candidate: Candidate, bootstrap: BootstrapSituation]>([
-    ['1 more vote from s1, s2', new Candidate({}).hardState(), SITUATION],
+    ['1 more vote from s1, s2', new Candidate({}).savesOwnVote(), SITUATION],
     [
       "2 more votes from master's former store, s1, s2",
       new Candidate({ records: logOf([{ ...SELF, store: 'old' }, S1, S2]) }),

@@ -66,7 +66,7 @@ export class Candidate {
     this.campaign = new Campaign(this.log, { ...options, heartbeatIntervalMs: INTERVAL_MS });
   }
 
-  hardState(): this {
+  savesOwnVote(): this {
     this.campaign.recordOwnVoteDurable(0, []);
     return this;
   }
@@ -123,7 +123,7 @@ export const FOLLOWING = {
 
 /** A candidate whose vote s1 has refused, as its log has two entries more. */
 export function behind(given: Given = {}): Candidate {
-  const candidate = new Candidate(given).hardState();
+  const candidate = new Candidate(given).savesOwnVote();
   candidate.hear(S1, BEHIND);
   return candidate;
 }

@@ -39,7 +39,7 @@ function fetchesIn(out: readonly SecondaryEffect[]): Fetch[] {
 }
 
 /** Indexes that it has told of as the position where the logs part. */
-function placesIn(out: readonly SecondaryEffect[]): unknown[] {
+function positionsIn(out: readonly SecondaryEffect[]): unknown[] {
   return out.flatMap((effect) => (effect.do === 'trace' && 'index' in effect.facts ? [effect.facts.index] : []));
 }
 
@@ -117,7 +117,7 @@ function search(
   let now = 0;
   let out: SecondaryEffect[] = [];
   integrity.becomeDiffering(now, length, out);
-  for (let round = 0; placesIn([...all, ...out]).length === 0; round += 1) {
+  for (let round = 0; positionsIn([...all, ...out]).length === 0; round += 1) {
     if (round > 1_000) throw new Error('it does not end');
     const asked = out;
     all.push(...asked);
@@ -157,7 +157,7 @@ test('the first record that differs is found and told once, whatever is lost on 
       const { integrity, out, outline } = search(logs, () => random.chance(0.4));
       const expected = Math.min(logs.first, logs.theirEnd + 1);
       expect(integrity.differsAt).toBe(outline.seqAt(expected - 1) + 1);
-      expect(placesIn(out)).toEqual([expected]);
+      expect(positionsIn(out)).toEqual([expected]);
     }),
   );
 });
