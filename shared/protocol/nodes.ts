@@ -7,7 +7,7 @@
  */
 import type { MembersControl } from './record';
 
-/** The nodes that `node` replicates to when it is the master; n is their number + 1. */
+/** The nodes that `node` replicates to when it is the master. The cluster has one node more. */
 export function othersOf(
   { members, nodes }: Pick<MembersControl, 'members' | 'nodes'>,
   node: string,

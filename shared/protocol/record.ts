@@ -60,7 +60,7 @@ export interface EpochControl {
 export interface MembersControl {
   readonly control: 'members';
   readonly voters: readonly Voter[];
-  /** The nodes beside the master that wrote the configuration; n is their number + 1 (nodes.ts). */
+  /** The nodes beside the master that wrote the configuration. The cluster has one node more (nodes.ts). */
   readonly members: readonly string[];
   /**
    * All nodes of a log that any of them may lead, that master included. The configuration then says the same

@@ -21,7 +21,7 @@ export interface Attempted {
   readonly outcome: Outcome;
   /** A problem's name, `connection`, or the seq. */
   readonly what: string;
-  /** It was answered with w ≥ m. */
+  /** A majority has acknowledged the append. */
   readonly isSafe: boolean;
 }
 

@@ -2,12 +2,14 @@
  * What the clients asked for and what they were told, judged against the logs; every append carries
  * a text that no other has, so an entry tells where it comes from. Throws at the first breach:
  *
- * S4  an append answered with w ≥ m is in the log at the end, with the seq that was told; with any w where one master keeps its disk
+ * S4  an append that a majority acknowledged is in the log at the end, with the seq that was told; so is one
+ *     with any w, where one master keeps its disk
  * S5  one id, one text: one entry; another one only when the id may be forgotten (ID_RETENTION)
  * S7  an append of which every attempt was refused is in no log, now or later
  *     an append that expects a head is in a log behind that entry only, and of two that expect the same head,
  *     one leadership acknowledges only one
- *     an append has a higher seq than any that was acknowledged with w ≥ m before it was begun; one id is told one seq
+ *     an append has a higher seq than any that a majority acknowledged before it was begun; one id is told
+ *     one seq
  * U1  in format 3, the entries of a bulk append are numbered as one unit
  * V2  an entry with a condition has the version after the expected one
  * The same class judges a simulated run and one of real processes. The guarantee may be given up
@@ -35,14 +37,14 @@ export interface Operation {
   readonly floor: number;
   attempts: number;
   refusals: number;
-  /** Seq of its last entry as told with w ≥ m; 0: not yet. */
+  /** The seq of the append's last entry once a majority has acknowledged it, and 0 until then. */
   seq: number;
 }
 
 interface Acknowledgement {
   /** Of the last entry. */
   readonly seq: number;
-  /** The append is guaranteed to survive, because w ≥ m or because nothing is lost in this run. */
+  /** The append is guaranteed to survive, because a majority acknowledged it or this run loses nothing. */
   readonly isSafe: boolean;
   /** Who acknowledged it; left out: not known. */
   readonly reign?: string;

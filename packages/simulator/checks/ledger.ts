@@ -1,7 +1,7 @@
 /**
  * Decides which stores may be lost: never more than a minority of the voters of any configuration that may be
- * in force, or what was acknowledged with w ≥ m would not have to survive (S4). A voter is lost when its node
- * has another store by now. Also decides when a log may be bootstrapped, or adopted, beside the existing one.
+ * in force, or what a majority acknowledged would not have to survive (S4). A voter is lost when its node has
+ * another store by now. Also decides when a log may be bootstrapped, or adopted, beside the existing one.
  */
 import { blanksNeeded } from '#master/core/election/bootstrap';
 import { logIdOf } from '#protocol/identity';

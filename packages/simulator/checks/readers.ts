@@ -7,7 +7,7 @@
  *           it; nothing that their token calls committed is truncated in the same branch. In the end they
  *           have the whole log
  * commits   read what is committed at any node: per log it never goes back further than what was asked for (minSeq), and never changes
- * expected  whoever was told of an entry with w ≥ m finds it at any node that calls its seq committed
+ * expected  whoever was told that a majority holds an entry finds it at any node that calls its seq committed
  */
 import { type Identity, isPrefixOf } from '#protocol/identity';
 import { entryOf, type LogRecord } from '#protocol/record';

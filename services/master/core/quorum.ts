@@ -3,7 +3,7 @@
  * Without one an entry could not be committed, so the client is refused at once instead of waiting.
  * Reads and waiting requests are not affected.
  *
- * Safety does not depend on this check. An entry that is acknowledged with w ≥ m is safe by the commit rule
+ * Safety does not depend on this check. An entry that a majority has acknowledged is safe by the commit rule
  * alone.
  */
 import { majority, nodeCount } from '#protocol/write-concern';

@@ -11,10 +11,10 @@
  *   broker that knows of no log is no longer evidence.
  * - `auto`: the broker must know of no log. The exchange is declared once the first configuration is durable
  *   here, so a master that stops in between finds a broker that knows of no log, or a log of its own. The
- *   broker may have lost its data, so m − 1 secondaries must also have answered this vote request and be
- *   blank. A second log then needs three things at once: this master's disk is lost, the broker's data is
- *   lost, and m − 1 blank nodes answer while the nodes with the log are away. These nodes never had the log
- *   (it is *young*) or lost it too. `LOG_ID` excludes the case.
+ *   broker may have lost its data, so enough secondaries to form a majority with this master must also have
+ *   answered this vote request and be blank. A second log then needs three things at once: this master's disk
+ *   is lost, the broker's data is lost, and that many blank nodes answer while the nodes with the log are
+ *   away. These nodes never had the log (it is *young*) or lost it too. `LOG_ID` excludes the case.
  * - In memory, a log ends when all of its nodes have restarted. A master in memory bootstraps a log on any
  *   broker once every secondary has answered, is in memory and is blank. If the settings name no secondary,
  *   no other node had the log.

@@ -141,7 +141,7 @@ export class Leadership {
     return this.isOpen;
   }
 
-  /** Number of nodes: n. */
+  /** The number of nodes, which includes the master. */
   get nodes(): number {
     return nodeCount(this.members.length + (this.parts.membership?.unlistedCount ?? 0));
   }

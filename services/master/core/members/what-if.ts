@@ -38,7 +38,7 @@ export interface Copies {
   readonly canReadmit?: boolean;
   /** Number of voters of the configuration, also of those whose stores are lost. */
   readonly voters: number;
-  /** Number of nodes: n. */
+  /** The number of nodes, which includes the master. */
   readonly nodes: number;
   /** Seqs. */
   readonly head: number;
