@@ -180,7 +180,7 @@ export class MasterMachine {
     const records = log.recordStored(generation, checksum);
     if (records.length === 0) return;
     pendingIds.recordStored(records);
-    if (this.raft.leader?.leadership.isBootstrapped && declaration.take()) step.out.push({ do: 'declare' });
+    if (this.raft.leader?.leadership.isConfigurationDurable && declaration.take()) step.out.push({ do: 'declare' });
     log.flush(step.out);
     step.out.push({ do: 'visible' });
     this.raft.step({ type: 'stored', records }, step);
@@ -228,7 +228,7 @@ export class MasterMachine {
     state.broker.becomeUp();
     state.listening.begin(step.now);
     // If the leader's configuration is durable, the new session has declared the exchange.
-    declaration.recordSession(event.freshBroker, raft.leader?.leadership.isBootstrapped === true);
+    declaration.recordSession(event.freshBroker, raft.leader?.leadership.isConfigurationDurable === true);
     // Another master may lead without the lock, except on a fresh broker or beside no other voter.
     const mayHaveRival = hasPreVotes && raft.needsLock && !declaration.isBrokerFresh && membership.voters.length !== 1;
     state.campaignAfter = mayHaveRival ? step.now + electionTimeoutMs(state.settings) : 0;

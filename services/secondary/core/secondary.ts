@@ -292,7 +292,7 @@ export class SecondaryMachine {
     if (!integrity.agrees) return;
     if (ballot.isAbove(request.message)) {
       this.leaveEpoch();
-      ballot.adoptEpochOfCandidate(request, out);
+      ballot.adoptEpochAndVote(request, out);
     } else if (ballot.isDurable) this.vote(request, out);
   }
 

@@ -64,7 +64,7 @@ export const PLANTED_BORDER_BUGS: readonly PlantedBug[] = [
     seeds: 200,
     schedule: 'births',
     cores: { ...REAL_CORES, master: (settings, start) => new LeadsAtOnce(settings, start) },
-    plant: () => replace(Leadership.prototype, 'isBootstrapped', { get: () => true }),
+    plant: () => replace(Leadership.prototype, 'isConfigurationDurable', { get: () => true }),
   },
   {
     name: 'the former acks of a foreign node count on',

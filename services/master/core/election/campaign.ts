@@ -70,7 +70,7 @@ export class Campaign {
   /** As of the last tick, a vote may still be on its way to a disk. */
   waitsForDisks = true;
   /** Time of the first vote request. */
-  requestedAt: number = Number.POSITIVE_INFINITY;
+  ownVoteDurableAt: number = Number.POSITIVE_INFINITY;
   private readonly pace: VotePace;
   private readonly election: Election;
   /** Last index of this node's log at the time of the vote request. */
@@ -141,7 +141,7 @@ export class Campaign {
 
   /** Has a connected node with a log that is ahead had the time to say so? */
   hadTimeToAnswer(now: number): boolean {
-    return now >= this.requestedAt + ANSWER_INTERVALS * this.options.heartbeatIntervalMs;
+    return now >= this.ownVoteDurableAt + ANSWER_INTERVALS * this.options.heartbeatIntervalMs;
   }
 
   /** An operator forces this campaign. */
@@ -182,7 +182,7 @@ export class Campaign {
     if (this.isOwnVoteDurable) return;
     this.pace.recordVote(now);
     this.isOwnVoteDurable = true;
-    this.requestedAt = now;
+    this.ownVoteDurableAt = now;
     this.sendVoteRequest(now, out);
   }
 
@@ -191,7 +191,7 @@ export class Campaign {
     // A node whose disk has stopped falls silent, and lets another one stand.
     const isAwaited = isNominated && this.waitsForDisks;
     if (!this.isOwnVoteDurable && !isAwaited) return;
-    const isRecent = isAwaited || now - this.requestedAt < electionTimeoutMs(this.options);
+    const isRecent = isAwaited || now - this.ownVoteDurableAt < electionTimeoutMs(this.options);
     this.nextRequestAt = now + Math.min(intervalMs, isRecent ? repeatMs(this.options) : intervalMs);
     out.push({ do: 'broadcast', message: this.message() });
   }
@@ -284,7 +284,7 @@ export class Campaign {
     // A node that belongs to a log without holding it bootstraps none. Neither does a node that has fetched
     // only the first records of a log.
     const isBlank = this.isBlank && (this.voteRequest.log === null || this.isTornBootstrap);
-    const hasSettled = now >= this.requestedAt + SETTLING_INTERVALS * this.options.heartbeatIntervalMs;
+    const hasSettled = now >= this.ownVoteDurableAt + SETTLING_INTERVALS * this.options.heartbeatIntervalMs;
     return { ...bootstrap, isBlank, secondaries, needsVotes, answered: this.election.answered, hasSettled };
   }
 

@@ -19,11 +19,11 @@ export class LogDeclaration {
 
   /**
    * A session with the broker has begun.
-   * @param isBootstrapped the leadership's configuration is durable, so the session has declared the exchange
+   * @param isConfigurationDurable the leadership's configuration is durable, so the session has declared the exchange
    */
-  recordSession(isBrokerFresh: boolean, isBootstrapped: boolean): void {
+  recordSession(isBrokerFresh: boolean, isConfigurationDurable: boolean): void {
     this.isBrokerFresh = isBrokerFresh;
-    if (!isBootstrapped) return;
+    if (!isConfigurationDurable) return;
     this.recordConfirmed();
     this.isDue = false;
   }

@@ -66,13 +66,13 @@ export class Announcer {
   }
 
   announceToAll(now: number, leadership: Leadership, out: MasterEffect[]): void {
-    if (!leadership.isBootstrapped) return;
+    if (!leadership.isConfigurationDurable) return;
     this.broadcastAt = now + this.timers.heartbeatIntervalMs;
     out.push({ do: 'broadcast', message: this.next(now, leadership) });
   }
 
   announceToMembers(now: number, leadership: Leadership, out: MasterEffect[]): void {
-    if (!leadership.isBootstrapped) return;
+    if (!leadership.isConfigurationDurable) return;
     const message = this.next(now, leadership);
     for (const to of this.inboxes.take(this.parts.members.members)) out.push({ do: 'send', to, message });
   }
@@ -84,7 +84,7 @@ export class Announcer {
   }
 
   announceTo(queue: string, leadership: Leadership, out: MasterEffect[]): void {
-    if (leadership.isBootstrapped)
+    if (leadership.isConfigurationDurable)
       out.push({ do: 'send', to: queue, message: this.announcement(leadership, leadership.reads.repeatedRound) });
   }
 

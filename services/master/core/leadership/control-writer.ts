@@ -25,7 +25,7 @@ export class ControlWriter {
    * Index of the configuration with which this leadership bootstraps a log or begins a branch; 0: it
    * continues with the configuration in the log.
    */
-  bootstrapIndex = 0;
+  firstConfigurationIndex = 0;
 
   /** @param onWritten gets the index of each record */
   constructor(
@@ -47,8 +47,10 @@ export class ControlWriter {
     const voters = [this.start.self];
     // Before the configuration: a write that is torn in between leaves no log, and is repeated.
     if (former === null && this.start.format === 3) this.writeFormat();
-    if (former === null) this.bootstrapIndex = this.writeConfiguration({ control: 'members', voters, members });
-    else if (forced) this.bootstrapIndex = this.writeConfiguration({ ...former, voters, members, forced: true });
+    if (former === null)
+      this.firstConfigurationIndex = this.writeConfiguration({ control: 'members', voters, members });
+    else if (forced)
+      this.firstConfigurationIndex = this.writeConfiguration({ ...former, voters, members, forced: true });
     return true;
   }
 

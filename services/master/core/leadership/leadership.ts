@@ -118,14 +118,16 @@ export class Leadership {
    * Is the leadership's first configuration durable? Before, the leadership is not announced: a crash could
    * remove the log or branch, and nodes that heard of it would be bound to it.
    */
-  get isBootstrapped(): boolean {
-    return this.controls.bootstrapIndex <= this.parts.log.durableIndex;
+  get isConfigurationDurable(): boolean {
+    return this.controls.firstConfigurationIndex <= this.parts.log.durableIndex;
   }
 
   /** Are the leadership's first records durable? */
-  get isBegun(): boolean {
+  get isOpeningDurable(): boolean {
     return (
-      this.controls.openingIndex > 0 && this.controls.openingIndex <= this.parts.log.durableIndex && this.isBootstrapped
+      this.controls.openingIndex > 0 &&
+      this.controls.openingIndex <= this.parts.log.durableIndex &&
+      this.isConfigurationDurable
     );
   }
 

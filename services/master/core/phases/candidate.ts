@@ -109,7 +109,7 @@ export class Candidate implements Phase {
    */
   awaitsLogReport(now: number): boolean {
     const { listening, settings } = this.raft.state;
-    if (now >= this.campaign.requestedAt + settings.unhealthyAfterMs) return false;
+    if (now >= this.campaign.ownVoteDurableAt + settings.unhealthyAfterMs) return false;
     return listening.heard
       .all(now)
       .some(({ node, log, voters }) => log !== null && voters.length === 0 && !this.campaign.hasHeard(node));

@@ -154,7 +154,7 @@ export class Leader implements Phase {
     const { raft, state, leadership } = this;
     if (request === 'transfer') return leadership.open && raft.canSend;
     if (state.isStopping || raft.isLockedOut) return false;
-    return leadership.open || (request === 'trim' && leadership.isBegun && state.isOutOfSpace);
+    return leadership.open || (request === 'trim' && leadership.isOpeningDurable && state.isOutOfSpace);
   }
 
   /** False also for a lock that it has just taken back: a rival with a higher epoch has had its turn then. */

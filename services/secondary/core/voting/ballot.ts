@@ -107,7 +107,7 @@ export class Ballot {
    * Adopts the higher epoch of a vote request, and votes for the candidate if its log is at least as up to
    * date as this one. The vote waits for `recordSaved`, then `takeWaiting` returns the request.
    */
-  adoptEpochOfCandidate(request: VoteRequest, out: SecondaryEffect[]): void {
+  adoptEpochAndVote(request: VoteRequest, out: SecondaryEffect[]): void {
     const { message } = request;
     const { epoch, reign } = message;
     // A candidate without a log counts as one that looks for this log.

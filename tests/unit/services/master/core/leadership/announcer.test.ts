@@ -188,7 +188,7 @@ test('the checksum at the head is added where it is known, and left out where it
     outline.append(entryRecord(index, { seq: index - 1, epoch: 1, id: `i${index}`, ts: TS, message: '' }));
   const log = new ReplicaLog({ outline, checksum: 77, commit: 0 });
   const leadership = {
-    isBootstrapped: true,
+    isConfigurationDurable: true,
     reads: new ReadRounds(),
     sender: { epoch: 1, reign: REIGN, log: REIGN },
   } as unknown as Leadership;

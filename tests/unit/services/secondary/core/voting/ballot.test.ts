@@ -65,7 +65,7 @@ const BLANK_VOTE_REQUEST = { log: null, lastIndex: 0, lastEpoch: 0, lastReign: '
 /** Returns the hard state that is saved when the node adopts the epoch of the vote request. */
 function adoptEpochOf(ballot: Ballot, asked: MessageOf<'claim'>): HardState {
   const out: SecondaryEffect[] = [];
-  ballot.adoptEpochOfCandidate({ message: asked, replyTo: 'q' }, out);
+  ballot.adoptEpochAndVote({ message: asked, replyTo: 'q' }, out);
   const [effect] = out;
   if (out.length !== 1 || effect?.do !== 'saveHardState') throw new Error(`unexpected: ${JSON.stringify(out)}`);
   return effect.hardState;
