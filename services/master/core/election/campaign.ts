@@ -69,7 +69,7 @@ const SETTLING_INTERVALS = 0.5;
 export class Campaign {
   /** As of the last tick, a vote may still be on its way to a disk. */
   waitsForDisks = true;
-  /** Time of the first vote request. */
+  /** The waits for the other nodes' answers count from this time. */
   ownVoteDurableAt: number = Number.POSITIVE_INFINITY;
   private readonly pace: VotePace;
   private readonly election: Election;

@@ -6,7 +6,7 @@
  *
  * The log is the authority while it has the entry: at open a run that is damaged or of another store is
  * removed with every run after it, and the scan of the log adds its postings again. Of entries that were
- * dropped from the log only the runs have the postings, so those runs are never removed. One with a damaged
+ * dropped from the log only the runs have the postings, so an open keeps those runs. One with a damaged
  * block is *lossy*: it takes part in no merge, and lookups that need the block fail. Runs follow one another
  * without a gap from record 1 on and hold only durable records; `completeTo` is where the last one ends. An
  * embedded B-tree (lmdb) was rejected: it has no checksums, a flipped bit can crash the process at every
