@@ -16,7 +16,9 @@ test.each([
   const paths = new CitedPaths(ROOT);
   const files = FILES.filter(isChecked);
   expect(files.flatMap((file) => paths.citedIn(file)).length).toBeGreaterThan(100);
-  expect(files.flatMap((file) => paths.staleIn(file).map((path) => `${file} → ${path}`))).toEqual([]);
+  const advice = 'correct it, or begin it with ./ if it lies outside the repository';
+  const stale = files.flatMap((file) => paths.staleIn(file).map((path) => `${file} cites ${path}: ${advice}`));
+  expect(stale).toEqual([]);
 });
 
 /** Returns the stale paths of `file` in a scratch project that has one source file. */
