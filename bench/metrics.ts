@@ -43,10 +43,10 @@ void runProgram(PROGRAM, () => {
   const requests = new RequestCounts();
   const batches = new Distribution(DURATIONS_S);
   const ctx = answeredContext();
-  const response = { outcome: 'acknowledged', repeated: false, first: 1, seq: 1, w: 3, acks: ['a', 'b', 'c'] } as const;
+  const answer = { outcome: 'acknowledged', repeated: false, first: 1, seq: 1, w: 3, acks: ['a', 'b', 'c'] } as const;
   const costs = {
     'append, counted and timed': costOf(() =>
-      meter.ended({ writeConcern: 'all', count: 1, startedAt: performance.now() }, response),
+      meter.ended({ writeConcern: 'all', count: 1, startedAt: performance.now() }, answer),
     ),
     'HTTP request, counted': costOf(() => requests.count(ctx)),
     'group or batch, observed': costOf(() => batches.observe(0.002)),

@@ -71,7 +71,7 @@ export class CrashHistory {
     if (checksum !== checksumOf(found)) throw new Error('another checksum');
     const allowed = this.hardStates.slice(this.hardStatesResolved - 1);
     if (!allowed.some((hardState) => withoutIdentity(hardState) === withoutIdentity(store.hardState)))
-      throw new Error(`hard state${JSON.stringify(store.hardState)}`);
+      throw new Error(`hard state ${JSON.stringify(store.hardState)}`);
     this.checkIdentity(store, allowed);
     this.checkIds(store, found);
     if (this.hasStreams) checkStreams(store, found);
