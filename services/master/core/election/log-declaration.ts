@@ -19,7 +19,8 @@ export class LogDeclaration {
 
   /**
    * A session with the broker has begun.
-   * @param isConfigurationDurable the leadership's configuration is durable, so the session has declared the exchange
+   * @param isConfigurationDurable the leadership's configuration is durable, so the session has declared the
+   *   exchange
    */
   recordSession(isBrokerFresh: boolean, isConfigurationDurable: boolean): void {
     this.isBrokerFresh = isBrokerFresh;

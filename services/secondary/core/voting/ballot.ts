@@ -43,7 +43,7 @@ export interface BallotParts {
 
 /** `isDurable` is read from outside, and changes by the methods only. */
 export class Ballot {
-  /** Whether the epoch, vote and identity are durable. Until then nothing is sent or appended in that epoch. */
+  /** Whether epoch, vote and identity are durable. Until then nothing is sent or appended in that epoch. */
   isDurable = true;
   /** The vote request that waits for the hard state; null: none. */
   private waiting: VoteRequest | null = null;
