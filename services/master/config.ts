@@ -38,7 +38,10 @@ const STREAM_BYTES_MAX = 10 * 1024 * MEBIBYTE;
 const HISTORY_ENTRIES_MAX = 1_000_000;
 
 export interface MasterSettings extends NodeSettings {
-  /** As in the core's settings. A promotable node sets it for one role instance. */
+  /**
+   * If true, the master may campaign without the lock, because it has won a pre-vote or was named as
+   * successor. A promotable node sets this for one role instance.
+   */
   readonly isNominated?: boolean;
   readonly secondaries: readonly string[];
   readonly openMembership: boolean;

@@ -1,4 +1,4 @@
-/** What makes a node a master: its settings, its parts and its HTTP adapter. */
+/** Defines the master's role: its settings, its parts and its HTTP adapter. */
 import type { Role } from '#node/role';
 import { createMaster, type MasterNode } from './compose';
 import { type MasterSettings, readMasterSettings } from './config';

@@ -44,7 +44,7 @@ export interface MeasuredNode extends Node {
   readings(): Promise<RoleReadings>;
 }
 
-/** What the HTTP adapter of a node is built from. */
+/** The context from which a node's HTTP adapter is built. */
 export interface HttpAdapterContext<Settings extends NodeSettings> extends NodeContext<Settings> {
   readonly metrics: MetricsPage;
 }

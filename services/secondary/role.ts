@@ -1,4 +1,4 @@
-/** What makes a node a secondary: its settings, its parts and its HTTP adapter. */
+/** Defines the secondary's role: its settings, its parts and its HTTP adapter. */
 import type { Role } from '#node/role';
 import { createSecondary, type SecondaryNode } from './compose';
 import { readSecondarySettings, type SecondarySettings } from './config';

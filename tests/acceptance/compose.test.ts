@@ -77,7 +77,7 @@ async function underLoad(name: string, breakIt: (load: AppendLoad) => Promise<vo
   await expectWhole(load);
 }
 
-/** What belongs to the log and to that of the profile `equal` (all nodes promotable). */
+/** Matches the broker objects of the default log, and those of the log in the profile `equal`. */
 const LOGS = '^rlog(-equal)?\\.';
 
 describe('docker compose up', () => {

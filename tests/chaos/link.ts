@@ -19,7 +19,7 @@ const SILENCE_MS = 8_000;
 const PIECE_BYTES = 4_096;
 const HOP_HEADERS = ['connection', 'keep-alive', 'transfer-encoding'];
 
-/** What happens to one request and its response. Empty: nothing. */
+/** The faults of one request and its response. An empty object means no fault. */
 export interface Fate {
   /** The request arrives this much later, even if the caller has hung up by then. */
   readonly delayMs?: number;

@@ -17,7 +17,7 @@ export interface NamedSearch {
 
 const { most } = SMALL;
 const named = { mode: 'never', logIdNamed: true } as const;
-/** What a sole voter can not survive: nothing is lost, but nobody else may lead without an operator. */
+/** A log cannot outlast its sole voter: nothing is lost, but nobody else may lead without an operator. */
 const YOUNG_IS_STUCK = 'stuck: anyLost young';
 /** Nobody heard holds the log, and the broker has forgotten it. */
 const YOUNG_IS_FORGOTTEN = 'two logs: anyLost brokerLost young';

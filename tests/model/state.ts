@@ -39,7 +39,7 @@ export interface ModelNode extends Folder {
   readonly leadership: Leadership | null;
 }
 
-/** What has happened that a guarantee may depend on. Never cleared. */
+/** Each flag records an event on which a guarantee may depend. No flag is ever cleared. */
 export const FLAGS = {
   /**
    * At some moment more than a minority of the nodes had lost what they held and were not voters

@@ -23,7 +23,7 @@ interface State {
   readonly nodes: Readonly<Record<string, { readonly leader: { node: string; httpUrl: string } | null }>>;
 }
 
-/** As `fetch`, for a URL below `node.baseUrl`. */
+/** Sends a request with the arguments of `fetch`. The URL must lie below `node.baseUrl`. */
 export async function send(node: Node, url: string, init: RequestInit): Promise<Response> {
   const ask = (path: string) => fetch(node.baseUrl + path, { ...init, redirect: 'manual' });
   const path = url.slice(node.baseUrl.length);

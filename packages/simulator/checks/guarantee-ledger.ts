@@ -25,7 +25,7 @@ export class GuaranteeLedger {
   status: GuaranteeStatus = 'guaranteed';
   /** An operator has forced a configuration, so branches of one log may go on beside each other. */
   isForced = false;
-  /** What ended the guarantee, or null while it holds. */
+  /** The reason why the guarantee ended, or null while it holds. */
   why: string | null = null;
 
   get isGuaranteed(): boolean {

@@ -341,7 +341,7 @@ export class LogChecker implements Watcher {
 
   private checkMaster(process: SimProcess, machine: MasterMachine, effects: readonly MasterEffect[]): void {
     const { node, disk } = process;
-    // What a candidate fetches is bounded by a batch.
+    // Only a leader is checked, because a candidate fetches at most one batch.
     if (machine.view.phaseName === 'leader' && machine.view.inFlightBytes > this.bounds.inFlightBytes)
       throw new Violation('bounds', `${node} has ${machine.view.inFlightBytes} bytes in flight`);
     if (!this.ledger.remembers) return;

@@ -174,7 +174,9 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.state.log.truncations;
   }
 
-  /** As `ReplicaLog.lastTruncation`. */
+  /**
+   * The entries that were last truncated to follow another node's log, or null if none were since the start.
+   */
   get lastTruncation(): SeqRange | null {
     return this.state.log.lastTruncation;
   }

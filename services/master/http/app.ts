@@ -40,7 +40,7 @@ interface MasterAppOptions {
   readonly logger: Logger;
   /** Aborts when the server stops: `HttpServer.stopping`. */
   readonly stopping: AbortSignal;
-  /** Left out: this adapter is not measured. */
+  /** Without a metrics page, the adapter measures nothing. */
   readonly metrics?: MetricsPage | undefined;
   readonly settings: {
     readonly defaultWriteConcern: WriteConcern;

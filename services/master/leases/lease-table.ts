@@ -28,7 +28,10 @@ export type LeaseVerdict = 'granted' | 'denied' | 'full';
 interface Lease {
   readonly holder: string;
   readonly grantedAt: number;
-  /** It stays in the table, as the proof that no holder is left over from the previous leadership. */
+  /**
+   * A released lease stays in the table, as the proof that no holder is left over from the previous
+   * leadership.
+   */
   isReleased: boolean;
 }
 

@@ -38,7 +38,7 @@ interface HealthParts {
   readonly hindrances: readonly string[];
   /** Why it is not known whether policies limit the log's queues; null: it is. */
   readonly policiesUnknown: string | null;
-  /** What the driver and the broker adapter have counted. */
+  /** The counters of the driver and the broker adapter. */
   readonly counted: Omit<MasterHealth['counters'], keyof Counters>;
 }
 

@@ -20,7 +20,10 @@ export const FORWARDED_HEADER = 'rlog-forwarded';
 /** What the other node is told of the request. */
 const REQUEST_HEADERS =
   /^(?:accept|authorization|content-type|content-encoding|idempotency-key|if-none-match|last-event-id|traceparent|tracestate|baggage|rlog-.*)$/;
-/** What the client is told of the response; other headers, such as those of CORS, are this node's own. */
+/**
+ * These response headers are passed on to the client. This node sets the others itself, such as those of
+ * CORS.
+ */
 const RESPONSE_HEADERS =
   /^(?:content-type|cache-control|etag|retry-after|vary|allow|accept|accept-encoding|www-authenticate|x-accel-buffering|rlog-.*)$/;
 

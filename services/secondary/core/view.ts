@@ -68,7 +68,9 @@ export class SecondaryView {
     return this.parts.placement.buffer.ranges;
   }
 
-  /** As `ReplicaLog.lastTruncation`. */
+  /**
+   * The entries that were last truncated to follow another node's log, or null if none were since the start.
+   */
   get lastTruncation(): SeqRange | null {
     return this.parts.log.lastTruncation;
   }

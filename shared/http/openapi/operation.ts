@@ -14,7 +14,7 @@ export type Contents = Readonly<Record<string, z.ZodType>>;
 /** A response that is not a problem. */
 export interface DescribedResponse {
   readonly description: string;
-  /** Left out: the response has no body. */
+  /** A response without `content` has no body. */
   readonly content?: Contents;
   /** What each header says, by its name. */
   readonly headers?: Readonly<Record<string, string>>;

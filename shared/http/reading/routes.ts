@@ -303,7 +303,10 @@ async function sendEntry(ctx: Context, reading: Reading, seq: number): Promise<v
   else ctx.body = Buffer.from(entry.buffer, entry.byteOffset, entry.byteLength);
 }
 
-/** The same on every node. An entry can change until it is committed: a later master may truncate it. */
+/**
+ * The ETag is a hash of the entry's bytes, so it is the same on every node. An entry can change until it is
+ * committed, because a later master may truncate it.
+ */
 function etagOf(entry: Uint8Array): string {
   return `"${createHash('sha256').update(entry).digest('base64url')}"`;
 }

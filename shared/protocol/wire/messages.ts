@@ -63,7 +63,10 @@ const knowsStreams = z.literal(true).optional();
 const first = position.optional();
 /** The entries between this seq and `first` were bookkeeping. Left out: none are known to be. */
 const lastInput = position.optional();
-/** What a force would truncate besides entries (log/repair-truncation.ts). Releases up to 0.6.0 omit it. */
+/**
+ * The field `cut` tells what a force would truncate besides entries (log/repair-truncation.ts). Releases up
+ * to 0.6.0 omit it.
+ */
 const cut = z.object({ canRun: z.boolean(), undone: z.array(z.string().max(255)) }).optional();
 
 /**

@@ -1,4 +1,4 @@
-/** What the client's shared suites (`suite.ts`) run against, and what they all use. */
+/** Defines the log that the client's shared suites (`suite.ts`) run against, and their common helpers. */
 import { type Entry, RlogClient } from '#client/index';
 
 /** A running log, filled in before the first test. The suites share it, so each test names its own streams. */

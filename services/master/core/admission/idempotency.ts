@@ -71,7 +71,10 @@ export type Verdict =
   | { readonly is: 'unfinished' }
   /** All entries are in the log; `first` and `last` by seq. */
   | { readonly is: 'repeat'; readonly first: KnownEntry; readonly last: KnownEntry; readonly versions?: StreamVersions }
-  /** As `repeat`, and all entries were trimmed, so they are committed; `compared` as in `AppendAnswer`. */
+  /**
+   * All entries were appended before and trimmed since, so they are committed. `compared` is false if nothing
+   * was kept to compare some of their texts with.
+   */
   | {
       readonly is: 'trimmed';
       readonly first: KnownEntry;

@@ -4,7 +4,7 @@ import { withNodes } from '#protocol/nodes';
 import { type Control, controlRecord, type LogFormat, type MembersControl, type Voter } from '#protocol/record';
 import type { EpochId } from '#protocol/wire/messages';
 
-/** What the first records of a leadership say. */
+/** The facts that the first records of a leadership store. */
 export interface Opening {
   /** An operator has given up the lost majority: this node is the only voter at first. */
   readonly forced: boolean;

@@ -15,7 +15,7 @@ export interface Holders {
   descendingIndexes(): readonly number[];
 }
 
-/** As in leadership.ts. */
+/** The members of `Leadership` that the waiting clients need. */
 interface Leader {
   readonly nodes: number;
   needsCommit(required: number): boolean;

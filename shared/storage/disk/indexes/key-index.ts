@@ -53,7 +53,7 @@ export interface KeyIndexOptions {
 
 /** The postings that are in no run, for a checkpoint. */
 export interface SavedPostings {
-  /** As `KeyIndex.completeTo`: an index whose runs end before it lacks postings. */
+  /** The runs held every posting up to this record. An index whose runs end before it lacks postings. */
   readonly completeTo: number;
   /**
    * The postings in log order, as base64. A checkpoint of version 2 has a list instead. In checkpoint.json,

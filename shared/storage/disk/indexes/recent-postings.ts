@@ -16,7 +16,7 @@ const SLACK_MAX = 4;
 export class RecentPostings {
   count = 0;
   private postings = Buffer.alloc(0);
-  /** Its length is a power of two, and it is at most half full. */
+  /** The table's length is a power of two, and the table is at most half full. */
   private table = new Int32Array(0);
   private previous = new Int32Array(0);
 

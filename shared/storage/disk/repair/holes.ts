@@ -138,7 +138,7 @@ export class Holes {
     this.parts.invalidateReads();
   }
 
-  /** As `SegmentedLog.positionBehind`. Rejects with `repairing` inside a hole. */
+  /** Returns the position behind the durable record at `index`. Rejects with `repairing` inside a hole. */
   async positionBehind(index: number): Promise<ScanPosition> {
     const hole = this.at(index);
     if (hole?.after.index === index) hole.segment.addPoint(hole.after);

@@ -43,7 +43,7 @@ export async function findDamagedRanges(file: OpenFile, start: ScanPosition, end
   return damagedRangesIn(await readRange(file, start.offset, end.offset - start.offset), start, end);
 }
 
-/** As `findDamagedRanges`, with the bytes from `start` to `end`. */
+/** Finds the damaged ranges, in ascending order, in `bytes`, which hold the file from `start` to `end`. */
 export async function damagedRangesIn(bytes: Buffer, start: ScanPosition, end: FramesEnd): Promise<DamagedRange[]> {
   const chains = await findChains(bytes, start, end);
   const { running } = end;
@@ -64,7 +64,7 @@ export async function damagedRangesIn(bytes: Buffer, start: ScanPosition, end: F
   return ranges.reverse();
 }
 
-/** What lies before, between and behind the ascending ranges; a part may be empty. */
+/** Returns the parts before, between and behind the ascending ranges. A part may be empty. */
 export function intactParts(start: ScanPosition, ranges: readonly DamagedRange[], end: ScanPosition): Between[] {
   return [start, ...ranges.map(({ after }) => after)].map((from, at) => [from, ranges[at]?.before ?? end]);
 }

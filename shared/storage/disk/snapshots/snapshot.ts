@@ -62,7 +62,7 @@ export interface Snapshot {
   readonly streams: Postings;
 }
 
-/** What precedes the postings. `json` is the base. */
+/** Encodes the bytes before the postings. `json` is the encoded base. */
 export function encodeHeader(base: LogBase, json: Buffer): Buffer {
   const header = Buffer.alloc(HEADER_BYTES);
   header.write(isUpgraded(base) ? STREAMS_MAGIC : MAGIC, 'latin1');
@@ -70,7 +70,10 @@ export function encodeHeader(base: LogBase, json: Buffer): Buffer {
   return Buffer.concat([header, json]);
 }
 
-/** What follows the postings, whose last `streamBytes` are of streams. `crc` is that of all bytes before. */
+/**
+ * Encodes the bytes behind the postings, whose last `streamBytes` belong to streams. `crc` is the checksum of
+ * all bytes before.
+ */
 export function encodeTail(base: LogBase, streamBytes: number, crc: number): Buffer {
   const countBytes = isUpgraded(base) ? COUNT_BYTES : 0;
   const tail = Buffer.alloc(countBytes + CRC_BYTES);

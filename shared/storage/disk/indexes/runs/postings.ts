@@ -49,7 +49,7 @@ export function lowAt(postings: Buffer, at: number): number {
   return readUInt48(postings, at + 6);
 }
 
-/** The same postings, with other indexes. */
+/** Returns a copy of the postings in which `indexOf` has replaced each record index. */
 export function withIndexes(postings: Buffer, indexOf: (index: number) => number): Buffer {
   const moved = Buffer.from(postings);
   for (let at = 0; at < moved.length; at += POSTING_BYTES)

@@ -102,7 +102,7 @@ class Lone {
 
 const LOG = 'aaaaaaaaaaaaaaaa';
 
-/** What the standby says to all, as the leader of the epoch. */
+/** Returns the announcement that the standby sends as the leader of the epoch. */
 function announce(epoch: number, log: string | null = LOG): MasterEvent {
   const reign = { epoch, reign: 'bbbbbbbbbbbbbbbb', log, node: 'standby', httpUrl: '' };
   const positions = { headIndex: 0, head: 0, commit: 0 };

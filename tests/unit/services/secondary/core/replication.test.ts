@@ -1,4 +1,4 @@
-/** What becomes of records on their way: appended, buffered, acked, fetched, truncated or refused. */
+/** Tests how a secondary appends, buffers, acks, fetches, truncates and refuses records. */
 import type { MessageOf } from '#protocol/wire/messages';
 import type { SecondaryEffect } from '#secondary/core/events';
 import { announce, batch, generationIn, INTERVAL_MS, LENGTH, NEXT, PartsHarness, SENDER, told } from './parts-harness';

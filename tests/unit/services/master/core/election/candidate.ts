@@ -38,7 +38,7 @@ export function logOf(voters: readonly Voter[]): LogRecord[] {
   return [...controls, entry(3), entry(4)];
 }
 
-/** What a campaign begins with. */
+/** The state with which a campaign begins. */
 export interface Given {
   readonly records?: readonly LogRecord[];
   readonly commit?: number;

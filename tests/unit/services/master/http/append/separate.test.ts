@@ -1,4 +1,4 @@
-/** What a request with `atomic=false` is told as a whole, and how the responses to its lines are sent. */
+/** Tests the overall status of a request with `atomic=false`, and how the responses to its lines are sent. */
 
 import type { Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
