@@ -35,8 +35,8 @@ export const FAILED_SEEDS: readonly number[] = [
   // A blank node was bound by the epoch that it had adopted from a candidate: 42 again. Removed members were
   // waited for in the end (in the simulator).
   295, 1062, 1282, 1289,
-  // What a foreign node had acknowledged counted on; a candidate counted the members of its settings. Both as
-  // wild runs: see borders and elections.
+  // A foreign node's earlier acks still counted, and a candidate counted the members of its settings. Both
+  // are wild runs: see borders and elections.
   20033, 30213,
   // The check itself: what was still being stored when a node turned to a forced branch was taken
   // for that branch's.

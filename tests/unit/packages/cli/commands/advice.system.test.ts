@@ -243,7 +243,7 @@ describe('the advice on files', () => {
     await before.store.close();
     await files.remove(files.paths().find((path) => /streams.*\.ids$/.test(path)));
     const { rlog } = await startLog({}, repaired(files));
-    // An earlier release rejects since=commit like any other invalid position.
+    // A master of 0.4.0 rejects since=commit like any other invalid position.
     const send = fetch;
     const spy = jest.spyOn(globalThis, 'fetch');
     spy.mockImplementation((url, init) => send(String(url).replace('since=commit', 'since=invalid'), init));
