@@ -1,30 +1,26 @@
 /**
- * Decides each request of a client: it becomes a new entry, waits for an entry that is in the log,
- * or is rejected. A rejection that depends on the log waits for a read round (leadership/read-rounds.ts).
+ * Decides what happens to a client's append: it adds new entries, waits for entries that are already in the
+ * log, or is rejected. master.ts also passes in each `await`, which asks for a stronger write concern of an
+ * existing entry.
  *
- *     request ─▶ ids known? ─new──▶ availability.ts ─▶ history.ts ─▶ producers.ts ─▶ conditions.ts
- *      ▲         │  │       └repeat▶ waits for its concern (leadership.ts)            │
- *      └──load───┘  └─conflict, reserved, a part known: answered                      ▼
- *                                                                            seq (leadership.ts)
+ *     append ─▶ idempotency.ts: are its ids known?
+ *                 ├─ new ─▶ availability.ts ─▶ history.ts ─▶ producers.ts ─▶ conditions.ts ─▶ append
+ *                 ├─ a repeat ─▶ wait for the write concern (leadership/waiting-clients.ts)
+ *                 ├─ trimmed, conflicting, reserved or partly known ─▶ answer
+ *                 └─ stored records must be compared ─▶ pause, and decide again
  *
- * The rules for ids are in idempotency.ts. They come first, because a repeat takes no space and no seq, and
- * because every refusal says whether an earlier attempt stored the entry. A node that may not be the master
- * cannot know that: it refuses an append with an id as `stored: 'unknown'`.
+ * The ids are checked first, because a repeat needs no space and no seq, and because every refusal says
+ * whether an earlier attempt stored the entry. A node that may have been replaced as the master cannot know
+ * that, so it refuses an append that has an id with `stored: 'unknown'`.
  *
- * A request whose records are being read belongs to no leadership, so the end of a leadership does not answer
- * it. Once the records are read, the request is decided anew by the log as it is then. If it can neither wait
- * nor be appended, it is refused with `stored: 'unknown'`: its entry was in this log, and the next leader may
- * keep or truncate it. Records that were requested before a truncation are read again, because others may
- * have their indexes now. A timeout during a reading takes effect afterwards, so that the answer can name the
- * entry.
+ * The core does no I/O. A request that needs stored records is therefore *paused*: the core emits `load`, and
+ * decides the request again when the driver reports `loaded`. A large append also pauses between its slices
+ * (draft.ts), with a `load` of no records. A paused request belongs to no leadership, so it is not answered
+ * when a leadership ends. If it can then neither wait nor be appended, and its entry was in this log before,
+ * the refusal says `stored: 'unknown'`. The next leader may keep or truncate that entry.
  *
- * An append of more than one slice takes several steps (draft.ts). Between two it waits like a request
- * whose records are being read, for a `load` of no records.
- *
- * Entries that are appends of their own may share an event (`separate`), which costs a fraction of an event
- * for each. The core takes the longest prefix that is new and meets its conditions. Those entries end alike:
- * the availability conditions and the write concern do not depend on the entry, and they become durable
- * together. Without such a prefix it decides the first entry alone. The driver submits the rest again.
+ * Independent appends may share one event (`separate`), which is much cheaper than an event for each.
+ * `takePrefix` decides as many of them as have the same outcome, and the driver submits the rest again.
  */
 
 import type { NewEntry } from '#protocol/entry';
@@ -42,77 +38,92 @@ import { type Clash, isNew, judge, type KnownIds, mayHaveExpired, type Verdict }
 import { Producers } from './producers';
 import { sliceEnd } from './slices';
 
-/** The facts about the master that a decision needs. */
+/** The facts about the master that a decision needs. `MasterView` (view.ts) provides them. */
 export interface Admitting extends LogEnd {
   readonly epoch: EpochId;
-  /** Seq of the first entry that readers see. */
+  /** The seq of the first entry that has not been trimmed. */
   readonly first: number;
-  /** No other node is the master, as far as this one can tell. */
+  /** This node leads, and has no sign that another node may have replaced it. */
   readonly isAuthoritative: boolean;
-  /** A majority of the voters is up. */
+  /**
+   * False if this node leads but too few voters are up to commit an entry. Always true with
+   * QUORUM_APPEND=false.
+   */
   readonly hasVoters: boolean;
   readonly isStopping: boolean;
   readonly sizeLimit: SizeLimit;
-  /** The record with this id that is in the log and not durable yet; null: none. */
+  /** Returns the record with this id if it is in the log but not durable yet, and null otherwise. */
   pendingRecord(id: string): LogRecord | null;
-  /** The resolved write concern if it exceeds the number of nodes; null: it can be met. */
+  /** Returns the required acks and the number of nodes if there are too few nodes, and null otherwise. */
   unsatisfiable(writeConcern: WriteConcern): { readonly w: number; readonly nodes: number } | null;
-  /** Why no append is accepted now; null: it is. */
+  /** Returns the reason why appends are refused now, or null if they are accepted (availability.ts). */
   refusal(now: number, entries?: Append['entries']): Refused | null;
   situation(now: number): Situation;
 }
 
-/** The part of a leadership that requests need. */
+/** The part of `Leadership` (leadership/leadership.ts) that admission uses. */
 interface TakesRequests {
   readonly entries: {
-    /** The records that the entries `start` to `end`, exclusive, would get now. Changes nothing. */
+    /**
+     * Returns the records that the entries from `start` to `end` (exclusive) would become, without appending
+     * them.
+     */
     encode(event: Append, versions: Admitted['versions'], slice: { start: number; end: number }): readonly LogRecord[];
   };
-  /** Gives the entries their seqs and appends them. `encoded`: the results of `encode`, in order. */
+  /**
+   * Gives the entries their seqs and appends them. `encoded` holds the results of earlier `encode` calls, in
+   * order.
+   */
   append(event: Append, out: MasterEffect[], admitted: Admitted, encoded?: Encoded): void;
   answerConfirmed(read: Read, out: MasterEffect[]): void;
   readonly clients: {
-    /** @returns false when the log has no such entry */
+    /** Lets the client wait for its write concern. Returns false if the log has no such entry. */
     await(wait: EntryWait, out: MasterEffect[]): boolean;
     timeOut(request: number, out: MasterEffect[]): void;
   };
 }
 
-/** The client of `request` waits for the entries with the seqs `first` to `seq`. */
+/** A request that waits for the write concern of the entries with the seqs `first` to `seq`. */
 interface EntryWait {
   readonly request: number;
   readonly first: number;
   readonly seq: number;
-  /** Id of the entry `seq`. */
+  /** The id of the last entry. */
   readonly id: string;
   readonly writeConcern: WriteConcern;
   readonly versions?: StreamVersions | undefined;
 }
 
-/** The step in which a request is decided. */
+/** The step of the state machine in which a request is decided. */
 export interface Moment {
-  /** Milliseconds of the core's clock. */
+  /** The time of the core's monotonic clock, in milliseconds. */
   readonly now: number;
   /** The leadership is null while this node does not lead. */
   readonly leadership: TakesRequests | null;
   readonly out: MasterEffect[];
 }
 
+/** A request that has not been decided yet, with the state that it keeps across pauses. */
 interface Reading {
   readonly event: Append | Await;
-  /** The records that were read for it, by index. */
+  /** The records that have been loaded for the request, by index. */
   readonly read: Map<number, LogRecord>;
-  /** Its timeout has passed. */
+  /**
+   * The timeout passed during a pause. It takes effect after the decision, so that the answer can name the
+   * entry.
+   */
   isExpired: boolean;
-  /** Number of truncations of the log when the records were requested. */
+  /** The log's truncation count at the start of the last pause. */
   truncations: number;
-  /** An entry of the request was in the log when it was first decided. */
+  /**
+   * An earlier step found an entry of the request in the log. A truncation may have removed that entry since.
+   */
   wasKnown: boolean;
-  /** Null: the request is decided in one step. */
+  /** The work done so far on a large append, or null if the request fits into one slice. */
   draft: Draft | null;
 }
 
-/** The requests of clients. Those whose records are being read are kept here. */
+/** Decides the requests of clients, and keeps those that are paused. */
 export class Admission {
   private readonly readings = new Map<number, Reading>();
   private readonly producers = new Producers();
@@ -138,25 +149,30 @@ export class Admission {
     };
   }
 
+  /** Takes a new request. */
   ask(event: Append | Await, moment: Moment): void {
     if (event.type === 'append' && event.separate === true) return this.takePrefix(event, moment);
     const takesSteps = event.type === 'append' && sliceEnd(event.entries, 0) < event.entries.length;
     this.decide(readingOf(event, takesSteps ? new Draft(this.master) : null), moment);
   }
 
+  /** Resumes a paused request, and decides it against the log as it is now. */
   loaded({ request, records }: Loaded, moment: Moment): void {
     const reading = this.readings.get(request);
     if (reading === undefined) return;
     this.readings.delete(request);
     if (records === null) return answer(request, { outcome: 'unreadable' }, moment);
-    // After a truncation, other records may have the indexes of those that were read.
+    // After a truncation, these indexes may belong to other records, so the records are loaded again.
     if (reading.truncations !== this.master.truncations) reading.read.clear();
     else for (const record of records) reading.read.set(record.index, record);
     if (reading.draft?.isCurrent === false) reading.draft = new Draft(this.master);
     this.decide(reading, moment);
   }
 
-  /** @returns true when the request's records were being read, so no leadership knows the request */
+  /**
+   * Handles a client's timeout or disconnect. Returns false if the request is not paused, and the leader must
+   * handle it.
+   */
   giveUp({ request, why }: GiveUp): boolean {
     const reading = this.readings.get(request);
     if (reading === undefined) return false;
@@ -165,12 +181,19 @@ export class Admission {
     return true;
   }
 
-  /** This master stops: requests whose records are being read are answered now. */
+  /** Refuses all paused requests, because this master is shutting down. */
   end(moment: Moment): void {
     for (const { event } of this.readings.values()) this.refuseWait(event.request, moment);
     this.readings.clear();
   }
 
+  /**
+   * Decides the longest prefix of independent appends that are new and meet their conditions. Without such a
+   * prefix, it decides the first entry alone.
+   *
+   * One outcome fits the whole prefix: its entries have the same write concern, pass the same availability
+   * check, and become durable together.
+   */
   private takePrefix(run: Append, moment: Moment): void {
     const { request, entries } = run;
     const admitted = this.conditions.checkPrefix(entries, this.sharingOf(entries));
@@ -183,20 +206,27 @@ export class Admission {
     this.append(event, reading, rejection ?? admitted, moment);
   }
 
-  /** Tells of each entry in turn whether it can share an outcome with those before it, conditions aside. */
+  /**
+   * Returns a predicate that says whether an entry can share the outcome of the entries before it, apart from
+   * its conditions. The predicate remembers the ids, so it must be called once for each entry, in order.
+   */
   private sharingOf(entries: readonly NewEntry[]): (entry: NewEntry, at: number) => boolean {
-    // The store of a master that stops may be closed already.
+    // During a shutdown the store may already be closed, so no id is looked up.
     const end = this.master.isStopping ? 0 : sliceEnd(entries, 0);
     const ids = new Set<string>();
     return (entry, at) =>
       at < end &&
-      // A refusal says `stored` by whether there is an id, so all have one, each its own, or none has.
+      // The `stored` field of a refusal depends on whether the entry has an id. So either all entries of the
+      // prefix have distinct ids, or none has an id.
       (entry.id === null ? ids.size === 0 : ids.add(entry.id).size === at + 1) &&
       this.master.sizeLimit.takes(entry, entries.length) &&
       isNew(entry, this.knownIds);
   }
 
-  /** Whether the append keeps its producer's order. After a reading, later entries may be in the log. */
+  /**
+   * Records the append with its producer, and returns whether it is in order. An append whose entry was in
+   * the log before a pause is never in order, because later entries of its producer may be in the log by now.
+   */
   private admitOrder({ order }: Append, { wasKnown }: Reading): boolean {
     return order === undefined || (!wasKnown && this.producers.admit(order, this.history));
   }
@@ -207,7 +237,9 @@ export class Admission {
     else if (!this.refuseConcern(event, {}, moment)) this.decideAwait(event, reading, moment);
   }
 
-  /** @returns true when the write concern exceeds the number of nodes, and the request was answered */
+  /**
+   * Rejects the request if its write concern exceeds the number of nodes. Returns whether it was rejected.
+   */
   private refuseConcern(event: Append | Await, fate: { readonly stored?: true }, moment: Moment): boolean {
     const unsatisfiable = this.master.unsatisfiable(event.writeConcern);
     if (unsatisfiable !== null) this.reject(event, { outcome: 'unsatisfiable', ...unsatisfiable, ...fate }, moment);
@@ -216,7 +248,7 @@ export class Admission {
 
   private decideAppend(event: Append, reading: Reading, moment: Moment): void {
     const { request, entries } = event;
-    // The store may be closed already.
+    // During a shutdown the store may already be closed, so the ids cannot be looked up.
     if (this.master.isStopping && hasIds(event)) return this.refuseWait(request, moment);
     const drafted = reading.draft === null ? null : this.advance(event, reading.draft, reading.read, moment);
     if (drafted === 'paused') return this.pause(reading, [], moment);
@@ -250,8 +282,12 @@ export class Admission {
   }
 
   /**
-   * Works on the next slice of a large append. While it may still be new, the result is `paused`: the append
-   * takes its position among its producer's requests only in the step that appends it.
+   * Does the next piece of work on a large append: it looks up a slice of ids, checks the conditions, or
+   * encodes a slice of entries.
+   *
+   * Returns `paused` while work remains on an append that may still be new. The caller then skips
+   * `admitOrder`, because the append takes its place among its producer's requests only in the step that
+   * appends it.
    */
   private advance(event: Append, draft: Draft, read: Reading['read'], moment: Moment): Verdict | 'paused' {
     const { entries } = event;
@@ -263,6 +299,7 @@ export class Admission {
     }
     if (draft.versions === null) {
       const verdict = this.verdictIfNew(event, true, moment.now);
+      // The ids are new, but the append is rejected. The caller repeats the check and sends the answer.
       if (verdict.outcome !== 'admitted') return { is: 'new' };
       draft.versions = verdict.versions;
       return 'paused';
@@ -273,7 +310,13 @@ export class Admission {
     return 'paused';
   }
 
-  /** Answers a request that appends nothing. Clients do not retry a final answer, so none may be stale. */
+  /**
+   * Answers a request that appends nothing.
+   *
+   * Clients do not retry after a final answer, such as a conflict, so a master that has been replaced must
+   * not give one from its stale log. An answer that could be stale therefore waits for a read round
+   * (leadership/read-rounds.ts).
+   */
   private reject(event: Append | Await, outcome: AppendAnswer, moment: Moment, isExpired = false): void {
     const { master } = this;
     const { now, leadership, out } = moment;
@@ -283,6 +326,8 @@ export class Admission {
     const canConfirm = master.isAuthoritative && master.hasVoters && !master.isStopping;
     const refusal = canConfirm ? null : master.refusal(now);
     if (refusal !== null) return answer(request, { ...refusal, ...fate }, moment);
+    // If the read round is late, a refusal would cause a retry, which could land behind the producer's later
+    // appends. So an unmet condition of an ordered append waits for as long as its client does.
     const isOrdered = event.type === 'append' && event.order !== undefined && isUnmetCondition(outcome) && !isExpired;
     leadership?.answerConfirmed(
       { result: { do: 'answer', request, answer: outcome }, since: now, fate, isOrdered },
@@ -290,10 +335,12 @@ export class Admission {
     );
   }
 
+  /** Returns the answer to an append whose ids conflict, are reserved, or are only partly known. */
   private answerToClash({ entries }: Append, clash: Clash, now: number): AppendAnswer {
     const { master } = this;
     const erased = clash.is === 'id-conflict' ? clash.erased : undefined;
     const isCommitted = clash.is !== 'id-reserved' && (erased?.last ?? clash.seq) <= master.commit;
+    // A conflict with a committed entry holds under every master, so even a replaced master may report it.
     const canKnow = master.isAuthoritative || (clash.is === 'id-conflict' && isCommitted);
     const refusal = canKnow ? null : master.refusal(now);
     if (refusal !== null) return { ...refusal, stored: 'unknown' };
@@ -306,15 +353,22 @@ export class Admission {
     const idsFrom = master.outline.idsFromAt(master.outline.lastIndex);
     if (isCommitted)
       return { outcome: 'ids-known', lines, ...(mayHaveExpired(entries, lines, idsFrom) && { idsFrom }) };
+    // The known entries may still be truncated, so the client must not conclude that they are stored.
     const detail = 'Some of the lines are in the log but not committed yet. Retry the whole request.';
     return { ...refused('ids-pending', detail, master.situation(now)), stored: 'unknown' };
   }
 
-  /** @param isRetried the producer will send it again, so its later entries have to wait */
+  /**
+   * Records that an append added no entries. The later requests of its producer are then refused if this
+   * request is fail-stop, or if the producer will send it again (`isRetried`).
+   */
   private recordNotAppended({ order }: Append, isRetried: boolean): void {
     if (order !== undefined && (isRetried || order.isFailStop)) this.producers.interrupt(order);
   }
 
+  /**
+   * A key that changes with each new epoch and each truncation, when accepted entries may have left the log.
+   */
   private get history(): string {
     return `${this.master.epoch.reign}/${this.master.truncations}`;
   }
@@ -324,11 +378,13 @@ export class Admission {
     const index = seq > this.master.head || seq < this.master.first ? null : this.master.outline.indexOf(seq);
     const refusal = index === null && !this.master.isAuthoritative ? this.master.refusal(moment.now) : null;
     if (index === null) return answer(request, refusal ?? { outcome: 'no-such-entry' }, moment);
+    // The answer names the entry's id, so the record has to be loaded.
     const record = reading.read.get(index);
     if (record === undefined) return this.load(reading, [index], moment);
     this.wait(reading, { first: seq, seq, id: record.id ?? '' }, moment);
   }
 
+  /** Appends entries whose ids are new, or rejects them if `verdict` says so. */
   private append(event: Append, reading: Reading, verdict: Admitted | AppendAnswer, moment: Moment): void {
     const { wasKnown, isExpired, draft } = reading;
     const { leadership, out } = moment;
@@ -336,7 +392,8 @@ export class Admission {
     if (verdict.outcome !== 'admitted') {
       const { outcome } = verdict;
       this.recordNotAppended(event, outcome === 'refused' || outcome === 'unreadable');
-      // An entry that was in this log before, and is not now, may be in another node's log.
+      // An entry that has been truncated here may still be in another node's log. And if another master has
+      // been elected, an earlier attempt may have stored the entry there.
       const isUnknown = wasKnown || (!this.master.isAuthoritative && hasIds(event));
       const saysStored = verdict.outcome === 'refused' || isUnmetCondition(verdict);
       return this.reject(
@@ -346,18 +403,19 @@ export class Admission {
         isExpired,
       );
     }
-    // The driver promises no `flush` for the step in which a reading ends.
+    // The driver does not send a `flush` after a `loaded` event, so a resumed append must not defer its
+    // write.
     const isResumed = wasKnown || draft !== null;
     leadership?.append(isResumed ? { ...event, deferFlush: false } : event, out, verdict, draft ?? undefined);
     if (isExpired) leadership?.clients.timeOut(request, out);
   }
 
-  /** What becomes of the append if all of its ids are new. */
+  /** Returns whether the append is admitted or rejected, assuming that all of its ids are new. */
   private verdictIfNew(event: Append, isInOrder: boolean, now: number): Admitted | AppendAnswer {
     return this.rejectionOf(event, isInOrder, now) ?? this.conditions.check(event);
   }
 
-  /** Why these new entries are not appended, whatever their conditions; null: no reason. */
+  /** Returns the reason to reject new entries regardless of their conditions, or null if there is none. */
   private rejectionOf(event: Append, isInOrder: boolean, now: number): AppendAnswer | null {
     const { master } = this;
     const unsatisfiable = master.unsatisfiable(event.writeConcern);
@@ -376,6 +434,7 @@ export class Admission {
     return refused('out-of-order', 'An earlier append of this producer has not been accepted.', master.situation(now));
   }
 
+  /** Lets the client wait for the write concern of entries that are already in the log. */
   private wait(
     { event, isExpired }: Reading,
     entries: Omit<EntryWait, 'request' | 'writeConcern'>,
@@ -388,6 +447,7 @@ export class Admission {
     if (isExpired) leadership.clients.timeOut(request, out);
   }
 
+  /** Refuses a request whose entries may have been stored by an earlier attempt. */
   private refuseWait(request: number, moment: Moment): void {
     const { now } = moment;
     const refusal =
@@ -396,6 +456,7 @@ export class Admission {
     answer(request, { ...refusal, stored: 'unknown' }, moment);
   }
 
+  /** Pauses a request of which an entry is in the log, and asks the driver for the records at `indexes`. */
   private load(reading: Reading, indexes: readonly number[], moment: Moment): void {
     reading.wasKnown = true;
     this.pause(reading, indexes, moment);
@@ -418,7 +479,7 @@ function readingOf(event: Append | Await, draft: Draft | null): Reading {
   return { event, read: new Map(), truncations: 0, isExpired: false, wasKnown: false, draft };
 }
 
-/** Whether the answer is final, and a later master's log could give another. */
+/** Returns whether the answer is final, although the log of a later master could lead to a different one. */
 function mayBeStale(outcome: AppendAnswer, commit: number): boolean {
   if (outcome.outcome === 'id-conflict') return outcome.seq > commit;
   return isUnmetCondition(outcome) || ['ids-known', 'id-reserved', 'unsatisfiable'].includes(outcome.outcome);

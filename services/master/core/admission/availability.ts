@@ -1,6 +1,8 @@
 /**
- * Refuses appends while a master cannot accept them. The conditions are checked in the order in which an
- * operator wants to learn of them. Safety does not depend on them, only on the commit rule (leadership.ts).
+ * Decides whether the master can accept appends at the moment, and explains why if it cannot.
+ *
+ * Several reasons can hold at once, so they are checked in the order in which an operator wants to learn of
+ * them. Safety does not depend on these checks, but only on the commit rule (leadership/leadership.ts).
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
 import type { NewEntry } from '#protocol/entry';
@@ -18,57 +20,66 @@ import {
   withoutVoters,
 } from '../refusals';
 
-/** Clients that may wait at once. Each costs some hundred bytes here and a socket at the adapter. */
+/**
+ * The maximum number of waiting requests. Each costs a few hundred bytes here, and a socket in the adapter.
+ */
 const WAITERS_MAX = 100_000;
 /**
- * After a failed write the reserve may be spent. A position would then fail a trim that is written with
- * it.
+ * For this long after a failed write, no entry may use the disk's reserve. The reserve may be used up, and a
+ * consumer's position would then also fail a trim record that is written in the same group.
  */
 const RESERVE_PAUSE_MS = 3_000;
 const ALARM = 'The broker has blocked its publishers: its memory or disk alarm is on.';
 
-/** The facts about a master that the availability conditions need. */
+/** The facts about a master that decide its availability. `MasterView` (view.ts) provides them. */
 export interface AvailabilityFacts {
   readonly isStopping: boolean;
+  /**
+   * The state that clients see, which is not the phase of raft.ts. `standby` means that another process has
+   * the lock.
+   */
   readonly phaseName: 'standby' | 'recovering' | 'leader';
-  /** The master that leads instead of this one; null if none was heard. */
+  /** The master that holds the lock instead of this one, or null if none has been heard. */
   readonly otherLeader: LockOwner | null;
-  /** There is no log yet, as far as is known. */
+  /** Returns whether no log exists yet, as far as this node knows. */
   isBootstrapping(now: number): boolean;
-  /** The missing condition, as words that follow "waiting for". */
+  /** Returns what the recovery still needs, as words that can follow "waiting for". */
   waitingFor(now: number): string;
-  /** A sentence about members with another log that keep this master from leading; null: none. */
+  /**
+   * Returns a sentence about the members whose foreign log keeps this master from leading, or null if none
+   * does.
+   */
   anotherLog(now: number): string | null;
   readonly link: { readonly blocked: boolean; readonly trouble?: string };
   readonly members: readonly string[];
-  /** The link to the broker is lost, and another node may lead by now. */
+  /** This promotable node has lost its connection to the broker, so another node may lead by now. */
   readonly isCutOff: boolean;
-  /** No majority was heard for an election timeout, so another node may lead by now. */
+  /** No majority has been heard for an election timeout, so another node may lead by now. */
   readonly isUnheard: boolean;
-  /** The node that the leadership is being handed over to; null: none. */
+  /** The node to which the leadership is being transferred, or null if there is none. */
   readonly successor: string | null;
   readonly quorum: Quorum;
-  /** Could an entry that is appended now be committed? */
+  /** Enough voters are up to commit an entry. Always true with QUORUM_APPEND=false. */
   readonly hasVoters: boolean;
   readonly voters: readonly string[];
   readonly lostVoters: LostVoters;
   /** Full disks keep new entries from being stored or committed. */
   readonly isOutOfSpace: boolean;
-  /** When the own store last refused a write. */
+  /** The time at which this node's store last failed a write, or -Infinity if it never has. */
   readonly storeFailedAt: number;
   /** The nodes whose disks are full. */
   readonly fullNodes: readonly string[];
   readonly inFlightBytes: number;
   readonly inFlightBytesMax: number;
-  /** Requests that wait for their write concern. */
+  /** The number of requests that wait for their write concern. */
   readonly waiting: number;
   situation(now: number): Situation;
 }
 
 /**
- * Why an append is refused now; null: it is accepted.
- * @param entries of the append. Positions alone may use the reserve of full disks: otherwise no consumer
- *   could work off its backlog before the trim that frees space.
+ * Returns the reason why an append is refused now, or null if it is accepted.
+ * @param entries The entries of the append. If all are positions or fences of consumers, they may use the
+ * reserve of a full disk. Otherwise no consumer could work off its backlog before the trim that frees space.
  */
 export function refusalOf(master: AvailabilityFacts, now: number, entries?: readonly NewEntry[]): Refused | null {
   const refuse = (problem: Parameters<typeof refused>[0], detail: string) =>
@@ -78,7 +89,7 @@ export function refusalOf(master: AvailabilityFacts, now: number, entries?: read
     noQuorum(master.situation(now), nodeCount(master.members.length), master.link.trouble, master.lostVoters);
   if (master.isStopping) return refuse('shutting-down', 'This master is shutting down.');
   if (phaseName === 'standby') {
-    // An alarm keeps a master from the lock, whether or not another process has it.
+    // During a broker alarm the master cannot take the lock, even if no other process holds it.
     if (master.link.blocked && master.otherLeader === null) return refuse('overloaded', ALARM);
     const holder = master.otherLeader?.node ?? 'Another process';
     return refuse('standby', `${capitalLabel(holder)} is the current master: it holds the lock of this log.`);

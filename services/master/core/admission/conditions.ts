@@ -1,12 +1,19 @@
 /**
- * Checks the conditions of new entries and gives them their versions. The order is: the log's format,
- * `expectedSeq`, every `expectedVersion` of an entry or a check by its line, every `position`.
+ * Checks the conditions of an append (optimistic concurrency), and gives each entry its version within its
+ * stream.
  *
- * A condition is compared with the end of the log, durable or not, in the step that would give the seq. So of
- * several appends that expect the same head or version, one leader appends one at most. The version is
- * written into the record, and followers decide nothing.
+ * The conditions are checked in this order:
  *
- * Each stream is looked up once per call, and nothing is kept between calls.
+ * 1. The log's format can hold the entries.
+ * 2. The log ends at `expectedSeq`.
+ * 3. Each `expectedVersion` matches, in the order of the request's lines. A line is an entry or a `Check`.
+ * 4. No consumer's `position` is beyond the commit.
+ *
+ * The conditions are compared with the end of the log, durable or not, in the same step that assigns the
+ * seqs. So if several appends expect the same seq or version, a leader accepts at most one of them. The
+ * version is written into the record, and followers check nothing.
+ *
+ * Each stream is looked up once per call, and nothing is cached between calls.
  */
 import { hasPosition, isPlainContent, type NewEntry } from '#protocol/entry';
 import type { OutlineView } from '#protocol/log/outline';
@@ -15,40 +22,43 @@ import type { Check, StreamVersions } from '../append';
 import type { Append, AppendAnswer } from '../events';
 
 /**
- * The newest entry of a stream among all entries that the store was given, trimmed ones included.
- * Null: the stream was never written. `unreadable`: the store cannot tell.
+ * Returns the newest entry of a stream that the store was given, even if that entry has been trimmed. Returns
+ * null if the stream was never written, and `unreadable` if the store cannot tell.
  */
 export type HeadOf = (stream: string) => StreamPosting | null | 'unreadable';
 
 /** The facts about the log that conditions are compared with. */
 export interface LogEnd {
   readonly outline: OutlineView;
-  /** Seq up to which readers see the log; 0: no entry. */
+  /** The seq of the last durable entry, up to which readers see the log, or 0 if there is none. */
   readonly head: number;
-  /** Seq of the last entry of the log, durable or not; 0: none. */
+  /** The seq of the last entry, durable or not, or 0 if there is none. */
   readonly lastSeq: number;
-  /** Seq up to which entries are known to be committed. */
+  /** The seq up to which entries are known to be committed. */
   readonly commit: number;
-  /** How often the log was truncated. */
+  /** The number of times that the log has been truncated. */
   readonly truncations: number;
-  /** The stream's newest entry if it is not durable yet; otherwise null. */
+  /** Returns the stream's newest entry if that entry is not durable yet, and null otherwise. */
   pendingHead(stream: string): StreamPosting | null;
 }
 
-/** The entries may be appended. */
+/** The verdict that the entries may be appended. */
 export interface Admitted {
   readonly outcome: 'admitted';
-  /** The versions, indexed by each entry's position in the append. An entry without a stream has none. */
+  /** The version of each entry, in the order of the append. An entry without a stream has no version. */
   readonly versions: readonly (number | undefined)[];
-  /** Of an atomic append that writes a stream. */
+  /**
+   * The last version that the append gives each stream. Only an atomic append that writes a stream has this
+   * field.
+   */
   readonly written?: StreamVersions | undefined;
 }
 
-/** A stream while the lines of one append are checked. */
+/** The state of a stream while the lines of one append are checked. */
 interface Tally {
-  /** Its newest entry in the log. */
+  /** The stream's newest entry in the log. */
   readonly head: StreamPosting;
-  /** Its version, counting the lines so far. */
+  /** The stream's version, including the entries of this append that have been checked so far. */
   version: number;
 }
 
@@ -65,6 +75,7 @@ export class Conditions {
     private readonly storedHead: HeadOf,
   ) {}
 
+  /** Checks an atomic append, and returns either its versions or the first condition that is not met. */
   check({ entries, expectedSeq, checks = NO_CHECKS }: Append): Admitted | AppendAnswer {
     const { lastSeq: head } = this.log;
     const isPlain = checks.length === 0 && entries.every(isPlainContent);
@@ -74,8 +85,8 @@ export class Conditions {
   }
 
   /**
-   * Admits separate appends up to the first one that fails `mayShare` or a condition; `check` says why.
-   * `versions` has an item for each admitted entry.
+   * Admits independent appends up to the first one that fails `mayShare` or a condition. The result has one
+   * item in `versions` for each admitted entry. To learn which condition an entry fails, pass it to `check`.
    */
   checkPrefix(entries: readonly NewEntry[], mayShare: (entry: NewEntry, at: number) => boolean): Admitted {
     const { isUpgraded } = this;
@@ -92,6 +103,7 @@ export class Conditions {
     return { outcome: 'admitted', versions };
   }
 
+  /** Whether the log is beyond format 2, which cannot hold streams, types, headers or positions. */
   private get isUpgraded(): boolean {
     const { outline } = this.log;
     return outline.formatAt(outline.lastIndex) !== 2;
@@ -102,6 +114,8 @@ export class Conditions {
     const tallies: Tallies = new Map();
     const versions = new Array<number | undefined>(entries.length);
     const written = new Map<string, number>();
+    // Each turn handles the checks that precede entry `at`, and then that entry. The last turn handles only
+    // the checks that follow the last entry.
     for (let at = 0, checked = 0; at <= entries.length; at += 1) {
       for (let check = checks[checked]; check?.at === at; check = checks[++checked]) {
         const tally = this.expect(check.stream, check.expectedVersion, check.line, tallies);
@@ -118,7 +132,10 @@ export class Conditions {
     return { outcome: 'admitted', versions, written: written.size > 0 ? written : undefined };
   }
 
-  /** The stream's tally, if it has the expected version. */
+  /**
+   * Returns the stream's tally if the stream has the expected version or none is expected, and the failure
+   * otherwise.
+   */
   private expect(stream: string, expected: number | undefined, line: number, tallies: Tallies): Tally | Unmet {
     const tally = this.tallyOf(stream, tallies);
     if (tally === 'unreadable') return { outcome: 'unreadable' };
@@ -138,7 +155,12 @@ export class Conditions {
   }
 }
 
-/** Whether an atomic append names more streams than one step may look up, besides that of a position. */
+/**
+ * Returns whether an atomic append names more streams than one step may look up.
+ *
+ * One entry with a position does not count. A consumer adds that entry to its handler's output, and output
+ * that is just within the limit must not fail because of it.
+ */
 export function hasTooManyStreams({ entries, separate, checks = NO_CHECKS }: Append): boolean {
   if (separate === true || entries.length + checks.length <= UNIT_STREAMS_MAX) return false;
   const free = entries.findLastIndex(hasPosition);

@@ -1,10 +1,12 @@
 /**
- * Keeps the work on an append that takes several steps: first its ids are looked up, then its entries
- * are encoded, one slice per step (slices.ts). A draft changes nothing. The append is decided and
- * enters the log in its last step, so it is as atomic as any other.
+ * Holds the intermediate results of an atomic append that is too large for one step of the core.
  *
- * A draft is discarded, and the work begins again, when the log changes under it. The driver holds
- * other appends back meanwhile (scheduler.ts), which only makes that rare.
+ * admission.ts first looks up the ids and then encodes the entries, one slice per step (slices.ts). The draft
+ * does not touch the log. The append is decided and enters the log in its last step, so it is as atomic as a
+ * small one.
+ *
+ * If a change of the log invalidates the draft, the work starts over. The driver makes that rare by holding
+ * back other appends (requests/scheduler.ts), but correctness does not depend on the driver.
  */
 import type { NewEntry } from '#protocol/entry';
 import type { LogRecord } from '#protocol/record';
@@ -19,10 +21,11 @@ interface DraftedLog extends Pick<LogEnd, 'outline' | 'lastSeq' | 'truncations'>
 
 export class Draft implements Encoded {
   readonly findings = new Findings();
-  /** Null: the conditions have not been checked. */
+  /** The versions of the entries, or null until the conditions have been checked. */
   versions: Admitted['versions'] | null = null;
-  /** The first entries, encoded for the seqs after `lastSeq`. */
+  /** The entries that have been encoded so far, with the seqs that follow `lastSeq`. */
   readonly records: LogRecord[] = [];
+  /** The encoded records whose ids the client chose. */
   readonly byId = new Map<string, LogRecord>();
   private readonly history: string;
   private readonly lastSeq: number;
@@ -32,7 +35,7 @@ export class Draft implements Encoded {
     this.lastSeq = log.lastSeq;
   }
 
-  /** Takes the records of the next entries of the append. */
+  /** Adds the records of the next slice. `entries` holds all entries of the append. */
   add(records: readonly LogRecord[], entries: readonly NewEntry[]): void {
     for (const record of records) {
       const id = entries[this.records.length]?.id ?? null;
@@ -41,7 +44,12 @@ export class Draft implements Encoded {
     }
   }
 
-  /** A known id stays known while the log grows. A new id may have been taken, and so may the seqs. */
+  /**
+   * Whether the results still hold. A new epoch, a truncation or an upgrade always invalidates them.
+   *
+   * Further entries in the log matter only if all ids were new so far, because those entries may have taken
+   * the ids or the seqs. An id that was known stays known while the log grows.
+   */
   get isCurrent(): boolean {
     return this.history === historyOf(this.log) && (!this.findings.areNew || this.lastSeq === this.log.lastSeq);
   }

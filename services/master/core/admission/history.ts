@@ -1,9 +1,12 @@
 /**
- * Refuses an append that was decided on another history than this log's. Its client names that history
- * by resume tokens, or by a seq and an epoch, which cannot tell a restored or replaced log.
+ * Refuses an append that depends on an entry which this log does not hold.
  *
- * A log that lacks an entry of its own epoch or an earlier one has lost it. If the entry is of a later
- * epoch or branch, this master may be the one that is outdated, so the client is told to retry.
+ * A client may have based its append on entries that a failover or a restore has since dropped. It can name
+ * such entries by resume tokens (`holds`), or by the seq and epoch of its previous entry (`order.follows`).
+ * Only a token identifies the log, so a seq and an epoch cannot detect that the log was restored or replaced.
+ *
+ * If the missing entry is from this master's epoch or an earlier one, the log has lost it. If the entry is
+ * from a later epoch or branch, this master may be the stale one, so the client is told to retry.
  */
 import { extendsLog, type Identity, isForeign, logIdOf } from '#protocol/identity';
 import type { OutlineView } from '#protocol/log/outline';
@@ -18,7 +21,7 @@ interface Leader {
   situation(now: number): Situation;
 }
 
-/** Null: the log holds every entry that the append names. */
+/** Returns the refusal, or null if the log holds every entry that the append names. */
 export function historyRefusal({ holds, order }: Append, master: Leader, now: number): Refused | null {
   const follows = order?.follows ?? null;
   const token = holds?.find((each) => !isHeld(each, master.outline));
@@ -39,7 +42,13 @@ function isHeld(position: Position, outline: OutlineView): boolean {
   return presenceOfForeign(position, { head: outline.lastSeq, logHead: outline.lastSeq }, outline) === 'held';
 }
 
-/** Its epoch may be that of a former log, which a token names. Each erasure since then has added one. */
+/**
+ * Returns whether the log holds the producer's previous entry.
+ *
+ * An erasure rewrites the log under a new id, and raises the epoch of every entry by one. If a token names
+ * such a former log, the entry is therefore also looked up with its epoch raised by the number of erasures
+ * since.
+ */
 function hasPredecessor(follows: Position, tokens: readonly Position[], outline: OutlineView): boolean {
   if (isHeld(follows, outline)) return true;
   const { seq, epoch = 0 } = follows;
@@ -49,6 +58,7 @@ function hasPredecessor(follows: Position, tokens: readonly Position[], outline:
   });
 }
 
+/** Returns whether the position is from a later epoch or branch than this master's. */
 function isAhead({ log, epoch = 0 }: Position, identity: Identity | null, leaderEpoch: number): boolean {
   return log === undefined || log === identity ? epoch > leaderEpoch : extendsLog(log, identity);
 }

@@ -1,30 +1,31 @@
 /**
- * Decides from the ids of an append's entries whether the append is new. An id makes an append
- * idempotent: one id and one text are one entry with one seq, however often a client sends them (S5).
- * That holds for ever, or for as many entries as ID_RETENTION says: the store does not know older ids.
+ * Decides from the ids of its entries whether an append is new, a retry, or a conflict.
  *
- * The id of each entry is in one of these states:
+ * An id makes an append idempotent: however often a client sends the same id with the same content, the log
+ * gets one entry with one seq (rule S5 in packages/simulator/checks/README.md). This holds for ever, unless
+ * ID_RETENTION lets the store forget old ids.
  *
- *     new        no id, or an id that this log does not hold
- *     pending    the record is in the log and not durable; the store may not have it yet, so the
- *                core keeps it
- *     stored     the store knows the id; the record is read to compare the texts
- *     trimmed    the store knows the id, and the entry was given up: a hash of its text is compared
- *     reserved   the id has the form of this leadership's generated ids, but was not given yet: a
- *                later append will get it
+ * Each entry of the append is in one of these states:
  *
- * If all entries are new, the append is new. If all are known with the same texts, the append is a
- * repeat: it waits for these entries and appends nothing. If only some are known, nothing is
- * appended, because an append is done as a whole or not at all. If an id belongs to another text
- * or is reserved, the answer is a conflict; the other ids do not matter. Ids expire oldest first, so an
- * unknown line before a known one may have been appended too (`mayHaveExpired`).
+ *     new        The entry has no id, or the log does not hold the id.
+ *     pending    The record is not durable yet. The core keeps it, because the store may not have it.
+ *     stored     The store knows the id. The record is loaded to compare the contents.
+ *     trimmed    The store knows the id, but the entry is gone. A hash of the content is compared.
+ *     reserved   The id has the form of the ids that this leadership generates, and a later entry may get it.
  *
- * Records are read asynchronously, and the log may change meanwhile. So once the records are read,
- * their ids are looked up again. A large append is judged one slice per step; draft.ts says how long
- * the findings of earlier slices hold.
+ * An append is done as a whole or not at all, so the states combine as follows:
  *
- * An id in the generated form of a former leadership may be new: its entry may have been truncated when that
- * leadership ended, and the client sends it again.
+ * - If an id is reserved or belongs to other content, the append is rejected, whatever the other ids are.
+ * - If all entries are new, the append is new.
+ * - If all entries are known, the append is a *repeat*. It appends nothing, and waits for the existing
+ *   entries.
+ * - If only some entries are known, the append is rejected.
+ *
+ * An id that a former leadership generated is not reserved. Its entry may have been truncated when that
+ * leadership ended, and the client may be sending it again.
+ *
+ * The log may change while records are loaded, so the ids are looked up again afterwards. A large append is
+ * judged one slice per step, and draft.ts decides whether the findings of earlier slices still hold.
  */
 import {
   type Entry,
@@ -41,39 +42,44 @@ import type { IdConflict, StreamVersions } from '../append';
 import { sliceEnd } from './slices';
 
 /**
- * Seq of the entry with this id among all entries that the store was given; null: none.
- * `unreadable`: the store cannot tell. For a generated id it is the seq that the id names, if the
- * id's reign wrote that entry. The entry itself may have another id.
+ * Returns the seq of the entry with this id among all entries that the store was given. Returns null if there
+ * is none, and `unreadable` if the store cannot tell.
+ *
+ * A generated id consists of a reign and a seq. That seq is returned if the reign wrote the entry, even if
+ * the entry has a different id.
  */
 export type SeqOfId = (id: string) => number | null | 'unreadable';
 
-/** Whether the entry with this id had this text; null: nothing was kept to tell by. */
+/**
+ * Returns whether the trimmed entry with this id had this content, or null if no hash was kept to compare
+ * with.
+ */
 export type HadText = (id: string, content: EntryContent) => boolean | null | 'unreadable';
 
 /** The sources in which ids are looked up, synchronously. */
 export interface KnownIds {
   readonly seqOfId: SeqOfId;
   readonly hadText: HadText;
-  /** Seq of the first entry that is kept. */
+  /** The seq of the first entry that has not been trimmed. */
   readonly firstSeq: number;
-  /** The record with this id that is in the log and not durable yet; null: none. */
+  /** Returns the record with this id if it is in the log but not durable yet, and null otherwise. */
   pendingRecord(id: string): LogRecord | null;
-  /** Index of the entry with this seq; null: the log has no such entry. */
+  /** Returns the index of the entry with this seq, or null if the log has no such entry. */
   indexOf(seq: number): number | null;
   /** The random id of the epoch in which the next ids would be generated. */
   readonly reign: string;
 }
 
-/** What the ids of an append say about it. */
+/** The result of looking up the ids of an append. */
 export type Verdict =
   | { readonly is: 'new' }
   /** More slices have to be judged. */
   | { readonly is: 'unfinished' }
-  /** All entries are in the log; `first` and `last` by seq. */
+  /** All entries are known. `first` has the lowest seq, and `last` the highest. */
   | { readonly is: 'repeat'; readonly first: KnownEntry; readonly last: KnownEntry; readonly versions?: StreamVersions }
   /**
-   * All entries were appended before and trimmed since, so they are committed. `compared` is false if nothing
-   * was kept to compare some of their texts with.
+   * All entries were appended and have since been trimmed, so they are committed. `compared` is false if some
+   * of them had no hash to compare the content with.
    */
   | {
       readonly is: 'trimmed';
@@ -81,29 +87,38 @@ export type Verdict =
       readonly last: KnownEntry;
       readonly compared: boolean;
     }
-  /** Records at these indexes are needed to tell. */
+  /** The records at these indexes must be loaded before the append can be judged. */
   | { readonly is: 'unread'; readonly indexes: readonly number[] }
   /** The store cannot tell whether an id is known. */
   | { readonly is: 'unreadable' }
   | Clash;
 
-/** The append is refused, and nothing is appended. Lines count its entries from 1. */
+/** A verdict that rejects the append. `lines` holds the numbers of the affected entries, counted from 1. */
 export type Clash =
-  /** Ids of other texts, and reserved ids; `seq` of the first entry with another text. */
+  /**
+   * Some ids belong to other content. `lines` also lists reserved ids, and `seq` is that of the first
+   * conflict.
+   */
   | ({ readonly is: 'id-conflict' } & IdConflict)
-  /** No text differs, but these ids are reserved. */
+  /** No id belongs to other content, but these ids are reserved. */
   | { readonly is: 'id-reserved'; readonly lines: readonly number[] }
-  /** These ids are known with the same texts; the other ids are new. `seq` of the newest. */
+  /**
+   * These entries are known with the same content, and the others are new. `seq` is the highest known seq.
+   */
   | { readonly is: 'ids-known'; readonly lines: readonly number[]; readonly seq: number };
 
 type KnownEntry = Pick<Entry, 'seq' | 'id'>;
 
-/** An entry that was trimmed, or cannot match. `isSame` null: nothing was kept to compare the text with. */
+/**
+ * An entry of the log that is not available as an `Entry`, because it was trimmed or does not match the
+ * request.
+ */
 interface UnparsedEntry extends KnownEntry {
+  /** Whether the entry matches the request, or null if it was trimmed and no hash was kept. */
   readonly isSame: boolean | null;
-  /** It was trimmed or erased. */
+  /** The entry was trimmed or erased. */
   readonly isRemoved: boolean;
-  /** It was erased, and has the stream and type that were asked for. */
+  /** The entry was erased, so its message cannot be compared, but its stream and type match the request. */
   readonly mayBeSame?: boolean;
 }
 
@@ -116,15 +131,17 @@ type IdLocation =
 const NEW: IdLocation = { at: 'new' };
 const decoder = new TextDecoder();
 
-/** Bytes that JSON takes for one UTF-16 unit, at most. */
+/** The maximum number of bytes that JSON needs for one UTF-16 code unit. */
 const UNIT_BYTES_MAX = 6;
-/** Bytes of a record besides its message, at most. All members but the headers take less than 4 KiB. */
+/** The maximum size of a record without its message. All fields except the headers take less than 4 KiB. */
 const OTHER_BYTES_MAX = HEADERS_BYTES_MAX + 4 * 1024;
 
 /**
- * Judges the next slice of an append, and decides the append if that was its last. Changes only
- * `findings`, and not even those when the verdict is `unread` or `unreadable`.
- * @param read records of this log that were read for this append, by index
+ * Judges the next slice of an append. After the last slice, it returns the verdict on the whole append.
+ *
+ * It changes only `findings`. They stay unchanged if the verdict is `unread` or `unreadable`, so the next
+ * call judges the same slice again.
+ * @param read The records that have been loaded for this append, by index.
  */
 export function judge(
   entries: readonly NewEntry[],
@@ -144,9 +161,10 @@ export function judge(
 }
 
 /**
- * Whether lines of a partly known append may only look new, because their ids have expired.
- * @param knownLines ascending, from 1
- * @param idsFrom seq of the first entry whose id is known
+ * Returns whether lines of a partly known append may only look new, because their ids have expired. Ids
+ * expire oldest first, so an unknown line before a known one may have been appended too.
+ * @param knownLines The numbers of the known lines, ascending and counted from 1.
+ * @param idsFrom The seq of the oldest entry whose id has not expired.
  */
 export function mayHaveExpired(entries: readonly NewEntry[], knownLines: readonly number[], idsFrom: number): boolean {
   if (idsFrom === 1) return false;
@@ -154,11 +172,12 @@ export function mayHaveExpired(entries: readonly NewEntry[], knownLines: readonl
   return entries.slice(0, knownLines.at(-1)).some(({ id }, at) => id !== null && !known.has(at + 1));
 }
 
-/** Whether the entry has no id, or one that is certainly neither in the log nor reserved. */
+/** Returns whether the entry has no id, or an id that is certainly neither in the log nor reserved. */
 export function isNew(entry: NewEntry, ids: KnownIds): boolean {
   return entry.id === null || locationOf(entry.id, entry, ids) === NEW;
 }
 
+/** Looks an id up among the entries that are not durable yet, and then in the store. */
 function locationOf(id: string, content: EntryContent, ids: KnownIds): IdLocation {
   const record = ids.pendingRecord(id);
   if (record !== null) return { at: 'pending', record };
@@ -175,7 +194,9 @@ function locationOf(id: string, content: EntryContent, ids: KnownIds): IdLocatio
   return parseGeneratedId(id)?.reign === ids.reign ? { at: 'reserved' } : NEW;
 }
 
-/** A whole `Entry` is the same as the one that was asked for. */
+/**
+ * The result for one entry of the append. A complete `Entry` means that the log's entry matches the request.
+ */
 type Known = Entry | UnparsedEntry | 'new' | 'reserved';
 
 function knownAt(location: IdLocation, asked: NewEntry, read: ReadonlyMap<number, LogRecord>): Known {
@@ -186,8 +207,12 @@ function knownAt(location: IdLocation, asked: NewEntry, read: ReadonlyMap<number
   return location.at === 'new' ? 'new' : 'reserved';
 }
 
-/** A record that is too long to match is not parsed: a short request can name gigabytes of them. */
+/**
+ * Compares a record with the requested entry, apart from the headers. Returns the parsed `Entry` only if they
+ * match.
+ */
 function comparable({ seq, id, stream, bytes }: LogRecord, asked: NewEntry): Entry | UnparsedEntry {
+  // A record that is too long to match is not parsed, because a short request can name gigabytes of records.
   const bytesMax = UNIT_BYTES_MAX * asked.message.length + OTHER_BYTES_MAX;
   const entry = bytes.length > bytesMax ? null : entryWithoutHeadersOf(bytes);
   if (entry !== null && isSameEntry(entry, asked)) return entry;
@@ -196,7 +221,10 @@ function comparable({ seq, id, stream, bytes }: LogRecord, asked: NewEntry): Ent
   return { seq, id: id ?? '', isSame: false, isRemoved, mayBeSame };
 }
 
-/** Of a record with headers. The type precedes them, so a long mask is not parsed. */
+/**
+ * Returns the type of a record that has headers. Only the bytes before the headers are parsed: they include
+ * the type, but not the possibly long text that has replaced an erased message.
+ */
 function typeOf(bytes: Uint8Array): string | undefined {
   return (JSON.parse(`${decoder.decode(bytes.subarray(0, headersSpan(bytes)?.start))}}`) as Entry).type;
 }
@@ -204,22 +232,27 @@ function typeOf(bytes: Uint8Array): string | undefined {
 /** The results of comparing the first `count` entries of an append with the log. */
 export class Findings {
   count = 0;
+  /** The lines that repeat an entry of the log. */
   private readonly sameLines: number[] = [];
+  /** The lines whose ids are reserved or belong to other content. */
   private readonly clashLines: number[] = [];
-  /** Seq of the first entry that has an id of the append and another text; null: none. */
+  /** The seq of the first entry that has an id of the append but other content, or null if there is none. */
   private conflictSeq: number | null = null;
-  /** As `IdConflict.removed`. */
+  /** One of the conflicting entries was erased or trimmed. */
   private hasRemoved = false;
-  /** Clashing lines that may repeat an erased entry. */
+  /** The number of conflicting lines that may be retries of erased entries. */
   private erasedCount = 0;
-  /** The oldest and the newest of the entries that are repeated, or may be; null: none is. */
+  /** The oldest and the newest entry that the append repeats or may repeat, or null if there is none. */
   private ends: { first: KnownEntry; last: KnownEntry } | null = null;
-  /** No trimmed entry lacked a hash of its text. */
+  /** False if a trimmed entry had no hash to compare the content with. */
   private isCompared = true;
-  /** The highest version of each stream among the repeated entries; 0: all of those were trimmed. */
+  /**
+   * The highest version of each stream among the repeated entries. It is 0 if all of those entries were
+   * trimmed.
+   */
   private versions: Map<string, number> | null = null;
 
-  /** Are all entries so far new? */
+  /** Whether all entries so far are new. */
   get areNew(): boolean {
     return this.ends === null && this.clashLines.length === 0;
   }
@@ -229,6 +262,7 @@ export class Findings {
     if (known === 'new') return;
     if (known !== 'reserved' && (!('isSame' in known) || known.isSame !== false)) return this.addRepeat(known, asked);
     this.clashLines.push(this.count);
+    // A generated id can name the seq of an entry that has a different id. Such an id counts as reserved.
     if (known === 'reserved' || known.id !== asked.id) return;
     this.conflictSeq ??= known.seq;
     this.hasRemoved ||= known.isRemoved;
@@ -237,7 +271,10 @@ export class Findings {
     this.extendEnds(known);
   }
 
-  /** @param firstSeq of the first entry that is kept */
+  /**
+   * Returns the verdict on the whole append. `firstSeq` is the seq of the first entry that has not been
+   * trimmed.
+   */
   verdict(firstSeq: number): Verdict {
     const { ends, clashLines, sameLines, conflictSeq } = this;
     if (conflictSeq !== null) {
@@ -249,12 +286,15 @@ export class Findings {
     if (clashLines.length > 0) return { is: 'id-reserved', lines: clashLines };
     if (ends === null) return { is: 'new' };
     if (sameLines.length < this.count) return { is: 'ids-known', lines: sameLines, seq: ends.last.seq };
-    // Those that are kept may not be committed yet.
+    // Entries that have not been trimmed may not be committed yet, so the client has to wait for them.
     if (ends.last.seq >= firstSeq) return { is: 'repeat', ...ends, ...this.knownVersions };
     return { is: 'trimmed', ...ends, compared: this.isCompared };
   }
 
-  /** All of them or none: a stream that is missing would look unwritten. */
+  /**
+   * The versions of all streams, or no versions if one is unknown. An omitted stream would look as if it was
+   * not written.
+   */
   private get knownVersions(): { readonly versions?: StreamVersions } {
     const { versions } = this;
     return versions === null || [...versions.values()].includes(0) ? {} : { versions };

@@ -1,44 +1,56 @@
 /**
- * Keeps the overlapping requests of a producer in order (Kafka: the idempotent producer). A producer
- * numbers its requests, and each names the last one that has no answer yet. New entries are appended
- * only if that one was accepted whole, and no later one has arrived first. If either
- * request is fail-stop, that one must not have had an invalid line.
+ * Keeps the pipelined requests of a producer in order, like Kafka's idempotent producer.
  *
- * The predecessor is a request, not an entry id: an id may be in the log from long before, and an invalid
- * line never gets there. The table is valid for one leadership and until a truncation. Forgetting a producer
- * is safe: its next overlapping request is refused, and it resends from its first open call.
+ * A producer numbers its requests, and each request names its predecessor (`after`): the latest request that
+ * has no answer yet. The new entries of a request are appended only if all of these hold:
+ *
+ * - The predecessor was accepted as a whole.
+ * - No later request of the producer has been accepted first.
+ * - The predecessor had no invalid line, if either of the two requests is *fail-stop*. Such a request allows
+ *   no line to be appended after a line that failed.
+ *
+ * The predecessor is a request and not an entry's id, because an id may have been in the log for a long time,
+ * and an invalid line never gets there.
+ *
+ * The table is cleared with each new epoch and each truncation. Forgetting a producer is safe: its next
+ * pipelined request is refused, and it resends from its oldest unanswered call.
  */
 import type { RequestOrder } from '../append';
 
-/** Some 200 bytes each. Only producers with a request in flight are needed. */
+/**
+ * The number of producers that are remembered, at about 200 bytes each. Only those with a request in flight
+ * matter.
+ */
 const PRODUCERS_MAX = 10_000;
 
 interface Progress {
-  /** Highest request that arrived in order. */
+  /** The number of the latest request that arrived in order. */
   readonly latest: number;
-  /** Highest request that others may follow; 0: none. */
+  /** The highest request number that other requests may follow, or 0 if there is none. */
   accepted: number;
-  /** Highest request with an invalid line, and whether that one was fail-stop. Left out: none. */
+  /** The latest request that had an invalid line, if any. */
   readonly invalid?: Pick<RequestOrder, 'request' | 'isFailStop'> | undefined;
 }
 
 export class Producers {
-  /** Least recently used first. */
+  /** The producers, with the least recently used first. */
   private readonly byName = new Map<string, Progress>();
   private history = '';
 
   /**
-   * Records the arrival of a request, or of a further run of it.
-   * @param history differs whenever accepted entries may have left the log
-   * @returns whether its new entries may be appended now
+   * Records the arrival of a request, and returns whether its new entries may be appended now. A request with
+   * many lines may arrive in several parts, with one call for each.
+   * @param history A key that changes whenever accepted entries may have left the log.
    */
   admit(order: RequestOrder, history: string): boolean {
     const { producer, request, after, isContinued, isFailStop } = order;
     if (history !== this.history) this.byName.clear();
     this.history = history;
     const { latest, accepted, invalid } = this.byName.get(producer) ?? { latest: 0, accepted: 0 };
+    // A further part of the latest request is admitted unless that request was interrupted. Older requests
+    // are too late.
     if (request <= latest) return request === latest && request === accepted;
-    // The earlier lines of a continued request were refused, or may have left the log.
+    // If a continued request is not in the table, its earlier lines were refused or may have left the log.
     if (after > accepted || isContinued === true) return false;
     if (invalid?.request === after && (invalid.isFailStop || isFailStop)) return false;
     this.byName.delete(producer);
@@ -51,7 +63,10 @@ export class Producers {
     return true;
   }
 
-  /** A part of this request was not appended, so neither its rest nor its successors may be. */
+  /**
+   * Records that a part of the request was not appended, so that its remaining parts and its successors are
+   * refused.
+   */
   interrupt({ producer, request, after }: RequestOrder): void {
     const progress = this.byName.get(producer);
     if (progress?.latest === request) progress.accepted = after;

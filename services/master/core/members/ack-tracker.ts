@@ -1,27 +1,33 @@
 /**
- * Tracks for each member the index up to which it holds this epoch's log (Raft: matchIndex). Acks
- * are cumulative, so a lost or repeated ack costs nothing.
+ * Tracks for each member the index up to which it holds the current leader's log (Raft's matchIndex). Commits
+ * and write concerns are decided from these positions. Acks are cumulative, so a lost or repeated ack does no
+ * harm.
  *
- * A position belongs to a store, not to a name. A member that joins with another store starts at 0,
- * and the acks of its former store never count again. So one member never counts twice for w. After
- * etcd-io/raft's tracker and hashicorp/raft's commitment.
+ * A position belongs to a store, not to a node name, because a node with a wiped disk no longer holds what it
+ * acknowledged. A member that joins with a different store starts at 0, and acks from its former store are
+ * ignored. So one member never counts twice for a write concern.
+ *
+ * The design follows the tracker of etcd-io/raft and the commitment of hashicorp/raft.
  */
 import type { Voter } from '#protocol/record';
 
 interface Position {
-  /** '' until the member was heard. */
+  /** The id of the member's store, or '' until the member has been heard. */
   readonly store: string;
-  /** End of the whole units that it holds. Only these count for commits and write concerns. */
+  /**
+   * The end of the last complete unit (atomic append) that the member holds. Commits and write concerns use
+   * this index.
+   */
   readonly index: number;
-  /** Last durable record, which may lie inside a unit. */
+  /** The index of the member's last durable record, which may lie inside a unit. */
   readonly received: number;
-  /** Seq of the last entry at or before `index`, as the member reports. */
+  /** The seq of the last entry at or before `index`, as the member reported it. */
   readonly applied: number;
 }
 
 const NOTHING: Position = { store: '', index: 0, received: 0, applied: 0 };
 
-/** The positions of the members; 0 is "nothing yet". */
+/** The positions of the members. An index or seq of 0 means that nothing has been acknowledged yet. */
 export class AckTracker {
   private readonly positions = new Map<string, Position>();
 
@@ -35,14 +41,14 @@ export class AckTracker {
     }
   }
 
-  /** A new leadership: every position starts at 0. The stores are kept. */
+  /** Resets every position to 0 for a new leadership. The store ids are kept. */
   reset(): void {
     for (const [node, { store }] of this.positions) this.positions.set(node, { ...NOTHING, store });
   }
 
   /**
-   * The member has started or reconnected.
-   * @returns true when it has another store than before
+   * Records the member's current store, and resets its position if the store has changed.
+   * @returns true if the store replaces a different one that was known before
    */
   recordJoin({ node, store }: Voter): boolean {
     const known = this.positions.get(node);
@@ -51,17 +57,17 @@ export class AckTracker {
     return known.store !== '';
   }
 
-  /** The member's log is not this one: its position is 0 from now on. */
+  /** Resets the member's position to 0, because its earlier acks no longer describe a copy of this log. */
   forget(node: string): void {
     const known = this.positions.get(node);
     if (known !== undefined) this.positions.set(node, { ...NOTHING, store: known.store });
   }
 
   /**
-   * Takes an ack.
-   * @param wholeIndex its index without an incomplete unit
-   * @returns false when it changes nothing: its node is no member, it is not of the member's newest
-   *   store, or its index is not above the known one
+   * Records an ack.
+   * @param wholeIndex The acknowledged index, without an incomplete unit at the end.
+   * @returns false if the position has not moved: the node is not a member, the ack is not from the member's
+   * newest store, or its index is not above the known one
    */
   recordAck(
     { node, store, index, applied }: Voter & { index: number; applied: number },
@@ -81,29 +87,34 @@ export class AckTracker {
     return [...this.positions.keys()];
   }
 
-  /** The member's newest store; '' for one that was never heard. */
+  /** Returns the id of the member's newest store, or '' if the member has never been heard. */
   storeOf(node: string): string {
     return this.positions.get(node)?.store ?? '';
   }
 
-  /** Index that this node with this store holds; 0 for another store of the node. */
+  /**
+   * Returns the end of the complete units that this store holds, or 0 if it is not the node's newest store.
+   */
   indexOf({ node, store }: Voter): number {
     const known = this.positions.get(node);
     return known !== undefined && known.store === store ? known.index : 0;
   }
 
-  /** Like `indexOf`, including an incomplete unit. */
+  /**
+   * Returns the last durable index of this store, even inside a unit, or 0 if it is not the node's newest
+   * store.
+   */
   receivedBy({ node, store }: Voter): number {
     const known = this.positions.get(node);
     return known !== undefined && known.store === store ? known.received : 0;
   }
 
-  /** Seq up to which the member is known to hold the log. */
+  /** Returns the seq up to which the member is known to hold the log. */
   appliedOf(node: string): number {
     return this.positions.get(node)?.applied ?? 0;
   }
 
-  /** Members that hold the record at `index`, in the order in which they became members. */
+  /** Returns the members that hold the record at `index`, in the order in which they became members. */
   holdersOf(index: number): string[] {
     const holders: string[] = [];
     for (const [node, position] of this.positions) {
@@ -112,7 +123,7 @@ export class AckTracker {
     return holders;
   }
 
-  /** Indexes held by the members, highest first: the k-th is held by k members. */
+  /** Returns the members' indexes, highest first. At least k members hold the record at the k-th index. */
   descendingIndexes(): number[] {
     return [...this.positions.values()].map(({ index }) => index).sort((a, b) => b - a);
   }

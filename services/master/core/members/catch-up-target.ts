@@ -1,7 +1,9 @@
 /**
- * Keeps the index that a member must hold to count as caught up: the commit index of one to two
- * intervals ago (Raft thesis §4.2.1). The present commit index would not do. Under steady load a
- * member without a vote always trails it, and would never be promoted.
+ * Tracks the index that a member must hold to count as caught up, so that it can become a voter (Raft thesis
+ * §4.2.1).
+ *
+ * The target is the commit index of one to two intervals ago. The current commit index would not work: under
+ * steady load, a member without a vote always trails it, and would never be promoted.
  */
 
 /** The target of one leadership. Times are milliseconds. */
@@ -12,11 +14,12 @@ export class CatchUpTarget {
 
   constructor(private readonly intervalMs: number) {}
 
-  /** Infinite during the first interval. */
+  /** The target index. It is infinite until the second sample has been taken. */
   get index(): number {
     return this.older;
   }
 
+  /** Samples the commit index, at most once per interval. */
   sample(now: number, commitIndex: number): void {
     if (now < this.dueAt) return;
     this.dueAt = now + this.intervalMs;

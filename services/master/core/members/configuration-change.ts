@@ -1,17 +1,19 @@
 /**
- * Computes the next configuration on the way to the wanted one, in which every member is a voter
- * with its present store.
+ * Computes the next membership change on the way to the wanted configuration, in which every member is a
+ * voter with its current store. The leader appends the result as a record (phases/conf-changes.ts).
  *
- * These are Raft's single-server changes (thesis §4.1). If two configurations differ by one voter,
- * any two of their majorities share a voter, so a step is safe once the one before is committed.
- * The first step away from a single voter may be larger (`isOnlyVoter`). Further rules:
+ * These are Raft's single-server changes (thesis §4.1). If two configurations differ by one voter, any two of
+ * their majorities overlap, so a change is safe once the previous one is committed. A sole voter may add
+ * several voters at once (`isOnlyVoter`). There are four further rules:
  *
- * - Replace a lost store in two steps, remove and add, once the new store has caught up.
- * - Remove lost stores before a master that only stands by.
- * - Never remove a voter unless the live voters that remain can commit the change. Otherwise the
- *   removed node may be the only one that holds the former configuration.
- * - Do not stop at an even number of voters while more members are to come. Two of two is no safer
- *   than one, and stops when either stops.
+ * - A lost store, such as a wiped disk, is replaced once the node's new store has caught up. That takes two
+ *   changes: one removes the old store, and the next adds the new one.
+ * - Lost stores are removed before a former master that is now a standby. Otherwise the remaining voters
+ *   might have no live majority.
+ * - A voter is removed only if the remaining live voters can commit the change. Otherwise the removed node
+ *   might be the only one that holds the former configuration.
+ * - The voters do not stay at an even number while more members are to come. Two voters tolerate no more
+ *   failures than one, and the log stops if either of them fails.
  */
 import { type MembersControl, REMOVED_MAX, type Voter } from '#protocol/record';
 import { includesVoter, isMajority, sameVoter } from '#protocol/voters';
@@ -19,19 +21,20 @@ import { nodeCount } from '#protocol/write-concern';
 
 /** The configuration that the steps lead to. */
 export interface WantedConfiguration {
-  /** This master, always a voter in the end. */
+  /** This master, which is always a voter of the wanted configuration. */
   readonly self: Voter;
-  /** The wanted members. */
   readonly members: readonly string[];
-  /** Promoted before other members, because they already report ready (learners.ts). */
+  /**
+   * The learners. They are promoted before other members, because they already report ready (learners.ts).
+   */
   readonly learners?: readonly Voter[];
-  /** The present store of a member that is up and caught up; null for any other. */
+  /** Returns the member's current store if the member is up and has caught up, and null otherwise. */
   caughtUp(node: string): string | null;
 }
 
 /**
- * Computes the next step. The step drops the mark of a forced configuration.
- * @returns null when no step is possible or needed now
+ * Returns the next configuration, or null if no change is needed or possible now. The result does not inherit
+ * the `forced` mark.
  */
 export function nextConfiguration(
   { forced: _, ...configuration }: MembersControl,
@@ -47,7 +50,8 @@ export function nextConfiguration(
   }
   const added = wish.members.filter((node) => !configuration.members.includes(node));
   if (added.length > 0) return withMembers(configuration, added);
-  // Two stores of one node would raise the majority, but only one of them can be up.
+  // A node gets a vote only after its former store has lost its own. Two stores of one node would raise the
+  // majority, although only one of them can be up.
   const missing = candidates.filter((each) => !configuration.voters.some(({ node }) => node === each.node));
   const replaced = configuration.voters.filter((voter) => isReplaced(voter, candidates));
   for (const obsolete of [...replaced, ...configuration.voters.filter((voter) => isOutside(voter, wish))]) {
@@ -61,19 +65,24 @@ export function nextConfiguration(
 }
 
 /**
- * Is this node the only voter? Then it may add several voters at once. The only majority of the
- * former configuration is this node itself, which has the new one, so no two majorities can decide
- * independently. One voter at a time would pass through two of two, which stops for good if the
- * second one loses its store at that moment.
+ * Returns whether this node is the only voter, in which case it may add several voters at once.
+ *
+ * That is safe because this node is the only majority of the former configuration, and it already has the new
+ * one. Adding one voter at a time would pass through two voters, and the log would stop for good if the
+ * second one lost its store at that moment.
  */
 function isOnlyVoter({ voters }: MembersControl, self: Voter): boolean {
   return voters.length === 1 && voters.some((voter) => sameVoter(voter, self));
 }
 
+/**
+ * Returns the voters that a sole voter adds: all of `missing`, or all but the last to avoid an even number.
+ */
 function withoutEvenRest(configuration: MembersControl, missing: readonly Voter[]): readonly Voter[] {
   return restsAtEven(configuration, missing.length) ? missing.slice(0, -1) : missing;
 }
 
+/** Returns the voter to add next, as a list of at most one. This master and the learners come first. */
 function nextVoter(
   configuration: MembersControl,
   missing: readonly Voter[],
@@ -85,8 +94,8 @@ function nextVoter(
 }
 
 /**
- * Removes a member together with its vote: still a difference of one voter. If it is the last
- * voter, the step first adds this node, because no voters have no majority.
+ * Removes a member together with its vote, which changes at most one voter. If the member is the last voter,
+ * this step adds this node as a voter instead, because a configuration without voters has no majority.
  */
 function withoutMember(configuration: MembersControl, node: string, self: Voter): MembersControl {
   const voters = configuration.voters.filter((voter) => voter.node !== node);
@@ -95,23 +104,30 @@ function withoutMember(configuration: MembersControl, node: string, self: Voter)
   return { ...configuration, members: configuration.members.filter((each) => each !== node), voters, removed };
 }
 
-/** Adds members; they are no longer among the removed nodes. */
+/** Adds members without votes, and takes them off the list of removed nodes. */
 function withMembers({ removed = [], ...configuration }: MembersControl, added: readonly string[]): MembersControl {
   const left = removed.filter((node) => !added.includes(node));
   const members = [...configuration.members, ...added];
   return left.length > 0 ? { ...configuration, members, removed: left } : { ...configuration, members };
 }
 
-/** Is the voter's store lost? It is if its node has caught up with another store. */
+/**
+ * Returns whether the voter's store is lost, which is certain once its node has caught up with a different
+ * store.
+ */
 function isReplaced(voter: Voter, candidates: readonly Voter[]): boolean {
   return candidates.some((each) => each.node === voter.node && !sameVoter(each, voter));
 }
 
-/** Is the voter neither this node nor a wanted member, such as a former master? */
+/** Returns whether the voter is neither this node nor a wanted member. A former master is such a voter. */
 function isOutside({ node }: Voter, { self, members }: WantedConfiguration): boolean {
   return node !== self.node && !members.includes(node);
 }
 
+/**
+ * Returns the stores that are fit to vote: this master's, and those of the members that are up and have
+ * caught up.
+ */
 function candidatesOf({ self, members, caughtUp }: WantedConfiguration): Voter[] {
   const candidates = [self];
   for (const node of members) {
@@ -121,7 +137,7 @@ function candidatesOf({ self, members, caughtUp }: WantedConfiguration): Voter[]
   return candidates;
 }
 
-/** Would so many more voters make an even number, with members still to come? */
+/** Returns whether adding `more` voters gives an even number of voters while some node still has no vote. */
 function restsAtEven({ voters, members }: MembersControl, more: number): boolean {
   const size = voters.length + more;
   return size % 2 === 0 && size < nodeCount(members.length);

@@ -1,26 +1,29 @@
-/** Computes which entries of the master's log a loss of disks could take now. */
+/**
+ * Counts the entries of the master's log that are not safely replicated yet, for the status report and the
+ * metrics.
+ */
 
-/** Numbers of entries, and the age of the oldest one. */
+/** The entries that could be lost if disks failed now. */
 export interface Exposure {
-  /** Entries that no other node is known to hold. */
+  /** The number of entries that no other node is known to hold. */
   readonly masterOnly: number;
-  /** Entries that are not committed: no majority of the voters is known to hold them. */
+  /** The number of uncommitted entries, which no majority of the voters is known to hold. */
   readonly belowMajority: number;
-  /** Milliseconds since the oldest entry that is not committed was appended; 0 when all are. */
+  /** The age of the oldest uncommitted entry in milliseconds, or 0 if all entries are committed. */
   readonly oldestMs: number;
 }
 
 interface Positions {
   readonly head: number;
   readonly commit: number;
-  /** Seqs up to which the members are known to hold the log. A new leadership begins with zeros. */
+  /** The seq up to which each member is known to hold the log. All are 0 at the start of a leadership. */
   readonly acked: readonly number[];
-  /** Number of voters; the commit of a sole voter says nothing of other nodes. */
+  /** The number of voters. With more than one voter, a committed entry is also on another node. */
   readonly voters: number;
   readonly oldestMs: number;
 }
 
-/** The exposure at these positions, all of them seqs. */
+/** Returns the exposure for these positions, which are seqs and not indexes. */
 export function exposure({ head, commit, acked, voters, oldestMs }: Positions): Exposure {
   const held = Math.max(0, ...acked, voters > 1 ? commit : 0);
   return { masterOnly: Math.max(0, head - held), belowMajority: head - commit, oldestMs };

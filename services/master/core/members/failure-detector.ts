@@ -1,18 +1,18 @@
 /**
- * Decides which members are believed to be up, by the time of their last message. Any message
- * counts, so a member that is slow to append but sends heartbeats is Healthy.
+ * Decides which members are believed to be up, from the time since their last message. Not only acks count,
+ * so a member that is slow to append stays Healthy as long as it sends heartbeats.
  *
- *     (start) Unknown ──this node has listened for unhealthyAfterMs──▶ Unhealthy
- *     any ──heard──▶ Healthy
+ *     Unknown (at the start) ──not heard while this node listened for unhealthyAfterMs──▶ Unhealthy
+ *     any status ──a message arrives──▶ Healthy
  *     Healthy ──silent for suspectAfterMs──▶ Suspected ──silent for unhealthyAfterMs──▶ Unhealthy
- *     any ──left, gone or outdated──▶ Unhealthy (at once)
+ *     any status ──it leaves, holds a foreign log, or is too old for the log's format──▶ Unhealthy
  *
- * Time is the caller's monotonic clock in milliseconds.
+ * Times are milliseconds of the caller's monotonic clock.
  */
 
 /**
- * State of a member. Unknown: not heard yet, and not overdue. Only Healthy and Suspected members
- * count as alive, so an unheard member is never Suspected.
+ * The status of a member. Unknown means that the member has not been heard yet, and is not overdue. Suspected
+ * members still count as alive, so a member that was never heard does not pass through Suspected.
  */
 export type MemberStatus = 'Unknown' | 'Healthy' | 'Suspected' | 'Unhealthy';
 
@@ -21,21 +21,27 @@ export interface Transition {
   readonly node: string;
   readonly from: MemberStatus;
   readonly to: Exclude<MemberStatus, 'Unknown'>;
-  /** Milliseconds since its last message before the change; null: it was never heard. */
+  /** The time for which the member had been silent before the change, or null if it had never been heard. */
   readonly silentMs: number | null;
 }
 
 interface Watched {
   status: MemberStatus;
-  /** null: never heard. */
+  /** The time of the member's last message, or null if it has never been heard. */
   lastSeenAt: number | null;
-  /** Since when this node has listened for it without a break; null: it does not listen. */
+  /**
+   * The time since which this node has listened for the member without a break, or null while it is not
+   * listening.
+   */
   awaitedSince: number | null;
-  /** Its last message said that it stops. */
+  /** The member's last message announced its shutdown. */
   hasLeft: boolean;
 }
 
-/** The statuses of the members. `record…` returns the transition, null when there is none. */
+/**
+ * The statuses of the members. Each `record…` method returns the transition, or null if the status is
+ * unchanged.
+ */
 export class FailureDetector {
   private readonly watched = new Map<string, Watched>();
 
@@ -52,7 +58,10 @@ export class FailureDetector {
     }
   }
 
-  /** A message of the member has come: it is Healthy, unless it is unable to replicate the log. */
+  /**
+   * Records a message from the member. The member becomes Healthy, or Unhealthy if it cannot replicate this
+   * log.
+   */
   recordHeard(now: number, node: string, canReplicate = true): Transition | null {
     const member = this.watched.get(node);
     if (member === undefined) return null;
@@ -62,7 +71,7 @@ export class FailureDetector {
     return become(node, member, canReplicate ? 'Healthy' : 'Unhealthy', silentMs);
   }
 
-  /** The member said that it stops. */
+  /** Marks a member that has announced its shutdown as Unhealthy. */
   recordLeft(now: number, node: string): Transition | null {
     const transition = this.recordGone(now, node);
     const member = this.watched.get(node);
@@ -70,7 +79,7 @@ export class FailureDetector {
     return transition;
   }
 
-  /** The member is known to be gone, although it did not announce a stop. */
+  /** Marks a member that is known to be gone as Unhealthy, without waiting for a timeout. */
   recordGone(now: number, node: string): Transition | null {
     const member = this.watched.get(node);
     if (member === undefined) return null;
@@ -78,8 +87,9 @@ export class FailureDetector {
   }
 
   /**
-   * The transitions of members that have been silent for too long.
-   * @param isListening the members' messages can reach this node; a standby gets none
+   * Updates the members that have been silent for too long, and returns their transitions.
+   * @param isListening Whether the members' messages can reach this node. A standby gets none, so its Unknown
+   * members must not become overdue.
    */
   tick(now: number, isListening = true): Transition[] {
     const transitions: Transition[] = [];
@@ -101,23 +111,23 @@ export class FailureDetector {
     return this.watched.get(node)?.status ?? 'Unknown';
   }
 
-  /** Healthy or Suspected. */
+  /** Returns whether the member is Healthy or Suspected. */
   isAlive(node: string): boolean {
     return isUp(this.statusOf(node));
   }
 
-  /** Did its last message say that it stops? */
+  /** Returns whether the member's last message announced its shutdown. */
   hasLeft(node: string): boolean {
     return this.watched.get(node)?.hasLeft ?? false;
   }
 
-  /** Milliseconds since the member's last message; null: never heard. */
+  /** Returns the time since the member's last message, or null if the member has never been heard. */
   silentMs(now: number, node: string): number | null {
     const lastSeenAt = this.watched.get(node)?.lastSeenAt ?? null;
     return lastSeenAt === null ? null : now - lastSeenAt;
   }
 
-  /** Members that are Healthy or Suspected. */
+  /** Returns the number of members that are Healthy or Suspected. */
   aliveCount(): number {
     let alive = 0;
     for (const { status } of this.watched.values()) if (isUp(status)) alive += 1;

@@ -1,6 +1,7 @@
 /**
- * Keeps the state of each member: its position, its status, its URL, and whether its log agrees
- * with this one.
+ * Keeps what the master has learned about each member from its messages: its position (ack-tracker.ts), its
+ * status (failure-detector.ts), its capabilities, its disk, and whether its log agrees with the master's.
+ * membership.ts decides who the members are.
  */
 import type { OutlineView } from '#protocol/log/outline';
 import type { Voter } from '#protocol/record';
@@ -13,16 +14,16 @@ import { FailureDetector, type Transition } from './failure-detector';
 
 /** The state of a member, as `/health` shows it. */
 export interface MemberState extends MissingNode {
-  /** Seq up to which it is known to hold the log; 0: nothing yet. */
+  /** The seq up to which the member is known to hold the log, or 0 if it has acknowledged nothing yet. */
   readonly acked: number;
-  /** URL of its HTTP adapter; null: not reported yet. */
+  /** The URL of the member's HTTP API, or null if it has not been reported yet. */
   readonly httpUrl: string | null;
   /**
-   * Seq of the first entry that differs from this log; 0: it differs, but the entry is not found
-   * yet. Null: the logs agree, as far as is known.
+   * The seq of the member's first entry that differs from this log. It is 0 if the logs differ but the entry
+   * has not been found yet, and null if no difference is known.
    */
   readonly differsAt: number | null;
-  /** It is up, and its disk takes no further entries. */
+  /** Present if the member is up and its disk is too full for further entries. */
   readonly full?: true;
 }
 
@@ -31,22 +32,29 @@ export class MemberTable {
   readonly tracker = new AckTracker();
   private readonly detector: FailureDetector;
   private readonly httpUrls = new Map<string, string>();
+  /** The members whose logs differ from this one, each with its `MemberState.differsAt`. */
   private readonly differing = new Map<string, number>();
-  /** Whether a member could become the master: promotable, with space for entries. */
+  /** Whether a member could become the master, which needs PROMOTABLE and free space. */
   private readonly promotable = new Map<string, boolean>();
-  /** Whether a member can follow a log that was trimmed. */
+  /** Whether a member can follow a trimmed log. */
   private readonly trimmable = new Map<string, boolean>();
   /** Whether a member can follow a log of format 3. */
   private readonly upgradable = new Map<string, boolean>();
-  /** What the last heartbeat of a member said of its disk. */
+  /** The state of each member's disk, from its last heartbeat. */
   private readonly disks = new Map<string, { readonly isFull: boolean; readonly purgedSeq: number }>();
-  /** Members whose last message found them unable to follow the format of this log. */
+  /** The members whose release is too old for the format of this log. */
   private readonly outdated = new Set<string>();
-  /** Members whose last message named this log; the others are blank. */
+  /** The members whose last message named this log. The others are blank, foreign or not heard yet. */
   private readonly following = new Set<string>();
-  /** Stores that came back with less than they had acknowledged, by member. They do not count. */
+  /**
+   * The store of each member that came back with fewer records than it had acknowledged. Its acks do not
+   * count.
+   */
   private readonly rolledBack = new Map<string, string>();
-  /** The store of each member's last traced join. A member repeats its join until it knows a master. */
+  /**
+   * The store of each member's last logged join. A member repeats its join until it knows a master, and this
+   * map keeps the repeats out of the log output.
+   */
   private readonly joined = new Map<string, string>();
 
   constructor(
@@ -72,7 +80,9 @@ export class MemberTable {
     for (const node of [...this.joined.keys()]) if (!members.includes(node)) this.joined.delete(node);
   }
 
-  /** A message of a member is a sign of life, except `leave`. */
+  /**
+   * Records what a member's message says about its sender. Every message except `leave` is a sign of life.
+   */
   recordHeard(now: number, message: WireMessage & { readonly node: string }, out: MasterEffect[]): void {
     const { node, type } = message;
     if (!this.isAlive(node)) this.joined.delete(node);
@@ -87,9 +97,9 @@ export class MemberTable {
     else this.following.add(node);
   }
 
-  /** A vote of an earlier build does not say whether its sender could lead. */
   private recordAbility(message: WireMessage & { readonly node: string }): void {
     const { type, node } = message;
+    // A vote from an earlier build never has `canLead`, so the absence of that field in a vote means nothing.
     const isSaid = type === 'heartbeat' || type === 'join' || (type === 'vote' && message.canLead === true);
     if (isSaid) this.promotable.set(node, message.canLead === true);
     if (type === 'heartbeat' || type === 'join') this.trimmable.set(node, message.knowsTrims === true);
@@ -100,7 +110,8 @@ export class MemberTable {
   private recordDisk(message: WireMessage & { readonly node: string }, out: MasterEffect[]): void {
     const { type, node } = message;
     const wasFull = this.disks.get(node)?.isFull === true;
-    // The node may have come back with another folder.
+    // The node may have come back with a different data folder, so its earlier report of a purge no longer
+    // holds.
     if (type === 'join') this.disks.set(node, { isFull: wasFull, purgedSeq: 1 });
     if (type !== 'heartbeat') return;
     const isFull = message.full === true;
@@ -109,17 +120,23 @@ export class MemberTable {
       out.push(trace(isFull ? 'warn' : 'info', isFull ? 'member.full' : 'member.has-room', { peer: node }));
   }
 
-  /** Is the member up, with a disk that takes no further entries? */
+  /** Returns whether the member is up and its disk is too full for further entries. */
   isFull(node: string): boolean {
     return this.disks.get(node)?.isFull === true && this.isAlive(node);
   }
 
-  /** No entry below this seq is in the member's folder, as far as it has said. */
+  /**
+   * Returns the seq below which the member has reported all entries as purged from its disk, or 1 without a
+   * report.
+   */
   purgedSeqOf(node: string): number {
     return this.disks.get(node)?.purgedSeq ?? 1;
   }
 
-  /** Can the member follow this log? An older node stops at the format record, but keeps sending heartbeats. */
+  /**
+   * Returns whether the member's release can follow the format of this log. An older node stops replicating
+   * at the format record but keeps sending heartbeats, so it would otherwise look Healthy.
+   */
   private checkFormat(node: string, out: MasterEffect[]): boolean {
     if (this.outline.formatIndex === null || this.upgradable.get(node) !== false) {
       this.outdated.delete(node);
@@ -131,8 +148,8 @@ export class MemberTable {
   }
 
   /**
-   * A node of this name holds another log, so the member is gone. The records that it acknowledged
-   * were on a former disk, or were truncated.
+   * Marks a member as gone, because the node with its name holds a foreign log. Its earlier acks stop
+   * counting: those records were on a former disk, or have been truncated.
    */
   recordForeign(now: number, message: WireMessage & { readonly node: string }, out: MasterEffect[]): void {
     const { node } = message;
@@ -144,23 +161,26 @@ export class MemberTable {
     if (transition !== null) out.push(traceOf(transition));
   }
 
-  /** Did this store acknowledge more than it comes back with? Then an older copy was restored. */
+  /**
+   * Returns whether the store has fewer records than it acknowledged, which means that an older copy was
+   * restored.
+   */
   isRolledBack({ node, store, lastIndex }: Voter & { readonly lastIndex: number }): boolean {
     return this.mustRenew({ node, store }) || this.tracker.indexOf({ node, store }) > lastIndex;
   }
 
-  /** Is this a store that came back with less than it had acknowledged? */
+  /** Returns whether the store is known to be rolled back, and must therefore take a new id. */
   mustRenew({ node, store }: Voter): boolean {
     return this.rolledBack.get(node) === store;
   }
 
-  /** The store came back with less: the member counts again once it has another store. */
+  /** Records that the store was rolled back. The member's acks count again once it has a new store id. */
   recordRolledBack({ node, store }: Voter): void {
     this.rolledBack.set(node, store);
     this.tracker.forget(node);
   }
 
-  /** The member has started or reconnected: its position is that of its present store. */
+  /** Records the join of a member that has started or reconnected, and logs it unless it is a repeat. */
   recordJoin(voter: Voter & { readonly lastIndex: number; readonly lastEpoch: number }, out: MasterEffect[]): void {
     const { node, store, lastIndex, lastEpoch } = voter;
     const isNew = this.recordStore(voter);
@@ -171,9 +191,9 @@ export class MemberTable {
   }
 
   /**
-   * Takes the store that a message names as the member's newest one: the member's join may have
-   * been lost. Its control queue is exclusive, so no message of its former process comes later.
-   * @returns true when it is another store than before
+   * Records the store that a message names as the member's newest, because the member's join may have been
+   * lost. The member's control queue is exclusive, so no message from its former process arrives later.
+   * @returns true if the store replaces a different one that was known before
    */
   recordStore(voter: Voter): boolean {
     const isNew = this.tracker.recordJoin(voter);
@@ -184,10 +204,10 @@ export class MemberTable {
   }
 
   /**
-   * Takes the position that a member reports.
-   * @param expected this log's checksum at the index of a heartbeat; null: not known
-   * @param wholeIndex the reported index without an incomplete unit
-   * @returns true when the position counts and is above the known one
+   * Records the position that a member reports in an ack or a heartbeat.
+   * @param expected This log's checksum at the index of a heartbeat, or null if it is not known.
+   * @param wholeIndex The reported index, without an incomplete unit at the end.
+   * @returns true if the position counts and is above the known one
    */
   recordPosition(
     report: MessageOf<'ack' | 'heartbeat'>,
@@ -201,8 +221,8 @@ export class MemberTable {
   }
 
   /**
-   * Compares a member's log with this one.
-   * @param expected this log's checksum at the heartbeat's index; null: not known
+   * Marks the member's log as differing if its heartbeat says so, or has a different checksum than this log.
+   * @param expected This log's checksum at the heartbeat's index, or null if it is not known.
    */
   compare(beat: MessageOf<'heartbeat'>, expected: number | null, out: MasterEffect[]): void {
     const { node, index, checksum, differsAt } = beat;
@@ -215,12 +235,15 @@ export class MemberTable {
     out.push(trace('error', 'member.differs', { peer: node, index, seq: differsAt ?? null }));
   }
 
-  /** Do the member's acks count? */
+  /** Returns whether the member's acks count, which they do unless its log differs or was rolled back. */
   agrees(node: string): boolean {
     return !this.differing.has(node) && !this.rolledBack.has(node);
   }
 
-  /** @param isListening as in `FailureDetector.tick` */
+  /**
+   * Updates and logs the statuses of silent members. `isListening` says whether their messages can reach this
+   * node.
+   */
   tick(now: number, out: MasterEffect[], isListening = true): void {
     for (const transition of this.detector.tick(now, isListening)) out.push(traceOf(transition));
   }
@@ -229,29 +252,29 @@ export class MemberTable {
     return this.detector.aliveCount();
   }
 
-  /** Members that are up and belong to this log. */
+  /** The members that are up and belong to this log. */
   get followers(): readonly string[] {
     return this.tracker.members.filter((node) => this.isAlive(node) && this.following.has(node));
   }
 
-  /** Members that cannot follow a log that was trimmed, or have not said that they can. */
+  /** The members that cannot follow a trimmed log, and those that have not said yet whether they can. */
   get withoutTrims(): readonly string[] {
     return this.tracker.members.filter((node) => this.trimmable.get(node) !== true);
   }
 
-  /** Those that were heard, and cannot. */
+  /** The members that are known to be unable to follow a trimmed log. */
   get unableToTrim(): readonly string[] {
     return this.tracker.members.filter((node) => this.trimmable.get(node) === false);
   }
 
-  /** Can the member follow a log of format 3? Null: it has not said yet. */
+  /** Returns whether the member can follow a log of format 3, or null if it has not said so yet. */
   knowsStreams(node: string): boolean | null {
     return this.upgradable.get(node) ?? null;
   }
 
   /**
-   * Could the member become the master, as its last heartbeat said? Null means that none has arrived during
-   * this leadership.
+   * Returns whether the member could become the master, or null if it has not said so yet. The answer comes
+   * from its latest heartbeat, join or vote, which may be older than this leadership.
    */
   canLead(node: string): boolean | null {
     return this.promotable.get(node) ?? null;
@@ -261,7 +284,7 @@ export class MemberTable {
     return this.detector.isAlive(node);
   }
 
-  /** Milliseconds since the member's last message; null: it was never heard. */
+  /** Returns the time since the member's last message, or null if the member has never been heard. */
   silentMs(now: number, node: string): number | null {
     return this.detector.silentMs(now, node);
   }
@@ -279,7 +302,7 @@ export class MemberTable {
     };
   }
 
-  /** The members that are not Healthy. */
+  /** Returns the members that are not Healthy. */
   missing(now: number): MissingNode[] {
     const states = this.tracker.members.map((id) => this.stateOf(now, id));
     return states

@@ -1,14 +1,14 @@
 /**
- * Keeps the present and the wanted members, and decides whether enough of them are up.
+ * Tracks the current and the wanted members of the log, and decides whether enough of them are up.
  *
- * The present members are those of the newest configuration in the log, or of the settings while
- * the log has none. The configuration approaches the wanted members step by step
- * (configuration-change.ts):
+ * The *members* are the nodes that the master replicates to, so they exclude the master itself. They come
+ * from the newest configuration in the log, or from SECONDARIES while the log has no configuration. The
+ * leader moves the configuration towards the wanted members one step at a time (configuration-change.ts):
  *
- *     wanted = SECONDARIES ∪ present members ∪ admitted nodes − removed nodes
+ *     wanted = SECONDARIES ∪ current members ∪ admitted nodes − removed nodes
  *
- * A node is admitted by open membership or by an operator. The configuration keeps the nodes that
- * an operator removed: neither SECONDARIES nor a join brings them back.
+ * A node is admitted by an operator, or by joining if the membership is open. The configuration remembers the
+ * nodes that an operator has removed, so that neither SECONDARIES nor a join brings them back.
  */
 
 import type { OutlineView } from '#protocol/log/outline';
@@ -32,11 +32,15 @@ type Unchanged = { readonly outcome: 'own-node' | 'unknown' } | { readonly outco
 /** The members of one master. */
 export class Membership {
   readonly table: MemberTable;
-  /** Replaced when a leadership begins. */
+  /** The promotions of the current leadership. A new leadership replaces the object. */
   promotions: Promotions;
   private readonly self: Voter;
+  /** The wanted members. */
   private names: readonly string[] = [];
-  /** What `configuration` was last read from, and its value: every step asks for it. */
+  /**
+   * The cached value of `configuration`, which every step reads, and the stored configuration that it came
+   * from.
+   */
   private read: { readonly stored: MembersControl; readonly configuration: MembersControl } | null = null;
 
   constructor(
@@ -62,8 +66,11 @@ export class Membership {
   }
 
   /**
-   * Must this node leave the lead to the nodes of the log? It must when an operator has removed it, and, as a
-   * standby, where any of those may lead: it would stay one node more in the configuration, for good.
+   * Whether this node must leave the leadership to other nodes.
+   *
+   * A promotable node must do so if an operator has removed it. A master with a fixed role must do so if the
+   * log is run by promotable nodes and it is not one of them. By leading, it would enlarge the configuration
+   * for good.
    */
   get isOutsider(): boolean {
     const { node } = this.self;
@@ -73,15 +80,17 @@ export class Membership {
   }
 
   /**
-   * Members that were never a voter of this log, and nodes that only the settings or only the
-   * configuration name.
+   * The nodes that make the log *young*, which means that it is still being set up
+   * (docs/guarantees.md#exceptions). These are the members that have never been voters, and the nodes on
+   * which SECONDARIES and the configuration disagree.
    */
   get young(): readonly string[] {
     const { members, removed } = this;
-    // A node that is promoted need not have been told of the others: the log names them.
+    // A promotable node may have no SECONDARIES, because the log names the other nodes.
     const isNamed = !this.settings.promotable || this.settings.secondaries.length > 0;
     const secondaries = isNamed ? this.settings.secondaries : members;
-    // SECONDARIES omits the bootstrap node, which matters only to a node that may bootstrap a log.
+    // SECONDARIES may omit the bootstrap node. That omission matters only on a node that could bootstrap a
+    // log itself.
     const mayOmit = this.settings.promotable === true && this.settings.bootstrap === 'never';
     const ever = this.outline.everVoters;
     const named = [...new Set([...members, ...secondaries])].filter((node) => !removed.includes(node));
@@ -91,8 +100,8 @@ export class Membership {
   }
 
   /**
-   * Number of nodes in SECONDARIES that the configuration does not name yet, as after a restore. They
-   * already count for the quorum and for write concerns.
+   * The number of nodes in SECONDARIES that the configuration does not name yet, for example after a restore.
+   * They already count towards the size of the cluster, for the quorum and for write concerns.
    */
   get unlistedCount(): number {
     const { members, removed } = this;
@@ -101,17 +110,19 @@ export class Membership {
     return count;
   }
 
-  /** The members that may report ready without a vote; null: all may. */
+  /** The members that may report ready without a vote, or null if all of them may (QUORUM_APPEND=false). */
   get learners(): readonly Voter[] | null {
     return this.settings.quorumAppend ? this.promotions.learners : null;
   }
 
-  /** The wanted members. */
   get wanted(): readonly string[] {
     return this.names;
   }
 
-  /** Nodes that have a vote in the newest configuration; empty without one. */
+  /**
+   * The names of the voters in the newest configuration. The list is empty while the log has no
+   * configuration.
+   */
   get voters(): readonly string[] {
     return this.voterStores.map(({ node }) => node);
   }
@@ -120,7 +131,7 @@ export class Membership {
     return quorumOf(this.members.length + this.unlistedCount, this.table.aliveCount, this.settings.quorumAppend);
   }
 
-  /** Are too few nodes alive to commit an entry or to elect a master? */
+  /** Whether too few nodes are alive to commit an entry or to elect a master. */
   get isShortOfNodes(): boolean {
     return !quorumOf(this.members.length, this.table.aliveCount, true).ok;
   }
@@ -135,14 +146,16 @@ export class Membership {
   }
 
   /**
-   * Could an entry that is appended now be committed? During a change of the configuration the
-   * voters need not be the members that are alive. A voter whose log differs acks nothing.
+   * Whether enough voters are up to accept appends. Always true with QUORUM_APPEND=false.
+   *
+   * `quorum` is not enough, because it counts live members. A live member may have no vote yet, and the acks
+   * of a voter whose log differs do not count.
    */
   get hasVoters(): boolean {
     return !this.settings.quorumAppend || this.hasMajority;
   }
 
-  /** Is a majority of the voters up? */
+  /** Whether a majority of the voters is up, regardless of QUORUM_APPEND. */
   get hasMajority(): boolean {
     const up = this.votersAlive;
     return isMajority(this.configuration.voters, (voter) => includesVoter(up, voter));
@@ -153,7 +166,7 @@ export class Membership {
     return this.members.filter((node) => this.table.isFull(node));
   }
 
-  /** Is a majority of the voters up, but only with members whose disks are full? */
+  /** Whether a majority of the voters is up, but too many of them have full disks to commit an entry. */
   get lacksSpace(): boolean {
     const { table, settings } = this;
     if (!settings.quorumAppend || !this.members.some((node) => table.isFull(node)) || !this.hasMajority) return false;
@@ -161,7 +174,10 @@ export class Membership {
     return !isMajority(this.configuration.voters, (voter) => includesVoter(able, voter));
   }
 
-  /** The latest time since which a majority of the voters, this node included, was heard. */
+  /**
+   * Returns the latest time since which a majority of the voters has been heard, or -Infinity if there is
+   * none. If this node is a voter, it counts as heard now.
+   */
   majorityHeardAt(now: number): number {
     const { table, self } = this;
     const { voters } = this.configuration;
@@ -170,12 +186,14 @@ export class Membership {
     return now - (heard[majority(voters.length) - 1] ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Names of the voters that are up with the store that has the vote. */
+  /**
+   * The names of the voters that are up with the store that has the vote, and whose logs agree with this one.
+   */
   get votersUp(): readonly string[] {
     return this.votersAlive.map(({ node }) => node);
   }
 
-  /** Names of the voters whose node has come back with another store. */
+  /** The names of the voters whose node has come back with a different store. */
   get lostVoters(): readonly string[] {
     const { voterStores: voters, table } = this;
     const isLost = (node: string): boolean => {
@@ -191,8 +209,8 @@ export class Membership {
   }
 
   /**
-   * What would be left if these nodes were lost now, disks included.
-   * @param log what the master knows beside its members
+   * Returns what would be left if these nodes were lost now, together with their disks (what-if.ts).
+   * @param log The facts that the caller knows and this class does not.
    */
   whatIf(lost: readonly string[], log: Pick<Copies, 'head' | 'commit' | 'standbys' | 'canReadmit'>): WhatIf {
     const { self, members, settings, nodes } = this;
@@ -206,27 +224,28 @@ export class Membership {
     });
   }
 
-  /** A new leader wants the members of the settings and of the log. */
+  /** Resets the wanted members to those of the settings and of the log, without the removed nodes. */
   wantAll(): void {
     const { removed } = this;
     const names = new Set([...this.members, ...this.settings.secondaries]);
     this.names = [...names].filter((node) => !removed.includes(node));
   }
 
-  /** A leadership begins: the positions of the members are unknown. */
+  /** Forgets the positions and promotions of the members when a leadership begins. */
   forgetProgress(): void {
     this.table.tracker.reset();
     this.promotions = this.newPromotions();
   }
 
-  /** The newest configuration may have changed: takes its members. */
+  /** Updates the member table. It must be called whenever the newest configuration may have changed. */
   followConfiguration(): void {
     this.table.setMembers(this.members);
   }
 
   /**
-   * A node that is no member wants to be one.
-   * @returns true when it is wanted from now on and was not before
+   * Adds a joining node to the wanted members, if the membership is open and no operator has removed the
+   * node.
+   * @returns true if the node has been added
    */
   admit(node: string): boolean {
     if (!this.settings.openMembership || this.names.includes(node) || node === this.settings.node) return false;
@@ -236,8 +255,8 @@ export class Membership {
   }
 
   /**
-   * An operator changes the members.
-   * @returns the answer when nothing changes; null: a new configuration has to follow
+   * Applies an operator's request to admit or remove a node to the wanted members.
+   * @returns the answer if nothing changes, or null if a new configuration has to follow
    */
   want({ type, node }: Pick<ChangeMember, 'type' | 'node'>): Unchanged | null {
     const isMember = this.members.includes(node);
@@ -250,9 +269,9 @@ export class Membership {
   }
 
   /**
-   * The member that can lead next: `wanted`, or else the one that holds most of the log. It is up and
-   * promotable, and has a vote with its present store.
-   * @returns `detail`, sentences that say why there is none
+   * Chooses the target of a leadership transfer: `wanted`, or if that is null, the most up-to-date eligible
+   * member. A member is eligible if it is up, can lead, and has a vote with its current store.
+   * @returns the member, or a `detail` that explains why there is none
    */
   successor(wanted: string | null): Voter | { readonly detail: string } {
     const { table, members } = this;
@@ -273,13 +292,13 @@ export class Membership {
     return table.agrees(node) ? 'is not a voter yet' : 'holds another log';
   }
 
-  /** The next step towards the wanted configuration; null: none is due. */
+  /** Returns the next step towards the wanted configuration, or null if no step is due. */
   nextConfiguration(commitIndex: number): MembersControl | null {
     const next = nextConfiguration(this.configuration, this.wantedConfiguration(commitIndex));
+    // Writing the same configuration again adds the list of all nodes to it (leadership/control-writer.ts).
     return next ?? (this.mustNameNodes ? this.configuration : null);
   }
 
-  /** The wanted configuration. */
   wantedConfiguration(commitIndex: number): WantedConfiguration {
     const { self, names: members, promotions } = this;
     return {
@@ -304,7 +323,10 @@ export class Membership {
     return this.read.configuration;
   }
 
-  /** Was this log led by one master only, or is this one not among its nodes yet? */
+  /**
+   * Whether this node is promotable, but the configuration has no list of all nodes that includes it. That is
+   * the case if only masters with a fixed role have led the log so far, or if this node is new.
+   */
   private get mustNameNodes(): boolean {
     const { members: stored } = this.outline.newestConfiguration();
     return this.settings.promotable === true && stored !== null && stored.nodes?.includes(this.self.node) !== true;
@@ -314,6 +336,10 @@ export class Membership {
     return this.outline.newestConfiguration().members?.voters ?? [];
   }
 
+  /**
+   * The voters whose acks can count: this node, and the live members that still have the store with the vote
+   * and an agreeing log.
+   */
   private get votersAlive(): readonly Voter[] {
     const { table, self } = this;
     return this.configuration.voters.filter((voter) => {
@@ -323,7 +349,9 @@ export class Membership {
     });
   }
 
-  /** The store of a node that was not heard yet is taken for the one that it had. */
+  /**
+   * Describes a node for what-if.ts. A node that has not been heard yet is assumed to have kept its store.
+   */
   private copyOf(node: string, head: number): Copy {
     const { table, self, voterStores } = this;
     if (node === self.node) return { node, isVoter: includesVoter(voterStores, self), isUp: true, held: head };
@@ -340,9 +368,13 @@ export class Membership {
   }
 }
 
-/** Of equals, the one heard last: a node that has just died still counts as alive for seconds. */
+/**
+ * Returns the voter that holds the most records. A tie goes to the voter that was heard last, because a node
+ * that has just crashed still counts as alive for some seconds.
+ */
 function mostUpToDate(voters: readonly Voter[], table: MemberTable): Voter | undefined {
   const { tracker } = table;
+  // Only the order of the silences matters, so any value will do for the current time.
   const silentMs = ({ node }: Voter): number => table.silentMs(0, node) ?? 0;
   return [...voters].sort((a, b) => tracker.indexOf(b) - tracker.indexOf(a) || silentMs(a) - silentMs(b))[0];
 }

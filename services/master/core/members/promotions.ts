@@ -1,6 +1,6 @@
 /**
- * Tracks the members on their way to a vote during one leadership: which have caught up, which are learners,
- * and whether all nodes are voters of a committed configuration.
+ * Tracks the promotion of members to voters during one leadership: which members have caught up, which are
+ * learners (learners.ts), and which nodes still have no vote in the committed configuration.
  */
 import type { OutlineView } from '#protocol/log/outline';
 import type { Voter } from '#protocol/record';
@@ -15,8 +15,8 @@ interface PromotionParts {
   readonly table: MemberTable;
 }
 
-/** `learners` changes by the methods only. */
 export class Promotions {
+  /** The members that may report ready without a vote. Only `updateLearners` changes the list. */
   learners: readonly Voter[] = [];
   readonly target: CatchUpTarget;
 
@@ -27,7 +27,10 @@ export class Promotions {
     this.target = new CatchUpTarget(heartbeatIntervalMs);
   }
 
-  /** The member's store if it is up, and holds the committed configuration and the target; else null. */
+  /**
+   * Returns the member's store if the member is up and has caught up, and null otherwise. The member must
+   * hold the catch-up target and the newest configuration, as far as they are committed.
+   */
   caughtUpStore(node: string, commitIndex: number): string | null {
     const { table, outline } = this.parts;
     const store = table.tracker.storeOf(node);
@@ -36,7 +39,11 @@ export class Promotions {
     return table.tracker.indexOf({ node, store }) >= needed ? store : null;
   }
 
-  /** @returns true when a member's readiness changes: a learner is new, or dropped without a vote */
+  /**
+   * Recomputes the learners.
+   * @returns true if a member's readiness has changed: it became a learner, or was dropped before it got a
+   * vote
+   */
   updateLearners(commitIndex: number): boolean {
     const former = this.learners;
     this.learners = nextLearners(this.progress(commitIndex), former);
@@ -45,14 +52,16 @@ export class Promotions {
     return isRevoked || this.learners.some((learner) => !includesVoter(former, learner));
   }
 
-  /** The nodes, this one included, whose present store has no vote in the committed configuration. */
+  /**
+   * Returns the nodes, including this one, whose current store has no vote in the committed configuration.
+   */
   withoutVote(commitIndex: number): readonly string[] {
     const { self, outline } = this.parts;
     const members = this.progress(commitIndex).flatMap(({ node, isVoter }) => (isVoter ? [] : [node]));
     return includesVoter(outline.committedVoters(commitIndex), self) ? members : [self.node, ...members];
   }
 
-  /** Is some member known not to report ready? */
+  /** Returns whether some member is down, or is neither a voter nor a learner. */
   hasUnreadyMember(commitIndex: number): boolean {
     return hasUnreadyMember(this.progress(commitIndex), this.learners);
   }
@@ -64,7 +73,7 @@ export class Promotions {
       const store = table.tracker.storeOf(node);
       const isUp = table.isAlive(node) && table.agrees(node);
       const isCaughtUp = this.caughtUpStore(node, commitIndex) !== null;
-      // Until a member has named its store, it is taken to have the one with the vote.
+      // Until a member has reported its store, it is assumed to have the store with the vote.
       const isVoter = voters.some((voter) => voter.node === node && (store === '' || voter.store === store));
       return { node, store, isUp, isCaughtUp, isVoter };
     });

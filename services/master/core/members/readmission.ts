@@ -1,19 +1,24 @@
 /**
- * Gives restarted in-memory members their votes back without a majority of the former stores.
+ * Gives restarted in-memory members their votes back, even if no majority of the former stores is left.
  *
- * The master writes a configuration in which each new store replaces its node's former one. A store in memory
- * ends with its process and never votes again, so every majority of the old configuration still shares a
- * voter with every majority of the new one. That assumes one process for each node id: a replaced process
- * that was only frozen can vote again (docs/guarantees.md#exceptions).
+ * With LOG_STORE=memory, a restarted node has a new store and is therefore a different voter. If a majority
+ * restarts, an ordinary configuration change could never be committed. So the master writes a configuration
+ * in which each new store directly replaces its node's former store.
  *
- * The hazard is that the former stores elected another master before they ended, and no node remembers it.
- * Each master could then readmit one member and commit. Only the lock rules that out: a node with a fixed
- * role needs it to campaign. So this master must have held it on one connection from its own vote request
- * until after the new stores were heard, and the broker must confirm that.
+ * The majorities of the old and the new configuration still overlap, because an in-memory store ends with its
+ * process and never votes again. This assumes one process for each node id: a replaced process that was only
+ * frozen can vote again (docs/guarantees.md#exceptions).
  *
- * A later lock is as good once a majority of the voters has answered a read round that began under it: they
- * had elected nobody by then. An ordinary ack proves nothing, because it may predate their votes. The votes
- * that a standby has collected from a minority end with its lock: under the next it campaigns again.
+ * The remaining hazard is that the former stores elected another master before they ended, and that no node
+ * remembers it. Each of the two masters could then readmit one member and commit. Only the lock rules this
+ * out, because a master with a fixed role needs it to campaign. So this master must have held the lock on one
+ * connection, from its own vote request until after it heard the new stores. The broker must confirm that,
+ * between `propose` and `take`.
+ *
+ * A lock that was lost and taken again is trusted once a majority of the voters has answered a read round
+ * that began under it. Those voters had elected no other master by then. An ordinary ack proves nothing,
+ * because it may have been sent before a vote. A standby may have collected votes from a minority meanwhile,
+ * but it discards them when it loses the lock, and campaigns anew under the next one (phases/candidate.ts).
  */
 import type { MembersControl, Voter } from '#protocol/record';
 import { includesVoter } from '#protocol/voters';
@@ -22,17 +27,27 @@ import type { BrokerLink } from '../broker-link';
 import type { MasterCoreSettings } from '../settings';
 import type { Membership } from './membership';
 
-/** Voters that wait for the broker to confirm the lock. */
+/** The voters of a readmission that waits for the broker to confirm the lock. */
 interface Proposal {
+  /**
+   * The number that matches a confirmation to its proposal. An earlier confirmation may predate these stores.
+   */
   readonly round: number;
   readonly voters: readonly Voter[];
 }
 
 /** The readmissions of one master. */
 export class Readmission {
-  /** The stores that have reported LOG_STORE=memory: the voters, and each member's newest. */
+  /**
+   * The stores that have reported LOG_STORE=memory. Only those of the voters and each member's newest are
+   * kept.
+   */
   private inMemory: readonly Voter[] = [];
   private hasHeardPromotable = false;
+  /**
+   * The epoch of this master's last campaign, the value of `locksTaken` for the lock that is trusted, and
+   * whether a node has reported a higher epoch while this master led.
+   */
   private voteRequest = { epoch: 0, lock: 0, isOutbid: false };
   private proposal: Proposal | null = null;
   private rounds = 0;
@@ -43,18 +58,20 @@ export class Readmission {
     private readonly membership: Membership,
   ) {}
 
-  /** This node requests votes for an epoch, and may be elected in it. */
+  /** Records that this node begins a campaign for `epoch` under its current lock. */
   recordVoteRequest(epoch: number): void {
     this.voteRequest = { epoch, lock: this.broker.locksTaken, isOutbid: false };
     this.proposal = null;
   }
 
-  /** A majority of the voters has answered a read round that began under the present lock. */
+  /**
+   * Trusts the current lock, because a majority of the voters has answered a read round that began under it.
+   */
   trustLock(): void {
     this.voteRequest.lock = this.broker.locksTaken;
   }
 
-  /** Takes the message of any node, a member or not. */
+  /** Records what the message of any node, member or not, says about its epoch, role and store. */
   recordHeard(message: MemberMessage, isLeader: boolean): void {
     if (!this.settings.inMemory) return;
     if (isLeader && message.epoch > this.voteRequest.epoch) this.voteRequest.isOutbid = true;
@@ -67,7 +84,9 @@ export class Readmission {
     this.inMemory = [...this.inMemory.filter(isNeeded), { node, store }];
   }
 
-  /** Why no member can be readmitted, as words that follow "because"; null: they can. */
+  /**
+   * The reason why no member can be readmitted, as words that can follow "because", or null if there is none.
+   */
   get obstacle(): string | null {
     const { settings, broker, membership } = this;
     const { voters } = membership.configuration;
@@ -84,8 +103,9 @@ export class Readmission {
   }
 
   /**
-   * Looks for new stores that have caught up.
-   * @returns the round in which the broker has to confirm the lock; null: there is nobody to readmit
+   * Proposes to readmit the members whose new stores have caught up. A proposal with a further store gets a
+   * new round.
+   * @returns the round for which the broker has to confirm the lock, or null if no member can be readmitted
    */
   propose(commitIndex: number): number | null {
     const readmitted = this.settings.inMemory ? this.withNewStores(commitIndex) : null;
@@ -97,11 +117,18 @@ export class Readmission {
     return this.proposal?.round ?? null;
   }
 
-  /** The broker has confirmed the lock. @returns the configuration to append; null: none, or not yet */
+  /**
+   * Returns the configuration to append after the broker has confirmed the lock for `round`. Returns null if
+   * that round is outdated, or if no member can be readmitted any more.
+   */
   take(round: number, commitIndex: number): MembersControl | null {
     return this.propose(commitIndex) === round ? this.withNewStores(commitIndex) : null;
   }
 
+  /**
+   * Returns the configuration with each lost store replaced by its caught-up successor, or null if none can
+   * be replaced.
+   */
   private withNewStores(commitIndex: number): MembersControl | null {
     const { membership } = this;
     const lost = membership.lostVoters;

@@ -1,15 +1,17 @@
 /**
- * Computes what would be left of a log if some of its nodes were lost now, disks included.
+ * Computes what would be left of the log if some nodes were lost now, together with their disks. Operators
+ * ask for this with `GET /members/what-if`.
  *
- * An election and a commit need a majority of the voters; the quorum check for appends needs a majority of
- * the nodes to be up. Without the master, another node must be able to lead. Which entries would stay follows
- * from Raft's rules:
+ * An election and a commit need a majority of the voters, and the quorum check for appends needs a majority
+ * of the nodes to be up. If the master is lost, another node must also be able to lead. Raft's rules decide
+ * which entries would survive:
  *
- * - The master stays: it has them all.
- * - The master is lost and a majority of the voters is left: the next master has the votes of a
- *   majority, and so at least what the `majority`-th shortest of their logs has. That is never less
- *   than what is committed.
- * - A majority is lost: an operator forces the log, and that begins with the longest log left.
+ * - If the master survives, it has all entries.
+ * - If the master is lost but a majority of the voters survives, the next master needs the votes of a
+ *   majority. In the worst case those are the voters with the shortest logs, and the winner has as much as
+ *   the longest of them. That always includes the committed entries.
+ * - If a majority is lost too, an operator has to force the log, which continues from the longest log that is
+ *   left.
  */
 import { nodeLabel } from '#protocol/node-label';
 import { majority } from '#protocol/write-concern';
@@ -17,45 +19,48 @@ import { majority } from '#protocol/write-concern';
 /** A node and its copy of the log. */
 export interface Copy {
   readonly node: string;
-  /** It is a voter with the store that it has now. */
+  /** The node is a voter with its current store. */
   readonly isVoter: boolean;
-  /** It is Healthy or Suspected. */
+  /** The node is Healthy or Suspected. */
   readonly isUp: boolean;
-  /** It is promotable. Left out: it is not. */
+  /** The node could take over as the master. The default is false. */
   readonly mayLead?: boolean;
-  /** Seq up to which it is known to hold the log; 0: not known. */
+  /** The seq up to which the node is known to hold the log, or 0 if that is not known. */
   readonly held: number;
 }
 
-/** The log at this moment. */
+/** The current state of the log and its nodes. */
 export interface Copies {
   /** All nodes: the master, the members and other voters. */
   readonly copies: readonly Copy[];
   readonly master: string;
-  /** The standby masters that are up. Left out: none. */
+  /** The standby masters that are up. The default is none. */
   readonly standbys?: readonly string[];
-  /** The master gives restarted in-memory members their votes back. Left out: it does not. */
+  /**
+   * The master can give restarted in-memory members their votes back (readmission.ts). The default is false.
+   */
   readonly canReadmit?: boolean;
-  /** Number of voters of the configuration, also of those whose stores are lost. */
+  /** The number of voters in the configuration, including those whose stores are lost. */
   readonly voters: number;
   /** The number of nodes, which includes the master. */
   readonly nodes: number;
-  /** Seqs. */
+  /** The seq of the master's last durable entry. */
   readonly head: number;
+  /** The seq up to which entries are committed. */
   readonly commit: number;
-  /** False: the master takes appends alone (QUORUM_APPEND=false). */
+  /** False if the master accepts appends without a quorum (QUORUM_APPEND=false). */
   readonly needsQuorum: boolean;
 }
 
-/** What would be left. */
+/** The state of the log after the supposed loss. */
 export interface WhatIf {
-  /** Enough voters are left, up or not, to elect a master, and a node that may be it. */
+  /** A majority of the voters and a node that may lead are left, whether or not they are up. */
   readonly canElect: boolean;
-  /** Enough of them are up to commit an entry, and so is that node. */
+  /** A majority of the voters and a node that may lead are left, and are up. */
   readonly canCommit: boolean;
   /** Appends would be accepted, by this master or by the next one. */
   readonly writable: boolean;
-  /** Entries that may be lost, from seq to seq; null: none. */
+  /** The range of seqs that may be lost, or null if no entry is at risk. */
   readonly atRisk: { readonly from: number; readonly to: number; readonly count: number } | null;
   /** The reasons, as sentences. */
   readonly why: string;
@@ -64,7 +69,7 @@ export interface WhatIf {
 const NO_SUCCESSOR =
   'No other node may lead: that takes a standby that is up, or PROMOTABLE=true on the master and another node. Appends stop until a master is started.';
 
-/** @param lost names of nodes; others than those in `copies` change nothing */
+/** Returns the state of the log after the loss of the nodes in `lost`. Unknown names are ignored. */
 export function whatIf(lost: readonly string[], log: Copies): WhatIf {
   const left = log.copies.filter(({ node }) => !lost.includes(node));
   const voters = left.filter(({ isVoter }) => isVoter);
@@ -86,11 +91,11 @@ export function whatIf(lost: readonly string[], log: Copies): WhatIf {
   return { ...found, why: reasons(found, { left, successors, log }) };
 }
 
-/** Seq up to which the next master has the log at least. */
+/** Returns the seq up to which the next master is certain to hold the log. */
 function keptWithoutMaster(left: readonly Copy[], { voters, commit }: Copies): number {
   const required = majority(voters);
   const held = left.filter(({ isVoter }) => isVoter).map((copy) => copy.held);
-  // A majority holds what is committed, so more voters than the rest cannot all lack it.
+  // At most `voters - required` voters lack a committed entry. If more voters are left, one of them holds it.
   const committed = held.length > voters - required ? commit : 0;
   if (held.length < required) return Math.max(committed, ...left.map((copy) => copy.held));
   return Math.max(committed, held.sort((a, b) => a - b)[required - 1] ?? 0);
@@ -98,7 +103,7 @@ function keptWithoutMaster(left: readonly Copy[], { voters, commit }: Copies): n
 
 interface Remains {
   readonly left: readonly Copy[];
-  /** The nodes that may lead instead of the master; null: the master is left. */
+  /** The nodes that could replace the master, or null if the master survives. */
   readonly successors: readonly string[] | null;
   readonly log: Copies;
 }

@@ -1,6 +1,9 @@
 /**
- * Runs Raft's candidate, for one epoch. election/campaign.ts counts the votes and fetches missing records.
- * This file acts on its verdict, and guards the two cases that no majority backs: bootstrap and sole voter.
+ * Runs a master as Raft's candidate, for one epoch.
+ *
+ * election/campaign.ts counts the votes and fetches missing records. This file acts on the campaign's
+ * verdict: the node becomes the leader, or returns to standby. It also guards the wins that no other node's
+ * vote backs: those of a sole voter, a bootstrap and a force.
  */
 import { extendsLog } from '#protocol/identity';
 import { trace } from '#protocol/trace';
@@ -76,7 +79,10 @@ export class Candidate implements Phase {
     return this.campaign.waitingFor(this.bootstrapFacts(now));
   }
 
-  /** Is there no log to recover, as far as is known? Then it only waits for the nodes to start one with. */
+  /**
+   * Returns whether there is no log to recover as far as this node knows, so that it only waits for other
+   * nodes. A sole voter that waits for its members' answers counts as bootstrapping too.
+   */
   isBootstrapping(now: number): boolean {
     return this.campaign.isBootstrapping(this.bootstrapFacts(now)) || this.mustAwaitMembers(now);
   }
@@ -95,8 +101,9 @@ export class Candidate implements Phase {
   }
 
   /**
-   * A sole voter could lead the members into another log than they hold. So it waits until a quorum has
-   * answered with the ends of their logs, or for the longest time that a live node may be silent.
+   * Returns whether a sole voter must wait before it leads, because its members may hold a different or
+   * longer log. It waits until a quorum has reported the ends of their logs, or for the longest time that a
+   * live node may be silent.
    */
   mustAwaitMembers(now: number): boolean {
     const hasListened = this.raft.state.listening.isComplete(now) && this.campaign.hadTimeToAnswer(now);
@@ -104,8 +111,9 @@ export class Candidate implements Phase {
   }
 
   /**
-   * Has a reachable node yet to describe its log? Only a vote does that. A node that cannot vote is awaited
-   * for the longest time that a live node may be silent.
+   * Returns whether a reachable node has not yet described its log, which it does only in a vote. The plan of
+   * a force waits for that description. A node may be unable to vote, so the wait ends after
+   * `unhealthyAfterMs`.
    */
   awaitsLogReport(now: number): boolean {
     const { listening, settings } = this.raft.state;
@@ -116,8 +124,11 @@ export class Candidate implements Phase {
   }
 
   /**
-   * Would it win only because no other node was heard? A process that was paused or cut off has heard none
-   * either, so the broker must confirm its lock. A force counts too, because its campaign may take long.
+   * Whether the broker must confirm the lock before this node leads.
+   *
+   * That is necessary if the node wins only because it has heard no other node. A process that was paused or
+   * cut off hears none either, and may have lost the lock. A force needs the confirmation too, because its
+   * campaign may take long.
    */
   get mustConfirmLock(): boolean {
     const { settings, force, log } = this.raft.state;
@@ -129,13 +140,21 @@ export class Candidate implements Phase {
     return `${this.name} (${this.campaign})`;
   }
 
+  /**
+   * Whether this node's own vote is enough to win, but too few members have answered to form a quorum with
+   * it.
+   */
   private get isUnansweredSoleVoter(): boolean {
     const { members } = this.raft.state.membership;
     const answered = members.filter((node) => this.campaign.hasHeard(node)).length;
     return this.campaign.needsNobody && answered < majority(nodeCount(members.length)) - 1;
   }
 
-  /** A readmission needs an election under one unbroken lock (members/readmission.ts). */
+  /**
+   * Whether the votes so far must be discarded when the lock is taken anew. In-memory stores may have been
+   * replaced in between, and a readmission needs an election under one unbroken lock
+   * (members/readmission.ts).
+   */
   private get votesEndWithLock(): boolean {
     const { promotable, inMemory } = this.raft.state.settings;
     return promotable !== true && (inMemory || this.campaign.hasVoteFromMemory);
@@ -148,7 +167,9 @@ export class Candidate implements Phase {
     step.out.push(trace('debug', 'vote.received', { peer: vote.node, granted: vote.granted, epoch: vote.claimed }));
   }
 
-  /** Ends the campaign if it is decided. `isLockConfirmed`: the broker has just confirmed the lock. */
+  /**
+   * Ends the campaign if it is decided. `isLockConfirmed` is true if the broker has just confirmed the lock.
+   */
   private poll(step: Step, isLockConfirmed = false): void {
     const { raft, campaign } = this;
     const { state } = raft;
@@ -166,7 +187,10 @@ export class Candidate implements Phase {
     else raft.becomeLeader(campaign.voteRequest, step);
   }
 
-  /** A sole voter that is behind a member has lost records. */
+  /**
+   * Asks the driver for a new store id. A sole voter whose log is behind another node's must have been rolled
+   * back.
+   */
   private renewStore({ now, out }: Step): void {
     const { state } = this.raft;
     if (state.isRenewing) return;
@@ -187,13 +211,12 @@ export class Candidate implements Phase {
     this.raft.becomeStandby(step);
   }
 
-  /**
-   * It cannot store the records that it lacks. If its disk is full, another campaign would only keep the
-   * node that has them from being elected.
-   */
+  /** Gives up the campaign, because the store has failed to write the fetched records. */
   private abandon(step: Step): void {
     const { hasSpace, force } = this.raft.state;
     this.raft.becomeStandby(step);
+    // With a full disk, another campaign would fail too, and would keep the node that has the records from
+    // being elected.
     if (!hasSpace && !force.keepsLock(step.now)) this.raft.releaseLock(step);
   }
 }

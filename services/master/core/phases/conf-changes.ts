@@ -1,4 +1,9 @@
-/** Appends a leader's configuration changes, one at a time. members/ decides which one is next. */
+/**
+ * Appends a leader's configuration changes, and takes the requests that cause them.
+ *
+ * members/configuration-change.ts decides which change is next, and each change waits until the previous one
+ * is committed. Only a readmission (members/readmission.ts) does not wait.
+ */
 import type { MembersControl } from '#protocol/record';
 import { trace } from '#protocol/trace';
 import type { MemberMessage } from '#protocol/wire/messages';
@@ -12,7 +17,7 @@ export class ConfChanges {
     private readonly leadership: Leadership,
   ) {}
 
-  /** An operator admits or removes a node. */
+  /** Handles an operator's request to admit or remove a node. */
   request(change: ChangeMember, step: Step): void {
     const { request, type, node } = change;
     const reply = this.state.membership.want(change);
@@ -26,11 +31,11 @@ export class ConfChanges {
     this.leadership.advance(step.out);
   }
 
-  /** Admits a node by open membership. */
+  /** Admits an unknown node that has sent a message, if the membership is open. */
   admitJoining(message: MemberMessage, step: Step): void {
-    // A node that already follows this epoch and finds a queue does not join: it sends heartbeats.
+    // Heartbeats count too: a node that already follows this epoch and finds its queue sends no join.
     if (message.type !== 'join' && message.type !== 'heartbeat') return;
-    // An outdated member would raise the quorum without ever counting towards it.
+    // A node that is too old for the log's format would raise the quorum without ever counting towards it.
     if (message.knowsStreams !== true && this.state.log.outline.formatIndex !== null) return;
     if (!this.state.membership.admit(message.node)) return;
     step.out.push(trace('info', 'member.requested', { peer: message.node }));
@@ -46,7 +51,7 @@ export class ConfChanges {
     if (next !== null) this.append(next, step);
   }
 
-  /** The broker has confirmed the lock for a readmission (members/readmission.ts). */
+  /** Appends a readmission, after the broker has confirmed the lock for `round` (members/readmission.ts). */
   readmit(round: number, step: Step): void {
     const { readmission, membership } = this.state;
     const next = this.leadership.open ? readmission.take(round, this.leadership.commitIndex) : null;
@@ -57,7 +62,10 @@ export class ConfChanges {
       if (!membership.lostVoters.includes(peer)) step.out.push(trace('info', 'member.readmitted', { peer }));
   }
 
-  /** Has to be called at each tick. @returns true when the learners have changed */
+  /**
+   * Samples the catch-up target and updates the learners. It must be called on every tick.
+   * @returns true if a member's readiness has changed, which the leader has to announce
+   */
   updateLearners(now: number): boolean {
     const { open, commitIndex, canChangeConfiguration } = this.leadership;
     const { membership } = this.state;
@@ -74,7 +82,8 @@ export class ConfChanges {
     membership.followConfiguration();
     this.leadership.clients.recount();
     this.leadership.clients.release(out);
-    // Without the lock there is no session to declare on; the next one declares all queues.
+    // Without the lock, there is no broker session on which to declare a queue. The next session declares all
+    // queues.
     if (!broker.hasLock) return;
     for (const node of membership.members) if (!former.includes(node)) out.push({ do: 'ensureMember', node });
   }

@@ -1,4 +1,10 @@
-/** Carries out a leadership transfer and answers its request. leadership/handover.ts has the states. */
+/**
+ * Transfers the leadership to another node (Raft thesis §3.10), and answers the request for the transfer.
+ *
+ * The successor must first answer an announcement, which shows that it is alive (`isHearing`). The leader
+ * then refuses appends until the successor holds the whole log. leadership/handover.ts keeps these states and
+ * their timeouts.
+ */
 import { trace } from '#protocol/trace';
 import type { EventOf, Step } from '../events';
 import type { Announcer } from '../leadership/announcer';
@@ -15,13 +21,17 @@ export class LeaderTransfer {
     private readonly announcer: Announcer,
   ) {}
 
-  /** The successor, once it has answered and appends are refused; otherwise null. */
+  /** The successor's name once it has answered, and null otherwise. Appends are refused while it is set. */
   get transferee(): string | null {
     const { isHearing, successor } = this.handover;
     return isHearing ? null : (successor?.node ?? null);
   }
 
-  /** @returns true when the transfer has begun, and the successor needs an announcement to answer */
+  /**
+   * Starts a transfer, or answers that it is impossible.
+   * @returns true if the transfer has begun. The caller must then send an announcement for the successor to
+   * answer.
+   */
   begin({ request, to }: EventOf<'transfer'>, step: Step): boolean {
     const { handover, leadership } = this;
     const successor = this.raft.state.membership.successor(to);
@@ -34,7 +44,10 @@ export class LeaderTransfer {
     return false;
   }
 
-  /** Names the successor once it holds the whole log. */
+  /**
+   * Announces the successor once it holds the whole log and all of it is committed. Fails the transfer on a
+   * timeout.
+   */
   proceed(step: Step): void {
     const { handover, leadership, raft } = this;
     const { log, membership } = raft.state;

@@ -1,6 +1,10 @@
 /**
- * Runs Raft's leader, for one epoch: it announces itself, publishes records and takes its followers' reports.
- * leadership/leadership.ts appends and commits. The neighbouring files serve reads and operators' requests.
+ * Runs a master as Raft's leader, for one epoch. It announces itself, publishes records and handles its
+ * followers' acks.
+ *
+ * This file mostly routes events. leadership/leadership.ts appends and commits, and the other files in this
+ * folder serve linearizable reads and operators' requests. The leader is *open* once the record that begins
+ * its epoch is committed (with QUORUM_APPEND=false, once it is durable), and accepts no appends before that.
  */
 import { branchesBetween } from '#protocol/identity';
 import type { LogRecord } from '#protocol/record';
@@ -23,14 +27,16 @@ export class Leader implements Phase {
   readonly name = 'leader';
   readonly leadership: Leadership;
   readonly publisher: Publisher;
-  /** Null: this log has no failover without the lock. */
+  /**
+   * Detects that this leader cannot commit. It is null if the nodes cannot elect a master without the lock.
+   */
   readonly stalls: StallWatch | null;
   readonly transfer: LeaderTransfer;
   readonly trimming: Trimming;
   private readonly confChanges: ConfChanges;
   private readonly announcer: Announcer;
   private readonly state: MasterState;
-  /** `BrokerLink.locksTaken` at the election, or when a follower was last heard. */
+  /** The value of `BrokerLink.locksTaken` at the election, or when a follower was last heard. */
   private ledUnder: number;
 
   constructor(
@@ -72,7 +78,8 @@ export class Leader implements Phase {
       case 'storeFailed':
         return event.fatal ? leadership.end('shutting-down', step.out) : this.refuseUnstored(event, step);
       case 'confirmed':
-      // The member whose queue has refused it fetches the records. A resend would delay the others.
+      // A nack counts as a confirm. The member whose queue refused the batch fetches it, and a resend would
+      // delay the others.
       case 'nacked':
         return publisher.recordConfirm(event.publish);
       case 'unconfirmed':
@@ -106,13 +113,14 @@ export class Leader implements Phase {
         return this.tickHeartbeat(event.syncs, step);
       case 'busy':
         this.stalls?.setBusy(event.isBusy);
-        // The pause may come before the next tick.
+        // A large request may block the event loop before the next tick, so the members are warned at once.
         return event.isBusy && this.stalls !== null ? this.announceToMembers(step) : undefined;
       case 'connected':
       case 'declared':
         return this.broadcast(step);
       case 'up':
-        // A readmission needs a read round under this lock (members/readmission.ts).
+        // After a break of the lock, a readmission needs a read round under the new lock
+        // (members/readmission.ts).
         return state.settings.inMemory && state.settings.promotable !== true ? leadership.reads.beginLock() : undefined;
       case 'lockConfirmed':
         return event.round === undefined ? undefined : this.confChanges.readmit(event.round, step);
@@ -132,7 +140,7 @@ export class Leader implements Phase {
     }
   }
 
-  /** Continues the work that any event may have unblocked. */
+  /** Continues the work that an event may have unblocked. master.ts calls it at the end of every step. */
   advance(step: Step): void {
     const { state, leadership } = this;
     if (state.declaration.isDone) this.publisher.publish(step.now, leadership, step.out);
@@ -142,14 +150,17 @@ export class Leader implements Phase {
     else this.transfer.proceed(step);
   }
 
-  /** Answers every request that waits. */
+  /** Ends the leadership, and answers every request that waits for it. */
   end(step: Step): void {
     this.state.log.flush(step.out);
     this.leadership.end('deposed', step.out);
     this.transfer.abort(step);
   }
 
-  /** A trim is accepted before the epoch's first commit too, if full disks prevent that commit. */
+  /**
+   * Returns whether this leader can serve the request now. A trim is accepted even before the leader is open,
+   * if full disks prevent the epoch's first commit.
+   */
   accepts(request: LeaderRequest['type']): boolean {
     const { raft, state, leadership } = this;
     if (request === 'transfer') return leadership.open && raft.canSend;
@@ -157,7 +168,10 @@ export class Leader implements Phase {
     return leadership.open || (request === 'trim' && leadership.isOpeningDurable && state.isOutOfSpace);
   }
 
-  /** False also for a lock that it has just taken back: a rival with a higher epoch has had its turn then. */
+  /**
+   * Whether this node has led under the lock that it holds now. A deposed leader releases the lock only if it
+   * has. If it has just taken the lock back, its rival has already had the chance to take it.
+   */
   get hasLedUnderLock(): boolean {
     return this.state.broker.hasLock && this.state.broker.locksTaken === this.ledUnder;
   }
@@ -166,14 +180,15 @@ export class Leader implements Phase {
     return !this.state.membership.hasMajority;
   }
 
-  /** Would in-memory voters that restart get their votes back without an operator? */
+  /** Whether in-memory voters that restart would get their votes back without an operator. */
   get canReadmit(): boolean {
     return this.state.settings.inMemory && this.leadership.open && this.state.readmission.obstacle === null;
   }
 
   progress(): number | null {
     const { open, commitIndex, durableIndex } = this.leadership;
-    // With enough voters up, missing acks are only late. A readmission needs the lock without a break.
+    // If enough voters are up, the missing acks are only late. And releasing the lock would prevent a
+    // readmission.
     const keepsLock = (open && commitIndex >= durableIndex) || this.state.membership.hasVoters || this.canReadmit;
     return keepsLock ? null : commitIndex;
   }
@@ -187,7 +202,11 @@ export class Leader implements Phase {
     return `a majority of the voters (${this.state.membership.voters.join(', ')}) to hold the newest record`;
   }
 
-  /** It sends nothing while the broker does not know of the log, or too many members hold another log. */
+  /**
+   * Returns whether the leader must send no announcements and answer no fetches. That is the case while the
+   * broker does not know of the log (election/log-declaration.ts), or while too many members hold a foreign
+   * log.
+   */
   isSilent(now: number): boolean {
     return !this.state.declaration.isDone || this.state.isOutnumbered(now);
   }
@@ -203,7 +222,8 @@ export class Leader implements Phase {
     return new Leadership({ epoch, reign }, self, parts, {
       forced: force.isBranchForced,
       restoredAt: force.restoredAt,
-      // Only a forced leader starts without records of the log that its vote request named.
+      // These branches are given up. Only a forced leader can lack records of the log that its vote request
+      // named.
       lost: held === null || requestedLog === null ? [] : branchesBetween(held, requestedLog),
       format: bootstrapFormat(this.state, now),
       withoutQuorum: !settings.quorumAppend,
@@ -211,7 +231,10 @@ export class Leader implements Phase {
     });
   }
 
-  /** Repeated after a failed write, when the first configuration may name other members than before. */
+  /**
+   * Appends the first records of the epoch, unless the log has them. Ticks repeat the call, in case the write
+   * has failed. The first configuration may then name other members than before.
+   */
   private writeOpening({ out }: Step): void {
     this.leadership.begin(this.state.membership.wanted, out);
     this.state.membership.followConfiguration();
@@ -231,8 +254,10 @@ export class Leader implements Phase {
   }
 
   /**
-   * Others have continued without this leader if it has no majority, and a live node follows a later epoch or
-   * branch. A sole voter always has its majority, but no followers if they hold a later branch.
+   * Steps down if other nodes have continued the log without this leader.
+   *
+   * That is the case if the leader has no majority, and a live node follows a later epoch or branch. A sole
+   * voter always has its majority, so it also steps down if its members have left for a later branch.
    */
   private stepDownIfReplaced(cause: 'tickElection' | 'force', step: Step): void {
     const { state } = this;
@@ -241,21 +266,24 @@ export class Leader implements Phase {
     if (state.membership.hasVoters && !(state.isOutnumbered(now) && state.isBehind(now))) return;
     const epoch = state.listening.heard.epochAfter(now, this.leadership.sender);
     if (epoch === null) return;
-    // Only a candidate is told which log the nodes hold and who votes in it, so listening restarts.
+    // Only votes say which log the nodes hold and who its voters are, so the node listens again as a
+    // candidate.
     state.listening.begin(now);
     if (cause === 'force') state.force.hold(now);
     this.raft.stepDown(epoch, step);
   }
 
-  /** A sole voter commits its epoch by storing it, and adds its members in the same step. */
   private recordStored(records: readonly LogRecord[], step: Step): void {
     const wasOpen = this.leadership.open;
     this.leadership.recordStored(records, step.out);
+    // A sole voter commits its epoch record by storing it, and can add its members in the same step.
     if (!wasOpen) this.confChanges.proceed(step);
-    // Without its queues, only an announcement makes the members fetch.
+    // Without the lock the leader publishes no batches, so only an announcement makes the members fetch the
+    // records.
     if (!this.state.broker.hasLock) this.announceToMembers(step);
   }
 
+  /** Refuses the appends, trims and upgrades whose records were dropped after a failed write. */
   private refuseUnstored({ what }: EventOf<'storeFailed'>, { now, out }: Step): void {
     const { log, membership } = this.state;
     const { clients, trims, upgrades, durableIndex } = this.leadership;
@@ -280,6 +308,8 @@ export class Leader implements Phase {
     const checksum = report.type === 'heartbeat' ? log.checksumAt(report.index) : null;
     const held = log.wholeIndexOf(report);
     const hasMoved = membership.table.recordPosition(report, checksum, step.out, held);
+    // A member may know a higher commit index from an earlier leader. It counts as far as the member holds
+    // this log.
     const commit = report.type === 'heartbeat' && membership.table.agrees(report.node) ? (report.commit ?? 0) : 0;
     if (log.recordCommit(Math.min(commit, held))) step.out.push({ do: 'visible' });
     if (!hasMoved) return;

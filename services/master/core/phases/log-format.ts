@@ -1,7 +1,9 @@
 /**
- * Decides when a log gets its format record: at bootstrap, or when an operator upgrades it. Nodes of
- * older releases cannot decode the record and stop replicating there, so neither happens while such
- * a node is known.
+ * Decides when a log moves to format 3, which adds streams: at bootstrap, or when an operator upgrades it.
+ *
+ * A format record marks the change. Nodes of older releases cannot decode that record and stop replicating
+ * there, so it is not written while such a node is known. An upgrade considers the current and the wanted
+ * members.
  */
 import type { LogFormat } from '#protocol/record';
 import { trace } from '#protocol/trace';
@@ -10,18 +12,21 @@ import type { Leadership } from '../leadership/leadership';
 import type { MasterState } from '../state';
 import type { UpgradeRequest } from './phase';
 
-/** Nodes that cannot follow a log of format 3: members, and other nodes that were heard lately. */
+/** Returns the members and other recently heard nodes that cannot follow a log of format 3. */
 export function olderNodesOf({ membership, listening }: MasterState, now: number): readonly string[] {
   const members = membership.members.filter((node) => membership.table.knowsStreams(node) === false);
   return [...new Set([...members, ...listening.heard.older(now)])].filter((node) => !membership.removed.includes(node));
 }
 
-/** The format of a log that is bootstrapped now. An absent member is assumed to run this release. */
+/**
+ * Returns the format for a log that is bootstrapped now. A member that has not been heard is assumed to run
+ * this release.
+ */
 export function bootstrapFormat(state: MasterState, now: number): LogFormat {
   return olderNodesOf(state, now).length > 0 ? 2 : (state.settings.logFormat ?? 2);
 }
 
-/** Appends the format record unless the log has it. The request is answered once it is committed. */
+/** Appends the format record unless the log has it. The request is answered once the record is committed. */
 export function upgradeLog(
   { log, membership }: MasterState,
   leadership: Leadership,
@@ -35,7 +40,8 @@ export function upgradeLog(
   const all = new Set([...membership.members, ...membership.wanted]);
   const nodes = [...all].filter((node) => !membership.table.knowsStreams(node));
   if (isNew && nodes.length > 0) return answer({ outcome: 'not-known', nodes });
-  // The record rules out a rollback even if it is never committed, so it is not written without a quorum.
+  // Even an uncommitted format record rules out a downgrade, so it is not written while appends are refused.
+  // An overload is the exception.
   if (refusal !== null && refusal.problem !== 'overloaded') return answer(refusal);
   if (isNew) out.push(trace('warn', 'log.upgrading', { format: 3 }));
   return leadership.upgrade(request, out);

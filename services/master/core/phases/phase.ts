@@ -1,4 +1,10 @@
-/** Defines what standby, candidate and leader have in common: their events, and the node that they run in. */
+/**
+ * Defines the interface of a master's three phases (standby, candidate and leader), and the events that they
+ * receive.
+ *
+ * master.ts and peers.ts first do the part of an event that is the same in every phase, and then pass a
+ * `PhaseEvent` to the current phase. A phase asks for a transition through `RaftNode`.
+ */
 import type { Identity } from '#protocol/identity';
 import type { LogRecord, Voter } from '#protocol/record';
 import type { MemberMessage, MessageOf, Sender } from '#protocol/wire/messages';
@@ -16,10 +22,10 @@ export interface Addressed<Message> {
 /** The requests that only a leader serves, apart from appends. */
 export type LeaderRequest = EventOf<'readIndex' | 'remove' | 'admit' | 'trim' | 'upgrade' | 'transfer'>;
 
-/** `refusal`: what an append would get now. */
+/** An upgrade request, with the refusal that an append would get now, or null if appends are accepted. */
 export type UpgradeRequest = EventOf<'upgrade'> & { readonly refusal: Refused | null };
 
-/** What is left of an event for the phase, once its shared part is done. */
+/** An event as the current phase receives it. */
 export type PhaseEvent =
   | EventOf<'up' | 'down' | 'locked' | 'lockConfirmed' | 'declared' | 'confirmed' | 'nacked' | 'unconfirmed'>
   | EventOf<'hardStateSaved' | 'storeFailed' | 'giveUp' | 'busy' | 'force' | 'shutdown'>
@@ -30,38 +36,55 @@ export type PhaseEvent =
   | { readonly type: 'trimmed' }
   /** This node can send again. */
   | { readonly type: 'connected' }
-  /** A tick, in order: a candidate or leader may end, a standby campaigns, a leader announces. */
+  /**
+   * A tick arrives as these three events, in order, because each may change the phase. First a candidate or
+   * leader may end, then a standby may campaign, and then a leader announces itself. `campaign` also follows
+   * `connected`.
+   */
   | { readonly type: 'tickElection' }
   | { readonly type: 'campaign'; readonly reign: string }
   | { readonly type: 'tickHeartbeat'; readonly syncs: number }
-  /** The tick of a node that may not send yet. */
+  /**
+   * The tick of a node that may not campaign or announce yet (`canSend`). A standby may request pre-votes.
+   */
   | { readonly type: 'tickPreVote'; readonly random: number }
   /** A log that this node lacks may have become adoptable. */
   | { readonly type: 'logReported' }
   /** An operator's force takes effect. */
   | { readonly type: 'forced'; readonly begin: 'best' | 'new' }
-  /** From a member in this node's epoch, from a member in an earlier one, or from any other node. */
+  /**
+   * A message from a member in this node's epoch, from a member in an earlier epoch, or from any other node.
+   */
   | ({ readonly type: 'fromFollower' | 'fromStaleMember' | 'fromNonMember' } & Addressed<MemberMessage>)
   | ({ readonly type: 'vote' } & Addressed<MessageOf<'vote'>>)
   | ({ readonly type: 'preVote' } & Addressed<MessageOf<'prevote'>>)
   | { readonly type: 'preVoted'; readonly message: MessageOf<'prevoted'> }
   | { readonly type: 'fetched'; readonly message: MessageOf<'entries' | 'diverged' | 'trimmed'> };
 
-/** One of Raft's three states. It owns its parts, which end with it. */
+/**
+ * A phase of the master. Each transition creates a new object, so a phase's own state ends with the phase.
+ */
 export interface Phase {
-  /** Ignores the events that mean nothing in this phase. */
+  /** Handles an event. Events that mean nothing in this phase are ignored. */
   step(event: PhaseEvent, step: Step): void;
-  /** May a majority of the voters be missing, so that an operator may force a configuration? */
+  /** Whether a majority of the voters may be missing, so that an operator may force a configuration. */
   readonly canForce: boolean;
-  /** As `LockWait.progress`. */
+  /**
+   * Returns a number that changes whenever the phase makes progress, or null if the phase should keep the
+   * lock anyway. If the number stays the same for long, the master releases the lock
+   * (election/lock-yield.ts).
+   */
   progress(now: number): number | null;
-  /** Does it wait for time rather than for nodes? Another holder of the lock would wait as long. */
+  /**
+   * Returns whether the phase waits for a timer or a disk sync, and not for missing nodes. Releasing the lock
+   * would not help then, because the next holder would wait just as long.
+   */
   waitsForTime(now: number): boolean;
-  /** The condition that would end the recovery, as words that follow "waiting for". */
+  /** Returns what the recovery still needs, as words that can follow "waiting for". */
   waitingFor(now: number): string;
 }
 
-/** What a phase may use of its node. raft.ts explains each member. */
+/** The state and the transitions that a phase may use. `Raft` in raft.ts implements and documents them. */
 export interface RaftNode {
   readonly state: MasterState;
   readonly needsLock: boolean;

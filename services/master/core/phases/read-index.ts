@@ -1,4 +1,9 @@
-/** Serves a leader's linearizable reads: Raft's ReadIndex. leadership/read-rounds.ts keeps the rounds. */
+/**
+ * Serves a leader's linearizable reads with Raft's ReadIndex (thesis §6.4).
+ *
+ * A read notes the leader's last durable seq, and is answered once a majority of the voters has confirmed
+ * that this node still leads. leadership/read-rounds.ts keeps the rounds of confirmation.
+ */
 import type { Voter } from '#protocol/record';
 import { isMajority, sameVoter } from '#protocol/voters';
 import type { Step } from '../events';
@@ -14,13 +19,13 @@ export function beginRead(state: MasterState, leadership: Leadership, request: n
   if (!state.membership.hasVoters) return void step.out.push({ ...effect, reply: unconfirmed(state, step) });
   const reply = { outcome: 'confirmed', head: state.log.durableSeq } as const;
   leadership.reads.begin({ result: { ...effect, reply }, since: step.now });
-  // The read shows only what is committed.
+  // The read also waits until these records are committed, so their replication must not be delayed.
   leadership.awaitOthers(state.log.durableIndex);
 }
 
 /**
- * Answers the reads that are confirmed or have timed out.
- * @returns true when the others need a new round of announcements
+ * Answers the reads that are confirmed, and refuses those that have timed out.
+ * @returns true if the remaining reads need a new round of announcements
  */
 export function answerReads(state: MasterState, { reads }: Leadership, step: Step): boolean {
   if (reads.isEmpty) return false;

@@ -1,6 +1,10 @@
 /**
- * Runs a master that neither leads nor campaigns. Unlike Raft's follower, which is the secondary here, it
- * does not replicate or vote. It campaigns as soon as it holds the lock or is nominated.
+ * Runs a master that neither leads nor campaigns. Every master starts in this phase, and returns to it
+ * between campaigns.
+ *
+ * Unlike Raft's follower, which is the secondary here, a standby neither replicates nor votes. It may
+ * campaign once it holds the lock or is nominated. While a promotable standby waits for the lock, it requests
+ * and grants pre-votes.
  */
 import { electionTimeoutMs } from '#protocol/election-timeout';
 import type { Voter } from '#protocol/record';
@@ -15,13 +19,16 @@ import type { Addressed, Phase, PhaseEvent, RaftNode } from './phase';
 export class Standby implements Phase {
   readonly name = 'standby';
   /**
-   * Another node leads, or is a candidate that takes precedence: this promotable node is to become a
-   * secondary.
+   * Another node leads, or is a candidate that takes precedence. This promotable node then does not campaign,
+   * and is about to become a secondary.
    */
   isSuperseded = false;
   private readonly preCampaign: PreCampaign;
 
-  /** @param conflicting the store whose log is ahead, and lacks entries that are committed here */
+  /**
+   * @param conflicting The store that ended the last campaign, because its log is ahead but lacks entries
+   * that are committed here. It is null if there is no such store.
+   */
   constructor(
     private readonly raft: RaftNode,
     private conflicting: Voter | null = null,
@@ -42,7 +49,8 @@ export class Standby implements Phase {
       case 'preVote':
         return this.grantPreVote(event, step);
       case 'locked':
-        // The log that was ahead may follow the master that has the lock now.
+        // The conflict may no longer apply: the node that was ahead may follow the master that has the lock
+        // now.
         this.conflicting = null;
         return;
       default:
@@ -70,7 +78,10 @@ export class Standby implements Phase {
     return `its next election, after listening for another master for up to ${timeoutMs} ms (ELECTION_TIMEOUT_MS)`;
   }
 
-  /** The node with the conflicting store, while it is up. It prevents a campaign. Null: there is none. */
+  /**
+   * Returns the node with the conflicting store while that node may be up, or null. Such a node prevents a
+   * campaign.
+   */
   contradictedBy(now: number): string | null {
     const { conflicting } = this;
     const { listening } = this.raft.state;
@@ -85,14 +96,16 @@ export class Standby implements Phase {
   }
 
   /**
-   * Votes for itself in an epoch above every known one. The vote request names the end of a durable log: a
-   * master that is elected for records which a failed write then removes could lack committed ones.
+   * Starts a campaign if nothing prevents it: the node becomes a candidate, and votes for itself in a new
+   * epoch.
    */
   private campaign(reign: string, step: Step): void {
     const { raft } = this;
     const { self, log, settings, hardState, membership, force, stalledCatchUps: stalls } = raft.state;
     if (this.isSuperseded || this.waitsForTime(step.now)) return;
-    // The records of a former leader may still be collected.
+    // Records from this node's last leadership may not be durable yet. The vote request must describe a
+    // durable log: a master that is elected for records which a failed write then removes could lack
+    // committed ones.
     if (!log.isIdle) return log.flush(step.out);
     if (this.contradictedBy(step.now) !== null) return;
     this.conflicting = null;
@@ -108,7 +121,10 @@ export class Standby implements Phase {
     campaign.start(step.now, step.out);
   }
 
-  /** A forced epoch is also above those in every log that was heard: their branches end here. */
+  /**
+   * Returns an epoch above every known one. For a force, that includes the last epoch of every log that was
+   * heard, because the new branch supersedes those logs.
+   */
   private nextEpoch(now: number): number {
     const { log, hardState, listening, force, highestEpochSeen } = this.raft.state;
     const written = force.isBranchForced ? listening.heard.all(now).map(({ end }) => end.epoch) : [];
@@ -128,7 +144,8 @@ export class Standby implements Phase {
   }
 
   /**
-   * A standby has heard no master either. It becomes a secondary and votes once it hears the vote request.
+   * Grants every pre-vote for this node's own log, because a standby has not heard a master either. When the
+   * real vote request arrives, this node becomes a secondary and can vote.
    */
   private grantPreVote({ message: { round, log }, replyTo: to }: Addressed<MessageOf<'prevote'>>, step: Step): void {
     const { self, broker, hardState } = this.raft.state;

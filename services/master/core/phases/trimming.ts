@@ -1,11 +1,15 @@
 /**
- * Decides how a leader trims the log: whether it may, when the trim point moves, when a request is
- * answered, and whether a member still needs the records.
+ * Handles a leader's requests to trim the log, which come from operators and from retention. It decides
+ * whether a trim is allowed, when it takes effect and is answered, and whether a member still needs the
+ * trimmed records.
  *
- * A trim takes effect when its record is committed. Full disks may keep the record from a majority, or this
- * master from writing the snapshot that a member needs first. So then the trim point moves first
- * (shared/protocol/log/trim-point.ts): the nodes drop what they hold, and have space for the rest of the log.
- * The request is still answered only after the commit.
+ * A trim normally appends a trim record, and takes effect when that record is committed. But full disks may
+ * keep the record from reaching a majority, or keep this master from writing the snapshot that a member needs
+ * first. The leader then moves the *trim point* ahead of the commit (shared/protocol/log/trim-point.ts). The
+ * nodes delete the trimmed records, and so get space for the rest of the log. The request is still answered
+ * only after the commit.
+ *
+ * Retention mostly sends *unrecorded* trims, which only move the trim point and are answered at once.
  */
 import { lastInputIn } from '#protocol/bookkeeping';
 import type { Step, Trim, TrimLog } from '../events';
@@ -13,7 +17,7 @@ import type { Leadership, PendingTrim } from '../leadership/leadership';
 import { refused } from '../refusals';
 import type { MasterState } from '../state';
 
-/** For how long a request waits for full disks to take its record, or for members to purge. */
+/** The time for which a request waits for full disks to store its record, or for the nodes to purge. */
 const WAIT_MS = 20_000;
 
 /** Every method adds its effects to `step.out`. */
@@ -28,6 +32,8 @@ export class Trimming {
     const { log, hardState } = this.state;
     const answer = (trim: Trim): void => void step.out.push({ do: 'reply', to: 'trim', request, reply: trim });
     const obstacle = this.obstacleTo(event);
+    // A master that has been replaced could give these two answers from a stale log, so they wait for a read
+    // round.
     if (obstacle?.outcome === 'not-committed' || obstacle?.outcome === 'not-published') {
       const result = { do: 'reply', to: 'trim', request, reply: obstacle } as const;
       return this.leadership.answerConfirmed({ result, since: step.now }, step.out);
@@ -49,12 +55,13 @@ export class Trimming {
     return undefined;
   }
 
-  /** Has to be called after every event. */
+  /** Advances the pending trims, and answers those that have ended. It must be called after every event. */
   proceed(step: Step): void {
     const { trims } = this.leadership;
     if (trims.all.length === 0) return;
     const { log, hardState } = this.state;
-    // A trim that somebody waits for takes effect at once.
+    // A trim takes effect only when the saved commit index covers it. A client is waiting, so the index is
+    // saved at once.
     if (trims.all.some(({ index }) => index > hardState.current.commit && index <= log.durableCommitIndex))
       hardState.saveCommit(step);
     if (this.state.isOutOfSpace) {
@@ -64,6 +71,7 @@ export class Trimming {
     trims.finish((pending) => this.outcomeOf(pending, step.now), step.out);
   }
 
+  /** Returns the answer if the trim is unnecessary or not allowed, and null if it can go ahead. */
   private obstacleTo(event: TrimLog): Trim | null {
     const { before, published } = event;
     const { settings, log } = this.state;
@@ -79,10 +87,15 @@ export class Trimming {
   }
 
   /**
-   * A node that does not know trims would refuse every record from the first one on, and one in memory
-   * could never come back. So before the first trim record, every member must have said that it can follow.
-   * A silent member does not block retention, a purge or the remedy for a full disk, as long as the record
-   * cannot stop it: every member of a log of format 3 knows trims.
+   * Returns the nodes that prevent a trim, because they may be unable to follow a trimmed log.
+   *
+   * An older release would reject everything from the first trim record on, and an in-memory node could never
+   * catch up after a restart. So before the first trim record, every member must have said that it can
+   * follow.
+   *
+   * A silent member is tolerated only if the trim cannot stop it. An unrecorded trim writes no record, and a
+   * further trim record does no new harm. In a log of format 3 every member understands trim records, so a
+   * silent member does not block a purge or the remedy for a full disk.
    */
   private unableNodes({ purge = false, isUnrecorded = false }: TrimLog): readonly string[] {
     const { log, membership, settings, self } = this.state;
@@ -93,7 +106,10 @@ export class Trimming {
     return settings.inMemory ? [self.node, ...unable] : unable;
   }
 
-  /** Appends a trim record unless the log has one that says as much. No bound of a trim ever falls. */
+  /**
+   * Appends a trim record, unless the log has one that covers the request. The bounds of a trim never move
+   * backwards.
+   */
   private record(event: TrimLog, { out }: Step): void {
     const { before, purge: isPurge = false } = event;
     const { outline, commitSeq } = this.state.log;
@@ -109,7 +125,7 @@ export class Trimming {
     this.leadership.trim({ first, idsFrom, purge: isPurge ? before : purged, lastInput }, out);
   }
 
-  /** Null: the request goes on waiting. */
+  /** Returns the answer to a pending trim, or null if the request has to keep waiting. */
   private outcomeOf({ first: before, isPurge, since }: PendingTrim, now: number): Trim | null {
     const { log, membership, self } = this.state;
     const { table } = membership;
@@ -133,13 +149,14 @@ export class Trimming {
   }
 
   /**
-   * Do all members that are up and follow this log hold the record? One whose log differs or whose disk
-   * is full fetches nothing. After a start it is false until every node that is up was heard: one
-   * may be in the middle of a fetch, or of a snapshot.
+   * Returns whether all live followers hold the record at `index`, so that this master can delete it. Members
+   * whose log differs or whose disk is full are ignored, because they fetch nothing.
    */
   isHeldByFollowers(now: number, index: number): boolean {
     const { listening, membership } = this.state;
     const { table } = membership;
+    // After a start, a live node may not have been heard yet, and may be in the middle of a fetch or a
+    // snapshot.
     if (!listening.isComplete(now)) return false;
     const holders = table.tracker.holdersOf(index);
     return table.followers.every((node) => holders.includes(node) || !table.agrees(node) || table.isFull(node));
