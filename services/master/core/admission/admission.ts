@@ -104,7 +104,7 @@ export interface Moment {
 }
 
 /** A request that has not been decided yet, with the state that it keeps across pauses. */
-interface Reading {
+interface Undecided {
   readonly event: Append | Await;
   /** The records that have been loaded for the request, by index. */
   readonly read: Map<number, LogRecord>;
@@ -125,7 +125,7 @@ interface Reading {
 
 /** Decides the requests of clients, and keeps those that are paused. */
 export class Admission {
-  private readonly readings = new Map<number, Reading>();
+  private readonly paused = new Map<number, Undecided>();
   private readonly producers = new Producers();
   private readonly ids: KnownIds;
   private readonly conditions: Conditions;
@@ -152,21 +152,21 @@ export class Admission {
   /** Takes a new request. */
   ask(event: Append | Await, moment: Moment): void {
     if (event.type === 'append' && event.separate === true) return this.takePrefix(event, moment);
-    const takesSteps = event.type === 'append' && sliceEnd(event.entries, 0) < event.entries.length;
-    this.decide(readingOf(event, takesSteps ? new Draft(this.master) : null), moment);
+    const isLarge = event.type === 'append' && sliceEnd(event.entries, 0) < event.entries.length;
+    this.decide(undecidedOf(event, isLarge ? new Draft(this.master) : null), moment);
   }
 
   /** Resumes a paused request, and decides it against the log as it is now. */
   loaded({ request, records }: Loaded, moment: Moment): void {
-    const reading = this.readings.get(request);
-    if (reading === undefined) return;
-    this.readings.delete(request);
+    const undecided = this.paused.get(request);
+    if (undecided === undefined) return;
+    this.paused.delete(request);
     if (records === null) return answer(request, { outcome: 'unreadable' }, moment);
     // After a truncation, these indexes may belong to other records, so the records are loaded again.
-    if (reading.truncations !== this.master.truncations) reading.read.clear();
-    else for (const record of records) reading.read.set(record.index, record);
-    if (reading.draft?.isCurrent === false) reading.draft = new Draft(this.master);
-    this.decide(reading, moment);
+    if (undecided.truncations !== this.master.truncations) undecided.read.clear();
+    else for (const record of records) undecided.read.set(record.index, record);
+    if (undecided.draft?.isCurrent === false) undecided.draft = new Draft(this.master);
+    this.decide(undecided, moment);
   }
 
   /**
@@ -174,17 +174,17 @@ export class Admission {
    * handle it.
    */
   giveUp({ request, why }: GiveUp): boolean {
-    const reading = this.readings.get(request);
-    if (reading === undefined) return false;
-    if (why === 'gone') this.readings.delete(request);
-    else reading.isExpired = true;
+    const undecided = this.paused.get(request);
+    if (undecided === undefined) return false;
+    if (why === 'gone') this.paused.delete(request);
+    else undecided.isExpired = true;
     return true;
   }
 
   /** Refuses all paused requests, because this master is shutting down. */
   end(moment: Moment): void {
-    for (const { event } of this.readings.values()) this.refuseWait(event.request, moment);
-    this.readings.clear();
+    for (const { event } of this.paused.values()) this.refuseWait(event.request, moment);
+    this.paused.clear();
   }
 
   /**
@@ -194,23 +194,23 @@ export class Admission {
    * One outcome fits the whole prefix: its entries have the same write concern, pass the same availability
    * check, and become durable together.
    */
-  private takePrefix(run: Append, moment: Moment): void {
-    const { request, entries } = run;
-    const admitted = this.conditions.checkPrefix(entries, this.sharingOf(entries));
+  private takePrefix(batch: Append, moment: Moment): void {
+    const { request, entries } = batch;
+    const admitted = this.conditions.checkPrefix(entries, this.maySharePredicate(entries));
     const count = Math.max(admitted.versions.length, 1);
-    const event = count === entries.length ? run : { ...run, entries: entries.slice(0, count) };
-    if (event !== run) moment.out.push({ do: 'took', request, count });
-    const reading = readingOf(event, null);
-    if (admitted.versions.length === 0) return this.decide(reading, moment);
-    const rejection = this.rejectionOf(event, this.admitOrder(event, reading), moment.now);
-    this.append(event, reading, rejection ?? admitted, moment);
+    const event = count === entries.length ? batch : { ...batch, entries: entries.slice(0, count) };
+    if (event !== batch) moment.out.push({ do: 'took', request, count });
+    const undecided = undecidedOf(event, null);
+    if (admitted.versions.length === 0) return this.decide(undecided, moment);
+    const rejection = this.rejectionOf(event, this.admitOrder(event, undecided), moment.now);
+    this.append(event, undecided, rejection ?? admitted, moment);
   }
 
   /**
    * Returns a predicate that says whether an entry can share the outcome of the entries before it, apart from
    * its conditions. The predicate remembers the ids, so it must be called once for each entry, in order.
    */
-  private sharingOf(entries: readonly NewEntry[]): (entry: NewEntry, at: number) => boolean {
+  private maySharePredicate(entries: readonly NewEntry[]): (entry: NewEntry, at: number) => boolean {
     // During a shutdown the store may already be closed, so no id is looked up.
     const end = this.master.isStopping ? 0 : sliceEnd(entries, 0);
     const ids = new Set<string>();
@@ -227,14 +227,14 @@ export class Admission {
    * Records the append with its producer, and returns whether it is in order. An append whose entry was in
    * the log before a pause is never in order, because later entries of its producer may be in the log by now.
    */
-  private admitOrder({ order }: Append, { wasKnown }: Reading): boolean {
+  private admitOrder({ order }: Append, { wasKnown }: Undecided): boolean {
     return order === undefined || (!wasKnown && this.producers.admit(order, this.history));
   }
 
-  private decide(reading: Reading, moment: Moment): void {
-    const { event } = reading;
-    if (event.type === 'append') this.decideAppend(event, reading, moment);
-    else if (!this.refuseConcern(event, {}, moment)) this.decideAwait(event, reading, moment);
+  private decide(undecided: Undecided, moment: Moment): void {
+    const { event } = undecided;
+    if (event.type === 'append') this.decideAppend(event, undecided, moment);
+    else if (!this.refuseConcern(event, {}, moment)) this.decideAwait(event, undecided, moment);
   }
 
   /**
@@ -246,22 +246,22 @@ export class Admission {
     return unsatisfiable !== null;
   }
 
-  private decideAppend(event: Append, reading: Reading, moment: Moment): void {
+  private decideAppend(event: Append, undecided: Undecided, moment: Moment): void {
     const { request, entries } = event;
     // During a shutdown the store may already be closed, so the ids cannot be looked up.
     if (this.master.isStopping && hasIds(event)) return this.refuseWait(request, moment);
-    const drafted = reading.draft === null ? null : this.advance(event, reading.draft, reading.read, moment);
-    if (drafted === 'paused') return this.pause(reading, [], moment);
-    const isInOrder = this.admitOrder(event, reading);
-    const verdict = drafted ?? judge(entries, this.knownIds, reading.read);
+    const drafted = undecided.draft === null ? null : this.advance(event, undecided.draft, undecided.read, moment);
+    if (drafted === 'paused') return this.pause(undecided, [], moment);
+    const isInOrder = this.admitOrder(event, undecided);
+    const verdict = drafted ?? judge(entries, this.knownIds, undecided.read);
     if (verdict.is !== 'new') this.recordNotAppended(event, verdict.is === 'unreadable');
     switch (verdict.is) {
       case 'new':
-        return this.append(event, reading, this.verdictIfNew(event, isInOrder, moment.now), moment);
+        return this.append(event, undecided, this.verdictIfNew(event, isInOrder, moment.now), moment);
       case 'repeat': {
         const { first, last, versions } = verdict;
         if (this.refuseConcern(event, { stored: true }, moment)) return undefined;
-        return this.wait(reading, { first: first.seq, seq: last.seq, id: last.id, versions }, moment);
+        return this.wait(undecided, { first: first.seq, seq: last.seq, id: last.id, versions }, moment);
       }
       case 'trimmed': {
         const { first, last, compared } = verdict;
@@ -269,9 +269,9 @@ export class Admission {
         return answer(request, { outcome: 'trimmed', ...entries, compared }, moment);
       }
       case 'unfinished':
-        return this.load(reading, [], moment);
+        return this.load(undecided, [], moment);
       case 'unread':
-        return this.load(reading, verdict.indexes, moment);
+        return this.load(undecided, verdict.indexes, moment);
       case 'unreadable':
         return answer(request, { outcome: 'unreadable' }, moment);
       case 'id-conflict':
@@ -289,13 +289,14 @@ export class Admission {
    * `admitOrder`, because the append takes its place among its producer's requests only in the step that
    * appends it.
    */
-  private advance(event: Append, draft: Draft, read: Reading['read'], moment: Moment): Verdict | 'paused' {
+  private advance(event: Append, draft: Draft, read: Undecided['read'], moment: Moment): Verdict | 'paused' {
     const { entries } = event;
     const { findings, records } = draft;
     if (findings.count < entries.length) {
       const verdict = judge(entries, this.knownIds, read, findings);
       if (verdict.is !== 'unread') read.clear();
-      return verdict.is === 'new' || (verdict.is === 'unfinished' && findings.areNew) ? 'paused' : verdict;
+      const isNewSoFar = verdict.is === 'new' || (verdict.is === 'unfinished' && findings.areNew);
+      return isNewSoFar ? 'paused' : verdict;
     }
     if (draft.versions === null) {
       const verdict = this.verdictIfNew(event, true, moment.now);
@@ -373,20 +374,20 @@ export class Admission {
     return `${this.master.epoch.reign}/${this.master.truncations}`;
   }
 
-  private decideAwait(event: Await, reading: Reading, moment: Moment): void {
+  private decideAwait(event: Await, undecided: Undecided, moment: Moment): void {
     const { request, seq } = event;
     const index = seq > this.master.head || seq < this.master.first ? null : this.master.outline.indexOf(seq);
     const refusal = index === null && !this.master.isAuthoritative ? this.master.refusal(moment.now) : null;
     if (index === null) return answer(request, refusal ?? { outcome: 'no-such-entry' }, moment);
     // The answer names the entry's id, so the record has to be loaded.
-    const record = reading.read.get(index);
-    if (record === undefined) return this.load(reading, [index], moment);
-    this.wait(reading, { first: seq, seq, id: record.id ?? '' }, moment);
+    const record = undecided.read.get(index);
+    if (record === undefined) return this.load(undecided, [index], moment);
+    this.wait(undecided, { first: seq, seq, id: record.id ?? '' }, moment);
   }
 
   /** Appends entries whose ids are new, or rejects them if `verdict` says so. */
-  private append(event: Append, reading: Reading, verdict: Admitted | AppendAnswer, moment: Moment): void {
-    const { wasKnown, isExpired, draft } = reading;
+  private append(event: Append, undecided: Undecided, verdict: Admitted | AppendAnswer, moment: Moment): void {
+    const { wasKnown, isExpired, draft } = undecided;
     const { leadership, out } = moment;
     const { request } = event;
     if (verdict.outcome !== 'admitted') {
@@ -395,10 +396,10 @@ export class Admission {
       // An entry that has been truncated here may still be in another node's log. And if another master has
       // been elected, an earlier attempt may have stored the entry there.
       const isUnknown = wasKnown || (!this.master.isAuthoritative && hasIds(event));
-      const saysStored = verdict.outcome === 'refused' || isUnmetCondition(verdict);
+      const hasStoredField = verdict.outcome === 'refused' || isUnmetCondition(verdict);
       return this.reject(
         event,
-        isUnknown && saysStored ? { ...verdict, stored: 'unknown' } : verdict,
+        isUnknown && hasStoredField ? { ...verdict, stored: 'unknown' } : verdict,
         moment,
         isExpired,
       );
@@ -436,7 +437,7 @@ export class Admission {
 
   /** Lets the client wait for the write concern of entries that are already in the log. */
   private wait(
-    { event, isExpired }: Reading,
+    { event, isExpired }: Undecided,
     entries: Omit<EntryWait, 'request' | 'writeConcern'>,
     moment: Moment,
   ): void {
@@ -457,15 +458,15 @@ export class Admission {
   }
 
   /** Pauses a request of which an entry is in the log, and asks the driver for the records at `indexes`. */
-  private load(reading: Reading, indexes: readonly number[], moment: Moment): void {
-    reading.wasKnown = true;
-    this.pause(reading, indexes, moment);
+  private load(undecided: Undecided, indexes: readonly number[], moment: Moment): void {
+    undecided.wasKnown = true;
+    this.pause(undecided, indexes, moment);
   }
 
-  private pause(reading: Reading, indexes: readonly number[], { out }: Moment): void {
-    const { request } = reading.event;
-    reading.truncations = this.master.truncations;
-    this.readings.set(request, reading);
+  private pause(undecided: Undecided, indexes: readonly number[], { out }: Moment): void {
+    const { request } = undecided.event;
+    undecided.truncations = this.master.truncations;
+    this.paused.set(request, undecided);
     out.push({ do: 'load', request, indexes });
   }
 
@@ -475,7 +476,7 @@ export class Admission {
   }
 }
 
-function readingOf(event: Append | Await, draft: Draft | null): Reading {
+function undecidedOf(event: Append | Await, draft: Draft | null): Undecided {
   return { event, read: new Map(), truncations: 0, isExpired: false, wasKnown: false, draft };
 }
 

@@ -163,9 +163,9 @@ export class Conditions {
  */
 export function hasTooManyStreams({ entries, separate, checks = NO_CHECKS }: Append): boolean {
   if (separate === true || entries.length + checks.length <= UNIT_STREAMS_MAX) return false;
-  const free = entries.findLastIndex(hasPosition);
+  const exemptAt = entries.findLastIndex(hasPosition);
   const streams = new Set<string>();
-  const isBeyond = ({ stream }: Check | NewEntry) =>
+  const exceedsLimit = ({ stream }: Check | NewEntry) =>
     stream !== undefined && streams.add(stream).size > UNIT_STREAMS_MAX;
-  return entries.some((entry, at) => at !== free && isBeyond(entry)) || checks.some(isBeyond);
+  return entries.some((entry, at) => at !== exemptAt && exceedsLimit(entry)) || checks.some(exceedsLimit);
 }

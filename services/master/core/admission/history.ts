@@ -24,15 +24,16 @@ interface Leader {
 /** Returns the refusal, or null if the log holds every entry that the append names. */
 export function historyRefusal({ holds, order }: Append, master: Leader, now: number): Refused | null {
   const follows = order?.follows ?? null;
-  const token = holds?.find((each) => !isHeld(each, master.outline));
-  const missing = token ?? (follows === null || hasPredecessor(follows, holds ?? [], master.outline) ? null : follows);
+  const missingToken = holds?.find((each) => !isHeld(each, master.outline));
+  const missing =
+    missingToken ?? (follows === null || hasPredecessor(follows, holds ?? [], master.outline) ? null : follows);
   if (missing === null) return null;
   const entry = `entry ${missing.seq} of epoch ${missing.epoch}`;
   if (isAhead(missing, master.outline.identity, master.epoch.epoch)) {
     const detail = `This master is behind ${entry}, which the producer has seen.`;
     return { ...refused('recovering', detail, master.situation(now)), stored: 'unknown' };
   }
-  const problem = token === undefined || order?.isFailStop === true ? 'predecessor-lost' : 'other-history';
+  const problem = missingToken === undefined || order?.isFailStop === true ? 'predecessor-lost' : 'other-history';
   const detail = `The ${entry} is not in this log: a failover or a restore dropped it, or it belongs to another log.`;
   return refused(problem, detail, master.situation(now));
 }

@@ -132,7 +132,7 @@ const NEW: IdLocation = { at: 'new' };
 const decoder = new TextDecoder();
 
 /** The maximum number of bytes that JSON needs for one UTF-16 code unit. */
-const UNIT_BYTES_MAX = 6;
+const CODE_UNIT_BYTES_MAX = 6;
 /** The maximum size of a record without its message. All fields except the headers take less than 4 KiB. */
 const OTHER_BYTES_MAX = HEADERS_BYTES_MAX + 4 * 1024;
 
@@ -201,9 +201,9 @@ type Known = Entry | UnparsedEntry | 'new' | 'reserved';
 
 function knownAt(location: IdLocation, asked: NewEntry, read: ReadonlyMap<number, LogRecord>): Known {
   if (location.at === 'trimmed') return location.entry;
-  if (location.at === 'pending') return comparable(location.record, asked);
+  if (location.at === 'pending') return compareRecord(location.record, asked);
   const record = location.at === 'stored' ? read.get(location.index) : undefined;
-  if (record !== undefined) return comparable(record, asked);
+  if (record !== undefined) return compareRecord(record, asked);
   return location.at === 'new' ? 'new' : 'reserved';
 }
 
@@ -211,9 +211,9 @@ function knownAt(location: IdLocation, asked: NewEntry, read: ReadonlyMap<number
  * Compares a record with the requested entry, apart from the headers. Returns the parsed `Entry` only if they
  * match.
  */
-function comparable({ seq, id, stream, bytes }: LogRecord, asked: NewEntry): Entry | UnparsedEntry {
+function compareRecord({ seq, id, stream, bytes }: LogRecord, asked: NewEntry): Entry | UnparsedEntry {
   // A record that is too long to match is not parsed, because a short request can name gigabytes of records.
-  const bytesMax = UNIT_BYTES_MAX * asked.message.length + OTHER_BYTES_MAX;
+  const bytesMax = CODE_UNIT_BYTES_MAX * asked.message.length + OTHER_BYTES_MAX;
   const entry = bytes.length > bytesMax ? null : entryWithoutHeadersOf(bytes);
   if (entry !== null && isSameEntry(entry, asked)) return entry;
   const isRemoved = id === asked.id && scanHeader(bytes, 0, ERASED_HEADER) === 'true';

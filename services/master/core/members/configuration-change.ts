@@ -38,29 +38,29 @@ export interface WantedConfiguration {
  */
 export function nextConfiguration(
   { forced: _, ...configuration }: MembersControl,
-  wish: WantedConfiguration,
+  wanted: WantedConfiguration,
 ): MembersControl | null {
-  const candidates = candidatesOf(wish);
-  const live = candidatesOf({ ...wish, members: [...configuration.members, ...wish.members] });
+  const candidates = candidatesOf(wanted);
+  const live = candidatesOf({ ...wanted, members: [...configuration.members, ...wanted.members] });
   const canCommit = (voters: readonly Voter[]) => isMajority(voters, (voter) => includesVoter(live, voter));
-  const removed = configuration.members.find((node) => !wish.members.includes(node));
+  const removed = configuration.members.find((node) => !wanted.members.includes(node));
   if (removed !== undefined) {
-    const rest = withoutMember(configuration, removed, wish.self);
-    if (canCommit(rest.voters)) return rest;
+    const reduced = withoutMember(configuration, removed, wanted.self);
+    if (canCommit(reduced.voters)) return reduced;
   }
-  const added = wish.members.filter((node) => !configuration.members.includes(node));
+  const added = wanted.members.filter((node) => !configuration.members.includes(node));
   if (added.length > 0) return withMembers(configuration, added);
   // A node gets a vote only after its former store has lost its own. Two stores of one node would raise the
   // majority, although only one of them can be up.
   const missing = candidates.filter((each) => !configuration.voters.some(({ node }) => node === each.node));
   const replaced = configuration.voters.filter((voter) => isReplaced(voter, candidates));
-  for (const obsolete of [...replaced, ...configuration.voters.filter((voter) => isOutside(voter, wish))]) {
+  for (const obsolete of [...replaced, ...configuration.voters.filter((voter) => isOutside(voter, wanted))]) {
     const voters = configuration.voters.filter((voter) => voter !== obsolete);
     if (canCommit(voters)) return { ...configuration, voters };
   }
-  const voters = isOnlyVoter(configuration, wish.self)
-    ? withoutEvenRest(configuration, missing)
-    : nextVoter(configuration, missing, wish);
+  const voters = isOnlyVoter(configuration, wanted.self)
+    ? votersToAddAtOnce(configuration, missing)
+    : nextVoter(configuration, missing, wanted);
   return voters.length === 0 ? null : { ...configuration, voters: [...configuration.voters, ...voters] };
 }
 
@@ -78,18 +78,18 @@ function isOnlyVoter({ voters }: MembersControl, self: Voter): boolean {
 /**
  * Returns the voters that a sole voter adds: all of `missing`, or all but the last to avoid an even number.
  */
-function withoutEvenRest(configuration: MembersControl, missing: readonly Voter[]): readonly Voter[] {
-  return restsAtEven(configuration, missing.length) ? missing.slice(0, -1) : missing;
+function votersToAddAtOnce(configuration: MembersControl, missing: readonly Voter[]): readonly Voter[] {
+  return wouldStayEven(configuration, missing.length) ? missing.slice(0, -1) : missing;
 }
 
 /** Returns the voter to add next, as a list of at most one. This master and the learners come first. */
 function nextVoter(
   configuration: MembersControl,
   missing: readonly Voter[],
-  wish: WantedConfiguration,
+  wanted: WantedConfiguration,
 ): readonly Voter[] {
-  if (missing.length === 1 && restsAtEven(configuration, 1)) return [];
-  const preferred = missing.filter((each) => includesVoter([wish.self, ...(wish.learners ?? [])], each));
+  if (missing.length === 1 && wouldStayEven(configuration, 1)) return [];
+  const preferred = missing.filter((each) => includesVoter([wanted.self, ...(wanted.learners ?? [])], each));
   return [...preferred, ...missing].slice(0, 1);
 }
 
@@ -138,7 +138,7 @@ function candidatesOf({ self, members, caughtUp }: WantedConfiguration): Voter[]
 }
 
 /** Returns whether adding `more` voters gives an even number of voters while some node still has no vote. */
-function restsAtEven({ voters, members }: MembersControl, more: number): boolean {
+function wouldStayEven({ voters, members }: MembersControl, more: number): boolean {
   const size = voters.length + more;
   return size % 2 === 0 && size < nodeCount(members.length);
 }

@@ -100,8 +100,8 @@ export class MemberTable {
   private recordAbility(message: WireMessage & { readonly node: string }): void {
     const { type, node } = message;
     // A vote from an earlier build never has `canLead`, so the absence of that field in a vote means nothing.
-    const isSaid = type === 'heartbeat' || type === 'join' || (type === 'vote' && message.canLead === true);
-    if (isSaid) this.promotable.set(node, message.canLead === true);
+    const reportsCanLead = type === 'heartbeat' || type === 'join' || (type === 'vote' && message.canLead === true);
+    if (reportsCanLead) this.promotable.set(node, message.canLead === true);
     if (type === 'heartbeat' || type === 'join') this.trimmable.set(node, message.knowsTrims === true);
     const knowsStreams = senderKnowsStreams(message);
     if (knowsStreams !== null) this.upgradable.set(node, knowsStreams);
@@ -226,8 +226,8 @@ export class MemberTable {
    */
   compare(beat: MessageOf<'heartbeat'>, expected: number | null, out: MasterEffect[]): void {
     const { node, index, checksum, differsAt } = beat;
-    const differs =
-      differsAt !== undefined || (expected !== null && checksum !== undefined && index > 0 && expected !== checksum);
+    const hasOtherChecksum = expected !== null && checksum !== undefined && index > 0 && expected !== checksum;
+    const differs = differsAt !== undefined || hasOtherChecksum;
     const known = this.differing.get(node);
     if (!differs || (known !== undefined && (differsAt ?? 0) <= known)) return;
     this.differing.set(node, differsAt ?? 0);

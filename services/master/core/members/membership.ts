@@ -87,15 +87,15 @@ export class Membership {
   get young(): readonly string[] {
     const { members, removed } = this;
     // A promotable node may have no SECONDARIES, because the log names the other nodes.
-    const isNamed = !this.settings.promotable || this.settings.secondaries.length > 0;
-    const secondaries = isNamed ? this.settings.secondaries : members;
+    const usesSettings = !this.settings.promotable || this.settings.secondaries.length > 0;
+    const secondaries = usesSettings ? this.settings.secondaries : members;
     // SECONDARIES may omit the bootstrap node. That omission matters only on a node that could bootstrap a
     // log itself.
     const mayOmit = this.settings.promotable === true && this.settings.bootstrap === 'never';
-    const ever = this.outline.everVoters;
+    const { everVoters } = this.outline;
     const named = [...new Set([...members, ...secondaries])].filter((node) => !removed.includes(node));
     return named.filter(
-      (node) => !ever.has(node) || !members.includes(node) || !(mayOmit || secondaries.includes(node)),
+      (node) => !everVoters.has(node) || !members.includes(node) || !(mayOmit || secondaries.includes(node)),
     );
   }
 
@@ -170,8 +170,8 @@ export class Membership {
   get lacksSpace(): boolean {
     const { table, settings } = this;
     if (!settings.quorumAppend || !this.members.some((node) => table.isFull(node)) || !this.hasMajority) return false;
-    const able = this.votersAlive.filter(({ node }) => !table.isFull(node));
-    return !isMajority(this.configuration.voters, (voter) => includesVoter(able, voter));
+    const withSpace = this.votersAlive.filter(({ node }) => !table.isFull(node));
+    return !isMajority(this.configuration.voters, (voter) => includesVoter(withSpace, voter));
   }
 
   /**
@@ -275,13 +275,15 @@ export class Membership {
    */
   successor(wanted: string | null): Voter | { readonly detail: string } {
     const { table, members } = this;
-    const fit = this.votersAlive.filter(({ node }) => node !== this.self.node && table.canLead(node));
-    const found = wanted === null ? mostUpToDate(fit, table) : fit.find(({ node }) => node === wanted);
+    const eligible = this.votersAlive.filter(({ node }) => node !== this.self.node && table.canLead(node));
+    const found = wanted === null ? mostUpToDate(eligible, table) : eligible.find(({ node }) => node === wanted);
     if (found !== undefined) return found;
     if (wanted === this.self.node) return { detail: `${wanted} leads already.` };
     if (wanted !== null && !members.includes(wanted)) return { detail: `"${wanted}" is not a member of this log.` };
-    const whys = (wanted === null ? members : [wanted]).map((node) => `${nodeLabel(node)} ${this.whyNotLeading(node)}`);
-    return { detail: `No node can take over: ${whys.join('; ') || 'there is no other node'}.` };
+    const reasons = (wanted === null ? members : [wanted]).map(
+      (node) => `${nodeLabel(node)} ${this.whyNotLeading(node)}`,
+    );
+    return { detail: `No node can take over: ${reasons.join('; ') || 'there is no other node'}.` };
   }
 
   private whyNotLeading(node: string): string {

@@ -79,13 +79,13 @@ export function whatIf(lost: readonly string[], log: Copies): WhatIf {
   const leaders = hasMaster
     ? [{ node: log.master, isUp: true }]
     : [...standbys, ...left.filter((each) => each.mayLead)];
-  const isLed = leaders.some(({ isUp }) => isUp);
+  const hasLiveLeader = leaders.some(({ isUp }) => isUp);
   const canElect = voters.length >= required && leaders.length > 0;
-  const canCommit = voters.filter(({ isUp }) => isUp).length >= required && isLed;
-  const isOpen = log.needsQuorum ? left.filter(({ isUp }) => isUp).length >= majority(log.nodes) : hasMaster;
+  const canCommit = voters.filter(({ isUp }) => isUp).length >= required && hasLiveLeader;
+  const passesQuorumCheck = log.needsQuorum ? left.filter(({ isUp }) => isUp).length >= majority(log.nodes) : hasMaster;
   const kept = hasMaster ? log.head : Math.min(log.head, keptWithoutMaster(left, log));
   const atRisk = kept < log.head ? { from: kept + 1, to: log.head, count: log.head - kept } : null;
-  const writable = isOpen && (canCommit || !log.needsQuorum);
+  const writable = passesQuorumCheck && (canCommit || !log.needsQuorum);
   const found = { canElect, canCommit, writable, atRisk };
   const successors = hasMaster ? null : leaders.map(({ node }) => node);
   return { ...found, why: reasons(found, { left, successors, log }) };
@@ -114,23 +114,23 @@ function reasons(
 ): string {
   const voters = left.filter(({ isVoter }) => isVoter);
   const down = left.filter(({ isUp }) => !isUp).map(({ node }) => node);
-  const said = [
+  const sentences = [
     `${voters.length} of ${log.voters} voters would be left, and an election or a commit needs ${majority(log.voters)}.`,
   ];
   const hasVoters = voters.length >= majority(log.voters);
   if (!hasVoters && successors === null && log.canReadmit)
-    said.push('Appends stop until enough of the lost nodes have restarted and are readmitted.');
+    sentences.push('Appends stop until enough of the lost nodes have restarted and are readmitted.');
   else if (!hasVoters)
-    said.push('Without the lost disks the log stops until an operator forces it (POST /members/force).');
-  else if (!canElect) said.push(NO_SUCCESSOR);
+    sentences.push('Without the lost disks the log stops until an operator forces it (POST /members/force).');
+  else if (!canElect) sentences.push(NO_SUCCESSOR);
   else if (successors !== null)
-    said.push(`A node that may lead has to take over: ${successors.map(nodeLabel).join(', ')}.`);
+    sentences.push(`A node that may lead has to take over: ${successors.map(nodeLabel).join(', ')}.`);
   const absent = down.map(nodeLabel).join(', ');
   if (canElect && !(canCommit && writable) && down.length > 0)
-    said.push(`Appends are refused until ${down.length === 1 ? `${absent} is` : `enough of ${absent} are`} up.`);
+    sentences.push(`Appends are refused until ${down.length === 1 ? `${absent} is` : `enough of ${absent} are`} up.`);
   if (atRisk !== null)
-    said.push(
+    sentences.push(
       `Entries ${atRisk.from} to ${atRisk.to} may be lost: ${hasVoters ? 'the next master may lack them' : 'no remaining node is known to hold them'}.`,
     );
-  return said.join(' ');
+  return sentences.join(' ');
 }

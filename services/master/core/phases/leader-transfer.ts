@@ -35,13 +35,17 @@ export class LeaderTransfer {
   begin({ request, to }: EventOf<'transfer'>, step: Step): boolean {
     const { handover, leadership } = this;
     const successor = this.raft.state.membership.successor(to);
-    if ('detail' in successor) fail(request, successor.detail, step);
-    else if (handover.begin(step.now, { request, to: successor, round: leadership.reads.comingRound })) {
-      step.out.push(trace('info', 'leader.handing-over', { to: successor.node }));
-      leadership.reads.isHearing = true;
-      return true;
-    } else fail(request, `Leadership is already being transferred to ${handover.successor?.node}.`, step);
-    return false;
+    if ('detail' in successor) {
+      fail(request, successor.detail, step);
+      return false;
+    }
+    if (!handover.begin(step.now, { request, to: successor, round: leadership.reads.comingRound })) {
+      fail(request, `Leadership is already being transferred to ${handover.successor?.node}.`, step);
+      return false;
+    }
+    step.out.push(trace('info', 'leader.handing-over', { to: successor.node }));
+    leadership.reads.isHearing = true;
+    return true;
   }
 
   /**

@@ -306,12 +306,12 @@ export class Leader implements Phase {
     const { membership, log } = this.state;
     if (report.type === 'ack' && report.round !== undefined) this.leadership.reads.recordAnswer(report, report.round);
     const checksum = report.type === 'heartbeat' ? log.checksumAt(report.index) : null;
-    const held = log.wholeIndexOf(report);
-    const hasMoved = membership.table.recordPosition(report, checksum, step.out, held);
+    const wholeIndex = log.wholeIndexOf(report);
+    const hasMoved = membership.table.recordPosition(report, checksum, step.out, wholeIndex);
     // A member may know a higher commit index from an earlier leader. It counts as far as the member holds
     // this log.
     const commit = report.type === 'heartbeat' && membership.table.agrees(report.node) ? (report.commit ?? 0) : 0;
-    if (log.recordCommit(Math.min(commit, held))) step.out.push({ do: 'visible' });
+    if (log.recordCommit(Math.min(commit, wholeIndex))) step.out.push({ do: 'visible' });
     if (!hasMoved) return;
     this.leadership.advance(step.out);
     this.confChanges.proceed(step);

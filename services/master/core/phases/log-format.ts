@@ -38,8 +38,8 @@ export function upgradeLog(
   if (log.outline.formatAt(log.commitIndex) === 3) return answer({ outcome: 'done' });
   const isNew = log.outline.formatIndex === null;
   const all = new Set([...membership.members, ...membership.wanted]);
-  const nodes = [...all].filter((node) => !membership.table.knowsStreams(node));
-  if (isNew && nodes.length > 0) return answer({ outcome: 'not-known', nodes });
+  const unconfirmed = [...all].filter((node) => !membership.table.knowsStreams(node));
+  if (isNew && unconfirmed.length > 0) return answer({ outcome: 'not-known', nodes: unconfirmed });
   // Even an uncommitted format record rules out a downgrade, so it is not written while appends are refused.
   // An overload is the exception.
   if (refusal !== null && refusal.problem !== 'overloaded') return answer(refusal);

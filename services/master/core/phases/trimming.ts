@@ -100,9 +100,9 @@ export class Trimming {
   private unableNodes({ purge = false, isUnrecorded = false }: TrimLog): readonly string[] {
     const { log, membership, settings, self } = this.state;
     const { outline } = log;
-    const isPressing = outline.format === 3 && (purge || this.state.fullNodes.length > 0);
-    const isProven = isUnrecorded || isPressing || outline.firstSeqAt(outline.lastIndex) > 1;
-    const unable = isProven ? membership.table.unableToTrim : membership.table.withoutTrims;
+    const isUrgent = outline.format === 3 && (purge || this.state.fullNodes.length > 0);
+    const toleratesSilent = isUnrecorded || isUrgent || outline.firstSeqAt(outline.lastIndex) > 1;
+    const unable = toleratesSilent ? membership.table.unableToTrim : membership.table.withoutTrims;
     return settings.inMemory ? [self.node, ...unable] : unable;
   }
 
@@ -114,12 +114,13 @@ export class Trimming {
     const { before, purge: isPurge = false } = event;
     const { outline, commitSeq } = this.state.log;
     const { lastIndex } = outline;
-    const [asked, purged] = [outline.firstSeqAt(lastIndex), outline.purgeAt(lastIndex)];
-    if (before <= (isPurge ? purged : asked)) return;
-    const first = Math.max(before, asked);
+    const trimmed = outline.firstSeqAt(lastIndex);
+    const purged = outline.purgeAt(lastIndex);
+    if (before <= (isPurge ? purged : trimmed)) return;
+    const first = Math.max(before, trimmed);
     const { idRetention = null } = this.state.settings;
-    const forgotten = idRetention === null ? 1 : Math.min(first, commitSeq + 1 - idRetention);
-    const idsFrom = Math.max(forgotten, outline.idsFromAt(lastIndex));
+    const retainedIdsFrom = idRetention === null ? 1 : Math.min(first, commitSeq + 1 - idRetention);
+    const idsFrom = Math.max(retainedIdsFrom, outline.idsFromAt(lastIndex));
     const found = lastInputIn({ first: before, lastInput: event.lastInput }, first);
     const lastInput = Math.min(found, this.state.log.lastInputBelow(first));
     this.leadership.trim({ first, idsFrom, purge: isPurge ? before : purged, lastInput }, out);
