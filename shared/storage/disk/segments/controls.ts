@@ -1,6 +1,8 @@
 /**
- * Reads and writes `controls.json`, a copy of the committed control records after the base. With it, a scan
- * continues the outline of the log across a hole.
+ * Reads and writes `controls.json`, a copy of the committed control records after the base.
+ *
+ * The scan at open (log-scan.ts) builds the log's outline from the records. It cannot read the records in a
+ * *hole* (a damaged range that waits for a repair), so it takes their control records from this copy.
  */
 
 import type { HardState } from '#protocol/hard-state';
@@ -14,16 +16,21 @@ const CONTROLS = 'controls.json';
 /** The content of controls.json. Committed records never change, so an outdated file is only incomplete. */
 export interface SavedControls extends Pick<OutlineFacts, 'epochs' | 'controls'> {
   readonly storeId: string;
-  /** Number of all control records up to the last of these. */
+  /**
+   * The number of control records in the whole log up to the last one here, including those before the base.
+   */
   readonly count: number;
 }
 
 export interface KnownControls extends SavedControls {
-  /** As `readControlCount`. */
+  /**
+   * The number of committed control records according to the saved hard state, or undefined if that does not
+   * say. A lower `count` means that controls.json is incomplete.
+   */
   readonly committedCount: number | undefined;
 }
 
-/** Those of this store; none if the file is missing or damaged. */
+/** Reads controls.json. A file that is missing, damaged or from another store yields no control records. */
 export async function readControls(location: StoreLocation, storeId: string): Promise<KnownControls> {
   const { fileSystem, directory } = location;
   const saved = (await unlessDamaged(readSmallFile(fileSystem, { directory, name: CONTROLS }))) as SavedControls | null;
@@ -31,6 +38,7 @@ export async function readControls(location: StoreLocation, storeId: string): Pr
   return { ...own, committedCount: await readControlCount(location) };
 }
 
+/** Returns the content for controls.json: the control records after `baseIndex` and up to `commit`. */
 export function controlsOf(storeId: string, outline: OutlineView, commit: number, baseIndex: number): SavedControls {
   const { epochs, controls } = outline.factsUpTo(commit, baseIndex);
   return { storeId, count: outline.controlCountAt(commit), epochs, controls };
@@ -40,10 +48,18 @@ export function writeControls({ fileSystem, directory }: StoreLocation, controls
   return replaceSmallFile(fileSystem, { directory, name: CONTROLS }, controls);
 }
 
-/** `seq`: of the last entry, where a header tells it. */
+/**
+ * The last record of a hole. `seq` is the seq of the last entry up to there, if a frame header reveals it.
+ */
 type HoleEnd = { readonly index: number; readonly seq: number | undefined };
 
-/** Continues the outline up to `end`. False unless the known control records are all that lie on the way. */
+/**
+ * Extends the outline across a hole. Each record up to `end` counts as an entry, unless it is a known control
+ * record.
+ *
+ * Returns false if the hole may hide an unknown control record. The caller must then truncate the outline
+ * again.
+ */
 export function bridgeHole(outline: LogOutline, end: HoleEnd, known: KnownControls): boolean {
   const controls = new Map(known.controls.map(({ index, control }) => [index, control]));
   const epochs = new Map(known.epochs.map(({ index, epoch }) => [index, epoch]));
@@ -55,11 +71,15 @@ export function bridgeHole(outline: LogOutline, end: HoleEnd, known: KnownContro
     if (!outline.isFollowedBy(record)) return false;
     outline.append(record);
   }
+  // An unknown control record was counted as an entry above, so it would make the last seq too high.
   if (end.seq !== undefined) return outline.lastSeq === end.seq;
+  // Without a seq to compare, all committed control records must be in the file or in the outline.
   return Math.max(known.count, outline.controlCountAt(end.index)) >= (known.committedCount ?? Number.POSITIVE_INFINITY);
 }
 
-/** The last record that the saved hard state calls trimmed; 0: none. */
+/**
+ * Returns the index of the last trimmed record according to the saved hard state, or 0 if nothing is trimmed.
+ */
 export function trimmedIndexOf(outline: OutlineView, { commit, trimmed }: HardState): number {
   const first = Math.max(outline.firstSeqAt(commit), trimmed?.log === outline.identity ? trimmed.first : 1);
   return first === 1 ? 0 : Math.min((outline.indexOf(first) ?? Number.POSITIVE_INFINITY) - 1, commit);

@@ -1,7 +1,9 @@
 /**
  * Describes the segments of a log for a checkpoint (indexes/checkpoint.ts), and confirms at open that the
- * files are still the described ones: names, sizes, headers, which hold the running CRC of
- * everything before them, and the last frames. The frames before those are not read.
+ * files still match that description. The open can then skip the *covered* part of the log.
+ *
+ * The check compares the names, the sizes, the headers and the last few frames. A header holds the running
+ * CRC of all records before its segment. The other frames are not read.
  */
 import { join } from 'node:path';
 import type { LogPoint } from '../format/base';
@@ -10,15 +12,15 @@ import { type ScanPosition, scanFile } from '../format/frame-scan';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment, startFault } from '../format/segment';
 import { type OpenFile, readRange, withFile } from '../io/file-system';
 
-/** A log up to a durable record, the last one of the last segment. */
+/** The log up to the record that was the last durable one when the checkpoint was made. */
 export interface CoveredLog {
-  /** Ascending; each with its last record and the offset of its end. */
+  /** The segments in ascending order, each with the position after its last record. */
   readonly segments: readonly (ScanPosition & { readonly firstIndex: number })[];
-  /** A position in the last segment: the frames from there to its end are read at open. */
+  /** The position in the last segment from which the open verifies the frames. */
   readonly readFrom: ScanPosition;
 }
 
-/** The log in these segments, of which there is at least one. */
+/** Describes the log in these segments. Throws if there is no segment. */
 export function coveredLogOf(segments: readonly Segment[]): CoveredLog {
   const last = segments.at(-1);
   if (last === undefined) throw new Error('a log without a segment is not covered');
@@ -31,9 +33,11 @@ export function coveredLogOf(segments: readonly Segment[]): CoveredLog {
 }
 
 /**
- * Resolves with the covered segments, each with its `unread` part, when the files are the ones that
- * were covered; null otherwise. `names` are the segment files after `base`, ascending: what was
- * dropped since is not looked for. Rejects with the system error of a file operation.
+ * Resolves with the covered segments, marked as `unread`, or with null if the files do not match the
+ * checkpoint. Segments that were dropped after the checkpoint are skipped. Rejects with the system error of a
+ * file operation.
+ *
+ * @param names the segment files after `base`, in ascending order
  */
 export async function confirmedSegments(
   location: StoreLocation & { readonly storeId: string; readonly base: LogPoint; readonly synced: LogPoint },
@@ -56,18 +60,24 @@ export async function confirmedSegments(
     confirmed.push(segment);
     before = segment;
   }
+  // If the covered log ends exactly at the synced marker, their checksums must agree.
   return before.lastIndex === location.synced.index && before.running !== location.synced.running ? null : confirmed;
 }
 
+/** The expected state of one segment file. `lastIndex` and `running` describe the log before that segment. */
 interface Expected {
   readonly storeId: string;
   readonly lastIndex: number;
   readonly running: number;
   readonly end: ScanPosition;
-  /** Null for a segment that is followed by another one: nothing was ever appended to it again. */
+  /**
+   * The position from which frames are verified. It is null for all but the last segment: those were
+   * complete, so their size must match exactly.
+   */
   readonly readFrom: ScanPosition | null;
 }
 
+/** Returns whether the file matches. A damaged header is no mismatch, and only sets `segment.lacksHeader`. */
 async function holds(file: OpenFile, segment: Segment, expected: Expected): Promise<boolean> {
   const { end, readFrom } = expected;
   const size = await file.size();

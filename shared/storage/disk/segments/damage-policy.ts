@@ -1,30 +1,41 @@
 /**
- * Decides what a store does about damage. The rule: an intact committed record leaves the log only by a trim or
- * an operator's decision. The open, reads, the scrub and the plan of a repair all ask here.
+ * Decides what a store does about damage. The open, reads, the scrub and the repair planner all use these
+ * rules.
  *
- * - A *hole*: the records keep their positions, and wait for a copy (repair/holes.ts).
- * - A *rebuild*: what is damaged is derived again. The store keeps its id.
+ * The principle is that an intact committed record leaves the log only by a trim or by an operator's
+ * decision. There are three remedies:
+ *
+ * - A *hole*: the damaged records keep their positions, and wait for an intact copy (repair/holes.ts).
+ * - A *rebuild*: the damaged data, such as a header or an index, is derived again. The store keeps its id.
  * - Otherwise a *set-aside*: the log ends before the damage, and the rest moves to a folder (repair/plan.ts).
- *   The store gets a new id, because it may have acknowledged what it now lacks.
+ *   The store gets a new id, because it may have acknowledged records that it no longer has.
  */
 import type { DamagedRange } from './damaged-ranges';
 
-/** A disk with more is failing, and gets the repair that counts towards replacing it. */
+/**
+ * The most holes that a store may have. A disk with more is failing, so it gets a set-aside, which counts
+ * towards replacing the disk.
+ */
 export const HOLES_MAX = 1_024;
-/** A repair holds a hole in memory. It may be two of the largest records. */
+/** The size limit of a hole, which a repair holds in memory. It allows for two of the largest records. */
 const HOLE_BYTES_MAX = 32 * 1024 * 1024;
 
-/** A store that does not open, as its survey has found it. */
+/** The findings of the survey (repair/survey.ts) about a store that does not open. */
 interface DamagedStore {
-  /** A force has abandoned records, or the store is known to have lost some. */
+  /**
+   * The store needs a new id, because a force has abandoned records or the store is known to have lost some.
+   */
   readonly isRenewalAsked: boolean;
-  /** store.json and promise.json are intact, and the segments are of this store. */
+  /** store.json and promise.json are intact, and the segments belong to this store. */
   readonly hasOwnFiles: boolean;
-  /** Every synced and every committed record is there, or in a hole. */
+  /** Every synced or committed record is either intact or in a hole. */
   readonly isWhole: boolean;
 }
 
-/** `commit`: the saved commit index. The control records in the range have to be known too. */
+/**
+ * Returns whether a damaged range may become a hole. `store.commit` is the saved commit index. The control
+ * records in the range must be known too, which is not checked here (see `bridgeHole` in controls.ts).
+ */
 export function isHole(
   { before, after }: DamagedRange,
   store: Readonly<Record<'commit' | 'otherHoles', number>>,

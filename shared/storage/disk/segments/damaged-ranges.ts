@@ -1,7 +1,11 @@
 /**
- * Finds the damaged ranges of a segment. An intact header proves nothing, because a misplaced sector has
- * intact ones too. So all *chains* of consecutive frames are collected, and those count that together explain
- * the most bytes in ascending order. A damaged range is what lies between two of those chains.
+ * Finds the damaged ranges of a segment, once a scan has met a bad frame.
+ *
+ * It is not enough to resume at the next intact frame header. A disk can write a sector to the wrong place,
+ * and the headers in such a *misplaced* sector are intact too. So the search collects all *chains* of
+ * consecutive frames. It trusts the sequence of chains that ascends in index and offset and accounts for the
+ * most bytes. A damaged range is the gap between two of those chains, or between the last chain and a known
+ * end.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { FRAME_HEADER_BYTES, FrameKind } from '../format/frame';
@@ -15,42 +19,60 @@ import type { Between } from './verifier';
 export interface DamagedRange {
   readonly before: ScanPosition;
   readonly after: ScanPosition;
-  /** The first intact header: that of its last frame, or of the next one. Null: it reaches the end. */
+  /**
+   * The first intact frame header after the damage. It belongs to the range's last frame, or to the frame
+   * after the range. Null means that the range reaches the end of the searched bytes.
+   */
   readonly header: FoundFrame | null;
 }
 
-/** Where the frames end. Without `running`, index and offset are only upper bounds. */
+/**
+ * The position at which the frames end. Without `running`, the index and the offset are only upper bounds.
+ * The index is infinite if nothing is known about it.
+ */
 export type FramesEnd = Omit<ScanPosition, 'running'> & { readonly running?: number | undefined };
 
 interface Chain {
-  /** Of its first frame, whose record is not verified. Null: it begins at the start. */
+  /**
+   * The header of the chain's first frame, whose record is not verified. It is null for the chain that begins
+   * at the start of the search.
+   */
   readonly header: FoundFrame | null;
   end: ScanPosition;
+  /** The best chain that can precede this one, or null for the chain at the start. */
   readonly previous: Chain | null;
-  /** Of this chain and the previous ones. */
+  /** The bytes that this chain and its predecessors account for. */
   bytes: number;
 }
 
-/** Several for each hole that a store may have. Choosing among them takes quadratic time. */
+/**
+ * The limit allows several chains for each hole that a store may have. Choosing among them takes quadratic
+ * time.
+ */
 const CHAINS_MAX = 4_096;
-/** Every record has a seq and an epoch. */
+/** A lower bound for the size of a frame, since every record holds a seq and an epoch. */
 const FRAME_BYTES_MIN = FRAME_HEADER_BYTES + 20;
-/** Verified in one turn of the event loop. */
+/** The search yields to the event loop after about this many bytes. */
 const TURN_BYTES = 1024 * 1024;
 
-/** Ascending. Damage that no checksum follows is left out. Rejects with the system error. */
+/**
+ * Returns the damaged ranges between `start` and `end`, in ascending order. Damage that no known checksum
+ * follows, such as a torn tail, is omitted. Rejects with the system error of the read.
+ */
 export async function findDamagedRanges(file: OpenFile, start: ScanPosition, end: FramesEnd): Promise<DamagedRange[]> {
   return damagedRangesIn(await readRange(file, start.offset, end.offset - start.offset), start, end);
 }
 
-/** Finds the damaged ranges, in ascending order, in `bytes`, which hold the file from `start` to `end`. */
+/** Does the work of `findDamagedRanges` on `bytes`, which hold the file from `start` to `end`. */
 export async function damagedRangesIn(bytes: Buffer, start: ScanPosition, end: FramesEnd): Promise<DamagedRange[]> {
   const chains = await findChains(bytes, start, end);
   const { running } = end;
   const longest = bestBefore(chains, null) as Chain;
-  // Where the next segment is lost, the file ends with an earlier record than expected.
+  // If the next segment is lost, this file ends with an earlier record than `end.index` says.
   const endsFile = longest.end.offset === end.offset && chains.every((each) => each.end.index <= longest.end.index);
   const isOpen = !Number.isFinite(end.index) || endsFile;
+  // The best last chain reaches the end with the expected checksum. The second best leaves space for the
+  // frames that are missing up to the end, and those frames are then a damaged range.
   const whole = chains.find((each) => each.end.offset === end.offset && each.end.running === running);
   const partial = whole !== undefined || isOpen ? null : bestBefore(chains, end);
   let chain = whole ?? partial ?? longest;
@@ -64,17 +86,19 @@ export async function damagedRangesIn(bytes: Buffer, start: ScanPosition, end: F
   return ranges.reverse();
 }
 
-/** Returns the parts before, between and behind the ascending ranges. A part may be empty. */
+/** Returns the intact parts before, between and after the ascending ranges. A part may be empty. */
 export function intactParts(start: ScanPosition, ranges: readonly DamagedRange[], end: ScanPosition): Between[] {
   return [start, ...ranges.map(({ after }) => after)].map((from, at) => [from, ranges[at]?.before ?? end]);
 }
 
-/** Seq of the last entry before a frame. */
+/** Returns the seq of the last entry before a frame. */
 export function seqBefore({ seq, kind }: Pick<FoundFrame, 'seq' | 'kind'>): number {
   return seq - Number(kind !== FrameKind.control);
 }
 
 async function findChains(bytes: Buffer, start: ScanPosition, end: FramesEnd): Promise<Chain[]> {
+  // `foundIn` lets only the frame of `lastIndex` reach the end. If that index is unknown, one more byte lets
+  // any frame do so.
   const span = { position: start, end: end.offset + Number(!Number.isFinite(end.index)), lastIndex: end.index };
   const chains: Chain[] = [{ header: null, end: start, previous: null, bytes: 0 }];
   for (const [frame, isIntact] of framesIn(bytes, start)) {
@@ -96,7 +120,10 @@ async function findChains(bytes: Buffer, start: ScanPosition, end: FramesEnd): P
   return chains.filter((chain) => chain.previous === null || chain.end.index <= end.index);
 }
 
-/** The longest of the chains that leave space for the frames up to `next`. */
+/**
+ * Returns the chain that accounts for the most bytes, among those that leave space for the frames up to
+ * `next`. If `next` is null, all chains qualify.
+ */
 function bestBefore(chains: readonly Chain[], next: FramesEnd | null): Chain | null {
   let best: Chain | null = null;
   for (const chain of chains) {
@@ -108,7 +135,13 @@ function bestBefore(chains: readonly Chain[], next: FramesEnd | null): Chain | n
   return best;
 }
 
-/** The range takes the frame of `header` too, unless that can be verified. `bytes` begin at `before`. */
+/**
+ * Returns the end of the damaged range that begins at `before`, where `bytes` begin too.
+ *
+ * A record is verified with the checksum of the frame before it, so the range normally includes the frame of
+ * `header`. But if only one frame is damaged, its checksum may be recoverable, and the range then ends with
+ * it.
+ */
 function endOf(bytes: Buffer, before: ScanPosition, header: FoundFrame): ScanPosition {
   if (header.index !== before.index + 2) return header;
   const running = runningAcross(bytes.subarray(0, header.offset - before.offset), before.running, header);

@@ -1,7 +1,10 @@
 /**
- * Scans the segments of a closed store, and decides what is a record, a hole, a torn write or a fault.
- * The open, the survey of a repair and `rlog inspect` share it, so they agree. It changes no file.
- * Entries are not parsed, because the frame has what the outline needs; only control records are.
+ * Scans the segments of a closed store, and classifies their bytes as records, holes (damage-policy.ts), a
+ * torn write or a fault. The scan changes no file.
+ *
+ * The open, the survey before a repair and `rlog inspect` all use this scan, so that they agree. It builds
+ * the log's outline as it goes. Only control records are parsed for that, because an entry's frame header has
+ * all that the outline needs.
  */
 import { join } from 'node:path';
 import type { LogOutline } from '#protocol/log/outline';
@@ -20,7 +23,9 @@ import { bridgeHole, type KnownControls } from './controls';
 import { isHole } from './damage-policy';
 import { type DamagedRange, type FramesEnd, findDamagedRanges, seqBefore } from './damaged-ranges';
 
-/** Progress of the verification: records so far, and bytes of the segment files. */
+/**
+ * The progress of a scan: the index that it has reached, and its position in the bytes of all segment files.
+ */
 export interface ScanProgress {
   readonly records: number;
   readonly bytes: number;
@@ -29,50 +34,62 @@ export interface ScanProgress {
 
 export interface LogFault {
   /**
-   * `records` ends the scan. It can pass the others: a `damaged-header`, a `wrong-header` that is intact,
-   * and a record that contradicts the synced `marker`.
+   * A fault of the kind `records` always ends the scan. `onFault` may let the scan continue after the others:
+   *
+   * - `damaged-header`: a segment's header cannot be decoded.
+   * - `wrong-header`: a segment's header is intact, but names another store or does not follow the previous
+   *   record.
+   * - `marker`: a record's checksum contradicts the synced marker.
    */
   readonly kind: 'records' | 'damaged-header' | 'wrong-header' | 'marker';
   readonly file: string;
-  /** First byte of the bad part; null when the file as a whole is meant. */
+  /** The offset of the first bad byte, or null if the fault concerns the whole file. */
   readonly offset: number | null;
-  /** Index of the record that should be there. */
+  /** The index of the record that should be there. */
   readonly record: number;
   readonly what: string;
 }
 
 export interface ScanParams extends StoreLocation {
-  /** As `segmentSizes`. */
+  /** The size of each segment file by its name, in ascending order, as `segmentSizes` returns it. */
   readonly sizes: ReadonlyMap<string, number>;
-  /** Where the log begins: what lies before it was dropped. */
+  /** The point after which the log begins. The records up to it were dropped. */
   readonly base: LogPoint;
-  /** Ends at the base, or with `covered`. The scan continues it. */
+  /** The outline up to the base, or up to the end of `covered`. The scan extends it. */
   readonly outline: LogOutline;
-  /** The segments that a checkpoint covers. Only the last one is read, from its end on. */
+  /** The segments that a checkpoint covers. The scan resumes at the covered end of the last one. */
   readonly covered?: readonly Segment[];
-  /** Null: that of the first segment. */
+  /** The store id that the segment headers must have. If it is null, the first intact header decides. */
   readonly storeId: string | null;
   readonly synced: SyncedUpTo;
-  /** The saved commit index. No write up to it is torn, even if the marker lags. */
+  /**
+   * The saved commit index. A bad frame up to this index is never taken for a torn write, even if the marker
+   * lags.
+   */
   readonly commit: number;
-  /** Left out: no damage is a hole. */
+  /** The saved control records. Without them, the scan treats no damage as a hole. */
   readonly controls?: KnownControls;
-  /** Receives each record once the outline has it. Throws to make it a fault. */
+  /**
+   * Receives each record after it was added to the outline. If the callback throws, that record is a fault.
+   */
   readonly onFrame: (frame: Frame, segment: Segment) => void;
   readonly onHole?: (hole: DamagedRange, segment: Segment) => void;
-  /** Returns whether the scan is to pass the fault, if it can. */
+  /** Receives each fault, and returns whether the scan should continue (see `LogFault.kind`). */
   readonly onFault: (fault: LogFault) => boolean;
-  /** Awaited between chunks of some MiB. */
+  /** A callback that the scan awaits after each chunk of up to a few MiB. */
   readonly onChunk: (progress: ScanProgress) => Promise<void>;
 }
 
-/** `seq`: of the last entry, where a header tells it. */
+/**
+ * The expected end of a segment. `seq` is the seq of the last entry up to there, if a frame header reveals
+ * it.
+ */
 type SegmentEnd = FramesEnd & { readonly seq?: number | undefined };
 
-/** Small, because each hole starts a scan. */
+/** The chunk size after a hole. It is small, because the scan starts a new read after each hole. */
 const RESUMED_CHUNK_BYTES = 64 * 1024;
 
-/** The segment files after the base, ascending, each with its size. */
+/** Returns the size of each segment file after the base, by name and in ascending order. */
 export async function segmentSizes(location: StoreLocation, baseIndex: number): Promise<Map<string, number>> {
   const sizes = new Map<string, number>();
   for (const name of (await location.fileSystem.list(location.directory)).toSorted())
@@ -81,17 +98,20 @@ export async function segmentSizes(location: StoreLocation, baseIndex: number): 
 }
 
 export class LogScan {
-  /** Each ends with its last record or hole. */
+  /** The segments found so far. Each ends with its last intact record or hole. */
   readonly segments: Segment[];
-  /** Ascending. */
+  /** The holes, in ascending order. */
   readonly holes: DamagedRange[] = [];
-  /** Of the segments whose header is intact. */
+  /** The store ids in the intact segment headers. */
   readonly storeIds = new Set<string>();
   readonly bytesTotal: number;
-  /** Bytes of a write that did not finish; 0 for none. */
+  /** The size of the torn write at the end of the log, or 0 if there is none. */
   tornBytes = 0;
+  /** The total size of the files before the one that is being scanned. */
   private bytesBefore = 0;
-  /** Those of the segment that is being scanned. */
+  /**
+   * The result of the last search for damaged ranges, kept so that one search serves all holes of a segment.
+   */
   private ranges: readonly DamagedRange[] = [];
 
   constructor(private readonly params: ScanParams) {
@@ -99,7 +119,7 @@ export class LogScan {
     this.bytesTotal = [...params.sizes.values()].reduce((sum, size) => sum + size, 0);
   }
 
-  /** Rejects with the system error, or with a `StorageError` `unknown-format`. */
+  /** Runs the scan. Rejects with a system error, or with a `StorageError` `unknown-format`. */
   async run(): Promise<this> {
     const files = [...this.params.sizes];
     for (const [at, [name, size]] of files.entries()) {
@@ -115,7 +135,11 @@ export class LogScan {
     return this;
   }
 
-  /** The header is not needed: the name and the records before it say the same. Null: the scan ends. */
+  /**
+   * Checks the name and header of a segment file, and adds the segment. Resolves with null if a fault ends
+   * the scan. The scan can do without the header, because the file name and the preceding records hold the
+   * same information.
+   */
   private async addSegment(file: OpenFile, name: string, size: number, next?: string): Promise<Segment | null> {
     const { base, outline, synced, commit, storeId } = this.params;
     const [{ lastIndex }, { running }] = [outline, this.segments.at(-1) ?? base];
@@ -128,6 +152,8 @@ export class LogScan {
     const start = decodeSegmentHeader(header);
     segment.lacksHeader = start === null;
     if (start === null) {
+      // A crash during the creation of the last segment leaves a short or unwritten header. That is a torn
+      // write, unless the segment should hold synced or committed records.
       const isUnwritten = size < header.length || (size === header.length && hasUnwrittenSector(header, 0));
       if (isUnwritten && next === undefined && Math.max(synced.index, commit) <= lastIndex) this.tornBytes = size;
       else if (!this.passes('damaged-header', name, 0, headerFault(header, 0))) return null;
@@ -147,7 +173,8 @@ export class LogScan {
     const visit = (frame: Frame): boolean => this.takeFrame(frame, segment);
     const report = (at: number) => onChunk({ records: outline.lastIndex, bytes: bytesBefore + at, bytesTotal });
     let end = await scanFile(file, segment.endPosition, size, visit, report);
-    // `short` too, because the length in a misplaced header may reach past the end of the file.
+    // A `short` stop may be a hole too, because the length in a misplaced header may reach past the end of
+    // the file.
     while (end.stop === 'bad' || end.stop === 'short') {
       const hole = await this.skipHole(file, end, await this.endOf(segment, size, next));
       if (hole === null) break;
@@ -157,11 +184,14 @@ export class LogScan {
     }
     if (end.stop === 'enough') return false;
     segment.endAt(end);
+    // Only the last segment can end with a torn write or with unused space.
     if (end.stop === 'end' || (next === undefined && (await this.isUnfinished(file, end, size)))) return true;
     return this.passes('records', segment.name, end.offset, end.fault || 'the file ends inside it');
   }
 
-  /** Returns false when the scan ends before this frame. */
+  /**
+   * Adds a frame's record to the outline and passes it to `onFrame`. Returns false if a fault ends the scan.
+   */
   private takeFrame(frame: Frame, segment: Segment): boolean {
     const { directory, outline, synced, onFrame } = this.params;
     const { index, epoch, seq, kind, offset } = frame;
@@ -182,7 +212,10 @@ export class LogScan {
     return true;
   }
 
-  /** Continues the outline over the damage behind `before`. Null, and no change, unless that is a hole. */
+  /**
+   * Extends the outline across the damage that follows `before`, and returns the hole. If that damage does
+   * not qualify as a hole, it returns null and leaves the outline unchanged.
+   */
   private async skipHole(file: OpenFile, before: ScanPosition, end: SegmentEnd): Promise<DamagedRange | null> {
     const { outline, commit, controls } = this.params;
     if (controls === undefined || before.index >= commit) return null;
@@ -200,7 +233,9 @@ export class LogScan {
     return range;
   }
 
-  /** What the next segment, or else the marker, tells of the end of this one. */
+  /**
+   * Returns where a segment should end, according to the start of the next segment or else the synced marker.
+   */
   private async endOf({ firstIndex }: Segment, size: number, next?: string): Promise<SegmentEnd> {
     const { synced, outline } = this.params;
     const isMarked = synced.segment === firstIndex && synced.index > outline.lastIndex && synced.offset <= size;
@@ -213,11 +248,14 @@ export class LogScan {
     return { index, offset: size, running: start.running, seq: isInPlace ? seqBefore(frame) : undefined };
   }
 
-  /** Whether a torn write or unused space follows the last good frame. */
+  /**
+   * Returns whether the last good frame is followed by a torn write or unused space, as opposed to damage.
+   */
   private async isUnfinished(file: OpenFile, end: ScanEnd, size: number): Promise<boolean> {
     const { synced, commit } = this.params;
     const bytes = await unlessDamaged(readRange(file, end.offset, size - end.offset, 'strict'));
-    // The read error that has ended the scan may be permanent or transient.
+    // A read error may have ended the scan. It either persists (null), or was transient and the frame now
+    // reads intact. In both cases the bytes may be records, so they must not be truncated.
     if (bytes === null || scanBuffer(bytes, end, () => false).stop === 'enough') return false;
     const verdict = judgeTail({ bytes, offset: end.offset, index: end.index + 1, syncedIndex: synced.index });
     if (verdict === 'damaged' || (verdict === 'torn' && end.index < commit)) return false;

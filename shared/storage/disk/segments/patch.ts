@@ -1,7 +1,14 @@
 /**
- * Overwrites damaged bytes of a segment in place. A power loss can tear a sector that is being written,
- * and with it the intact records beside the damage. So the first and the last sector that change are
- * each first made durable in `patch.json`, from which the next open repeats the write.
+ * Overwrites damaged bytes of a segment in place, to fill a hole or to replace a header.
+ *
+ * A power loss can tear a sector that is being written. The first and the last sector of a patch may also
+ * hold intact records, which would then be lost. So each of those two sectors is written through a journal:
+ *
+ *     patch.json gets the new sector ─▶ the sector is written and synced ─▶ patch.json is removed
+ *
+ * A crash before patch.json is durable leaves the sector untouched. After a later crash, the next open
+ * repeats the write from patch.json (`finishPatch`). The sectors in between hold only bytes that are being
+ * replaced, so they need no journal.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -17,27 +24,34 @@ const JOURNAL = 'patch.json';
 export type RepairReport = (event: 'store.record-damaged' | 'store.repaired', facts: { readonly what: string }) => void;
 
 interface Patch {
-  /** Of the segment. */
+  /** The file name of the segment. */
   readonly name: string;
   readonly offset: number;
   readonly bytes: Buffer;
-  /** The end of the log. */
+  /**
+   * The index of the log's last record. `finishPatch` discards the journal if the log has grown beyond it.
+   */
   readonly lastIndex: number;
-  /** Where the segment's frames end. Zeros follow. */
+  /** The offset at which the segment's frames end. The bytes after it are not read, but written as zeros. */
   readonly framesEnd?: number;
 }
 
-/** The content of patch.json. An older release ignores it, so `size` and `lastIndex` tell whether it still applies. */
+/**
+ * The content of patch.json. After a crash, an older release may have ignored the file and changed the log.
+ * So `size` (of the segment file) and `lastIndex` tell whether the journal still applies.
+ */
 interface Journal extends Omit<Patch, 'bytes' | 'framesEnd'> {
   readonly size: number;
-  /** As base64. */
+  /** The new content of the sector at `offset`, in base64. */
   readonly sectors: string;
 }
 
 /**
- * Nothing else may write to the log meanwhile. Rejects with a `StorageError`; after `full`, repeat it.
- * Rejects with `Unreadable`, and changes nothing, if the patch shares a sector with unreadable records.
- * Resolves with false if the disk does not return what was written.
+ * Writes the patch durably, and skips unchanged sectors at both ends. Resolves with false if the disk then
+ * does not return what was written. Nothing else may write to the log meanwhile.
+ *
+ * Rejects with a `StorageError`; after `full`, the caller should repeat the patch. Rejects with `Unreadable`,
+ * and changes nothing, if the patch shares a sector with unreadable records.
  */
 export async function patchSegment(location: StoreLocation, patch: Patch): Promise<boolean> {
   const { fileSystem, directory } = location;
@@ -70,7 +84,7 @@ export async function patchSegment(location: StoreLocation, patch: Patch): Promi
   });
 }
 
-/** The new content of the sectors from `start` on that the patch touches. */
+/** Returns the new content of all sectors that the patch touches. The first of them begins at `start`. */
 async function patchedSectors(file: OpenFile, start: number, { offset, bytes, framesEnd }: Patch): Promise<Buffer> {
   const end = offset + bytes.length;
   const sectorEnd = Math.max(end, Math.min(Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES, await file.size()));
@@ -79,7 +93,10 @@ async function patchedSectors(file: OpenFile, start: number, { offset, bytes, fr
   return Buffer.concat([before, bytes, after], sectorEnd - start);
 }
 
-/** Offsets in `sectors` of the first and the last one that the disk lacks; undefined if it has all. */
+/**
+ * Returns the offsets in `sectors` of the first and the last sector that differ from the disk. Both are
+ * undefined if no sector differs.
+ */
 async function changedSectors(disk: OpenFile, start: number, sectors: Buffer): Promise<(number | undefined)[]> {
   const buffer = Buffer.alloc(sectors.length);
   const found = buffer.subarray(0, await disk.read(buffer, start));
@@ -89,17 +106,24 @@ async function changedSectors(disk: OpenFile, start: number, sectors: Buffer): P
   return [changed[0], changed.at(-1)];
 }
 
-/** Not fatal, because the scrub may restore the file from an open descriptor. */
+/**
+ * Returns the error for a missing segment. It is not fatal, because the scrub may restore the file from an
+ * open descriptor.
+ */
 export function missingFault(name: string): Error {
   return repairingFault(`${name} is missing`);
 }
 
-/** Repeats a patch that a crash has interrupted. Rejects with the system error. */
+/**
+ * Repeats a journalled write that a crash has interrupted, and removes the journal. Rejects with a system
+ * error.
+ */
 export async function finishPatch(location: StoreLocation): Promise<void> {
   const { fileSystem, directory } = location;
   const names = (await fileSystem.list(directory)).filter((name) => name.startsWith(JOURNAL));
   if (names.length === 0) return;
-  // After a kill the journal's name may not be durable yet.
+  // After a kill, the journal's name may not be durable yet. A power loss during the write below could then
+  // tear the sector and lose the journal too.
   await fileSystem.syncDirectory(directory);
   const journal = (await unlessDamaged(readSmallFile(fileSystem, { directory, name: JOURNAL }))) as Journal | null;
   const synced = await readSynced(fileSystem, join(directory, MARKER));
@@ -108,9 +132,11 @@ export async function finishPatch(location: StoreLocation): Promise<void> {
     await withFile(fileSystem.open(join(directory, journal.name), 'write'), async (file) => {
       const size = await file.size();
       const end = Math.max(journal.size, journal.offset + sectors.length);
-      // An unreadable last sector is replaced whole, which extends the file for a moment.
+      // An unreadable last sector is written whole, and the file is then truncated again (io/bad-sectors.ts).
+      // A crash between those steps leaves the file extended to the end of that sector.
       const isExtended =
         size > end && size === journal.offset + Math.ceil(sectors.length / SECTOR_BYTES) * SECTOR_BYTES;
+      // Any other change of size means that the journal is outdated.
       if (size < journal.size || (size > end && !isExtended)) return;
       await file.write(isExtended ? Buffer.concat([sectors], size - journal.offset) : sectors, journal.offset);
       if (isExtended) await file.truncate(end);

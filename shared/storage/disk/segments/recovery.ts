@@ -1,10 +1,10 @@
 /**
- * Recovers the log from the segment files at open. It scans what no checkpoint covers (log-scan.ts),
- * truncates a torn tail, passes holes and damaged segment headers, and refuses any other fault.
+ * Recovers the log from the segment files at open. It scans the part that no checkpoint covers (log-scan.ts),
+ * and truncates a torn tail. It tolerates holes and damaged segment headers, and rejects on any other fault.
  *
- * Records after the synced marker are good but perhaps not on disk: after a failed fsync and a crash, the
- * kernel may hold pages that it calls clean. So they are written once more and synced before they count as
- * durable.
+ * Records after the synced marker may read as intact and yet not be on the disk: after a failed fsync, the
+ * kernel may mark unwritten pages as clean, and those pages outlive the process. So recovery writes these
+ * records again and syncs them before they count as durable.
  */
 import { join } from 'node:path';
 import { damagedFault } from '#storage/storage-fault';
@@ -15,9 +15,12 @@ import { type LogFault, LogScan, type ScanParams, segmentSizes } from './log-sca
 
 interface RecoveryOptions extends Omit<ScanParams, 'sizes' | 'covered' | 'onFault'> {
   readonly storeId: string;
-  /** The part of the log that a checkpoint covers; null for none. */
+  /** The part of the log that a checkpoint covers, or null if there is no usable checkpoint. */
   readonly covered: CoveredLog | null;
-  /** Called first, when the files confirm `covered`: what follows is what comes after it. */
+  /**
+   * Called before the scan if the files match `covered`. The scan then reports only the records after that
+   * part.
+   */
   readonly onCovered: () => void;
 }
 
@@ -47,8 +50,9 @@ export async function recoverLog(options: RecoveryOptions): Promise<LogScan> {
 }
 
 /**
- * Segments before the base were being removed when the process ended. They go now, unless the log after
- * them is missing too.
+ * Finishes an interrupted drop. A drop saves the new base before it removes the segments up to that base, so
+ * a crash in between leaves such segments. If the segment after the base is missing, this removes nothing and
+ * throws `damaged`.
  */
 async function removeDropped({ fileSystem, directory, base }: RecoveryOptions): Promise<void> {
   const names = await fileSystem.list(directory);
@@ -63,10 +67,14 @@ async function removeDropped({ fileSystem, directory, base }: RecoveryOptions): 
   await fileSystem.syncDirectory(directory);
 }
 
-/** Truncates what follows the last frame, and makes the frames durable. */
+/**
+ * Truncates the last segment after its last frame, and rewrites and syncs the frames that may not be durable.
+ */
 async function syncEnd({ fileSystem, directory, synced }: RecoveryOptions, scan: LogScan): Promise<void> {
   const [last, hole] = [scan.segments.at(-1), scan.holes.at(-1)?.after];
   if (last === undefined) return;
+  // The rewrite skips a damaged header, the part that is known to be synced, and everything up to the last
+  // hole.
   const from = Math.max(
     last.lacksHeader ? SEGMENT_HEADER_BYTES : 0,
     synced.segment === last.firstIndex ? synced.offset : 0,

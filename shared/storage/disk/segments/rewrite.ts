@@ -1,8 +1,17 @@
 /**
- * Replaces a file by a copy. That is also the only way to change a segment around unreadable bytes, which may
- * be intact: the *original* is renamed into a set-aside folder, and the copy has filler in their place.
+ * Replaces a file by a copy of itself, read from an open descriptor. There are two uses:
+ *
+ * - The scrub restores a segment or an index run that is missing or damaged on the disk.
+ * - A write or truncation would destroy unreadable bytes of a segment, which may be intact and become
+ *   readable again. So the *original* file moves into a set-aside folder, and the log continues on a copy
+ *   that has filler (io/bad-sectors.ts) in place of those bytes.
+ *
+ * In the second case, the steps are:
  *
  *     <segment>.new is synced ─▶ the original moves to the folder ─▶ the copy takes its name
+ *
+ * A crash before the move leaves both files, and the next open deletes the copy. A crash after the move
+ * leaves only the complete copy, and the next open renames it (`finishRewrite`).
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -16,17 +25,26 @@ const SEGMENT_COPY = /^([0-9]{16}\.log)\.new$/;
 
 export interface Rewrite {
   readonly name: string;
-  /** Every open removes it. */
+  /**
+   * The name under which the copy is written. The default is `<name>.new`, which `finishRewrite` handles for
+   * segments. Any other name must be one that every open removes.
+   */
   readonly temporary?: string;
-  /** Left out: the source's. */
+  /** The number of bytes to copy. The default is the size of the source. */
   readonly size?: number | undefined;
-  /** Replaces the first bytes. */
+  /** A header that replaces the first bytes in the copy. */
   readonly header?: Buffer;
-  /** Creates the folder for the original. Left out: it is not kept, so all of the source must be readable. */
+  /**
+   * Creates the folder into which the original moves. Without this callback the original is not kept, so
+   * every copied byte must be readable.
+   */
   readonly keepIn?: () => Promise<StoreLocation>;
 }
 
-/** Durably. Rejects with a `StorageError`; after `full` nothing has changed. */
+/**
+ * Replaces the file durably by a copy of `source`. Rejects with a `StorageError`; after `full` nothing has
+ * changed.
+ */
 export async function rewriteFile(location: StoreLocation, source: OpenFile, rewrite: Rewrite): Promise<void> {
   const { fileSystem, directory } = location;
   const { name, temporary = `${name}.new`, size = await source.size(), header, keepIn } = rewrite;
@@ -51,6 +69,8 @@ export async function rewriteFile(location: StoreLocation, source: OpenFile, rew
   try {
     // A resumed repair may have kept the original already.
     if (folder !== undefined && !(await fileSystem.list(folder.directory)).includes(name)) {
+      // The copy's name must be durable first. Otherwise a power loss could leave the store with neither
+      // file.
       await fileSystem.syncDirectory(directory);
       await fileSystem.rename(path, join(folder.directory, name)).catch(nullIfMissing);
       await fileSystem.syncDirectory(folder.directory);
@@ -67,7 +87,8 @@ export async function finishRewrite({ fileSystem, directory }: StoreLocation): P
   const names = await fileSystem.list(directory);
   for (const [copy, name] of names.map((each) => SEGMENT_COPY.exec(each) ?? [])) {
     if (copy === undefined || name === undefined) continue;
-    // After a kill the original's new name may not be durable yet.
+    // After a kill, the original's name in the set-aside folder may not be durable yet. A power loss after
+    // the rename below could then lose the original.
     for (const folder of setAsideAmong(names)) await fileSystem.syncDirectory(join(directory, folder));
     if (names.includes(name)) await fileSystem.remove(join(directory, copy));
     else await fileSystem.rename(join(directory, copy), join(directory, name));

@@ -1,20 +1,22 @@
 /**
- * Appends to, reads and truncates the segment files as one log. It knows files and bytes, but no hard state,
- * queues or ids.
+ * Presents the segment files as one log that can be appended to, read and truncated. It deals in files and
+ * bytes, and knows nothing of the hard state, the write queue or ids.
  *
- * One writer calls `appendGroup`, `truncateAfter` and `split`, never two at once. Reads may come at any
- * moment (reading/segment-reader.ts, reading/scattered-reader.ts).
+ * A single writer (writer.ts) calls `appendGroup`, `truncateAfter`, `split`, `rollAfter` and `rewrite`, one
+ * at a time. Reads may come at any moment (reading/segment-reader.ts, reading/scattered-reader.ts).
  *
- * A segment is made for the first group that needs it, and only after the last group of the segment before
- * was synced; so only the last segment can have a torn tail. While groups are small the last file is extended
- * ahead with zeros, because a sync that has no new file size to make durable takes a fraction of the time.
- * The zeros are truncated before the next segment is made, at `close`, and by the next open.
+ * A new segment is created only after the previous one is synced, so only the last segment can have a torn
+ * tail. While groups are small, the last file is extended ahead with zeros, because a sync is much faster if
+ * the file size is unchanged. The zeros are truncated before the next segment is created, at `close`, and by
+ * the next open.
  *
- * A truncation works in this order, so that a crash at any moment leaves the old end, the new end
- * or a prefix in between that ends with a whole segment: the synced marker is lowered durably;
- * segments are removed from the last one down, each removal synced before the next; the remaining
- * one is truncated and synced. A segment that begins at the new end stays, empty: the segments
- * before it may be on their way out.
+ * A truncation takes three steps. A crash at any moment leaves the old end, the new end, or the end of a
+ * segment between the two.
+ *
+ * 1. The synced marker is lowered durably. Otherwise the next open would take the shorter log for damage.
+ * 2. The later segments are removed, last one first. Each removal is synced, so that a crash leaves no gap.
+ * 3. The remaining segment is truncated and synced. If the new end is its start, it stays as an empty file,
+ *    because a concurrent drop may be removing all segments before it.
  */
 import { join } from 'node:path';
 import { Distribution, DURATIONS_S } from '#process/distribution';
@@ -43,8 +45,8 @@ import { type Piece, splitSegment } from './split';
 import { type Between, type Pace, type SegmentFiles, type VerifiedLog, verifyFrames } from './verifier';
 
 /**
- * A group is small when it is at most this fraction of what the file is extended by: the zeros are
- * written in addition, so they must serve several groups.
+ * A group counts as small if the zeros ahead are at least this many times its size. Writing the zeros is
+ * extra work, which pays off only if they serve several groups.
  */
 const SMALL_SHARE = 8;
 
@@ -54,34 +56,34 @@ interface SegmentedLogOptions {
   readonly storeId: string;
   /** A segment of this size or more takes no further group. */
   readonly segmentBytes: number;
-  /** By how much the file of the last segment is extended ahead of small groups; 0 for never. */
+  /** The number of zero bytes by which the last file is extended ahead of small groups. 0 turns that off. */
   readonly aheadBytes: number;
   readonly marker: SyncMarker;
   readonly gatherer: Gatherer;
-  /** Closed by `close`. */
+  /** The segment files that are open for reading. `close` closes them. */
   readonly openSegments: OpenSegments;
-  /** Where the first segment begins. */
+  /** The point after which the first segment begins. */
   readonly base: LogPoint;
 }
 
 /** The durable log of a store. Positions are indexes; `running` is a CRC-32. */
 export class SegmentedLog {
-  /** The last segment's file, open for writing; null until it is needed. */
+  /** The last segment's file, open for writing, or null until a write needs it. */
   private active: OpenFile | null = null;
-  /** Size of that file, at least. */
+  /** A lower bound for the size of the active file, including the zeros ahead. */
   private activeBytes = 0;
   private readonly files: OpenSegments;
   private readonly reader: SegmentReader;
   private readonly scattered: ScatteredReader;
-  /** The truncation or rewrite under way, or the last one. */
+  /** The truncation or rewrite that is under way, or else the last one. */
   private truncating: Promise<void> = Promise.resolve();
   private readonly verified: Omit<VerifiedLog, 'withSegment'>;
-  /** Where the log begins: every segment is after it. */
+  /** The last dropped record. All segments come after it. */
   base: LogPoint;
-  /** Durations of the syncs of groups, in seconds. */
+  /** The durations of the syncs in `appendGroup`, in seconds. */
   readonly syncs = new Distribution(DURATIONS_S);
 
-  /** @param segments as recovered, ascending; taken over */
+  /** @param segments the recovered segments in ascending order. The log keeps and changes this array. */
   constructor(
     private readonly options: SegmentedLogOptions,
     private readonly segments: Segment[],
@@ -100,27 +102,30 @@ export class SegmentedLog {
     this.scattered = new ScatteredReader({ files, reader, gatherer, segmentOf: (index) => this.segmentOf(index) });
   }
 
-  /** Ascending; a copy. */
+  /** A copy of the list of segments, in ascending order. */
   get all(): readonly Segment[] {
     return [...this.segments];
   }
 
-  /** Bytes that a checkpoint covers, and that were not verified since the open. */
+  /**
+   * The number of bytes that are still unverified, because a checkpoint let the open skip them or damage was
+   * found.
+   */
   get unreadBytes(): number {
     return this.segments.reduce((sum, { unread }) => sum + (unread?.offset ?? 0), 0);
   }
 
-  /** Last durable record; 0 for none. */
+  /** The index of the last durable record, or of the base if no record follows it. */
   get lastIndex(): number {
     return this.segments.at(-1)?.lastIndex ?? this.base.index;
   }
 
-  /** Running CRC-32 of the records up to `lastIndex`. */
+  /** The running CRC-32 of the records up to `lastIndex`. */
   get running(): number {
     return this.segments.at(-1)?.running ?? this.base.running;
   }
 
-  /** Bytes of all segments, without the zeros ahead of the last one. */
+  /** The total size of the segments, without the zeros ahead in the last one. */
   get bytes(): number {
     return this.segments.reduce((sum, { end }) => sum + end, 0);
   }
@@ -131,6 +136,7 @@ export class SegmentedLog {
    */
   async appendGroup(group: EncodedGroup): Promise<void> {
     const { segment, file } = await this.writable();
+    // A large group is written and synced in slices, so that a slow disk shows progress.
     const { count, sliceBytes } = slicesOf(group.bytes.length);
     for (let at = 0; at < count * sliceBytes; at += sliceBytes) {
       try {
@@ -147,8 +153,9 @@ export class SegmentedLog {
   }
 
   /**
-   * Removes every record after `index` durably. Rejects with a `StorageError`: `full` when no
-   * descriptor is free, and the log is unchanged; otherwise a fatal one.
+   * Removes every record after `index` durably. Rejects with a `TrimmedError` if `index` is before the base,
+   * and otherwise with a `StorageError`. That error is fatal, except for `full`: no descriptor was free, and
+   * the log is unchanged.
    */
   async truncateAfter(index: number): Promise<void> {
     if (index >= this.lastIndex) return;
@@ -157,6 +164,8 @@ export class SegmentedLog {
     const kept = this.segments.filter(({ firstIndex }) => firstIndex <= index + 1).at(-1) as Segment;
     const position =
       index < kept.firstIndex ? kept.positionBefore(index) : await this.reader.positionBehind(kept, index);
+    // The folder and the file are opened before any change, so that a lack of descriptors cannot stop it
+    // halfway.
     await withFile(openDirectory(this.options.fileSystem, this.options.directory, what), async (folder) => {
       const file = await this.openOrFault(kept, what);
       this.truncating = this.fatalIfFails(what, () => this.truncateTo(index, { kept, position, file, folder }));
@@ -186,42 +195,42 @@ export class SegmentedLog {
   }
 
   /**
-   * Records from index `from` on, which must be durable. Stops at the end of a segment, of a chunk,
-   * or at the limits. Rejects with a `StorageError` `damaged`.
+   * Reads records from the index `from` on, which must be durable. Stops at the end of a segment or chunk, or
+   * at the limits. Rejects with a `StorageError`, which is `damaged` for a bad frame.
    */
   async read(from: number, limits: ReadLimits): Promise<readonly LogRecord[]> {
     const segment = this.segmentOf(from);
     return this.reader.read(segment, rangeOf(segment, from, limits));
   }
 
-  /** As `ScatteredReader.read`. */
+  /** Adds at least one more of the records at `indexes` to the sink (see `ScatteredReader.read`). */
   readScattered(indexes: readonly number[], within: Within, sink: RecordSink, onRecord: OnRecord): Promise<void> {
     return this.scattered.read(indexes, within, sink, onRecord);
   }
 
-  /** Like `read`, but only the bytes of the entries, with `separator` behind each. */
+  /** Like `read`, but returns only the bytes of the entries, each followed by the byte `separator`. */
   async readEntries(from: number, limits: ReadLimits, separator: number): Promise<EntryBytes> {
     const segment = this.segmentOf(from);
     return this.reader.readEntries(segment, rangeOf(segment, from, limits), separator);
   }
 
-  /** Like `read`, but the frames as they are in the file. */
+  /** Like `read`, but returns the frames as they are in the file. */
   async readFrames(from: number, limits: ReadLimits): Promise<FrameBytes> {
     const segment = this.segmentOf(from);
     return this.reader.copyFrames(segment, rangeOf(segment, from, limits));
   }
 
-  /** The record must be durable. Rejects with a `StorageError` `damaged`, or a `TrimmedError`. */
+  /** Returns the position after a durable record. Rejects with a `StorageError` or a `TrimmedError`. */
   async positionBehind(index: number): Promise<ScanPosition> {
     return this.reader.positionBehind(this.segmentOf(index), index);
   }
 
-  /** The log as it is durable now, for a checkpoint; null while it has no record. */
+  /** A description of the durable log for a checkpoint, or null while there is no segment. */
   get covered(): CoveredLog | null {
     return this.segments.length === 0 ? null : coveredLogOf(this.segments);
   }
 
-  /** The ends of all segments but the last one. */
+  /** The points up to which whole segments can be dropped: the ends of all segments but the last. */
   get dropPoints(): readonly DropPoint[] {
     let bytesAfter = this.bytes;
     return this.segments.slice(0, -1).map(({ lastIndex: index, end }) => {
@@ -230,7 +239,10 @@ export class SegmentedLog {
     });
   }
 
-  /** The last record after which the log has at least `bytes`, to within a read point. */
+  /**
+   * Returns the last record after which the log still has at least `bytes`, or the base if the log is
+   * smaller. The result is rounded down to a read point.
+   */
   indexKeeping(bytes: number): number {
     let wanted = bytes;
     for (const segment of this.segments.toReversed()) {
@@ -240,41 +252,49 @@ export class SegmentedLog {
     return this.base.index;
   }
 
-  /** Where read points are missing, it looks for one for the next call. */
+  /**
+   * If the read points here are too sparse, this also starts a search that makes the next call more precise.
+   */
   private indexKeepingIn(segment: Segment, bytes: number): number {
     const position = segment.positionKeeping(bytes);
     if (segment.isFar(position.index + 1)) this.reader.approachOffset(segment, position, bytes).catch(() => undefined);
     return position.index;
   }
 
-  /** The last point up to `index` from which the log could begin, which is where a segment does. */
+  /** Returns the last segment boundary at or before `index`, which a drop can make the new base. */
   baseUpTo(index: number): LogPoint {
     const before = this.segments.slice(0, -1).findLast(({ lastIndex }) => lastIndex <= index);
     return before === undefined ? this.base : { index: before.lastIndex, running: before.running };
   }
 
-  /** Whether the segment was dropped or truncated away, once no truncation or rewrite is under way. */
+  /** Waits for any truncation or rewrite, and then returns whether the segment has left the log. */
   async isGone(segment: Segment): Promise<boolean> {
     await this.verified.truncationEnds();
     return !this.segments.includes(segment);
   }
 
-  /** As `verifyFrames`. */
+  /** Verifies a part of a segment, which it reads through `files` (see `verifyFrames`). */
   verify(segment: Segment, between: Between, pace: Pace, files: SegmentFiles): Promise<boolean> {
     return verifyFrames({ ...this.verified, withSegment: files.withSegment.bind(files) }, segment, between, pace);
   }
 
-  /** The file that this process writes or reads, which may have lost its name. Only the writer may keep it across a turn. */
+  /**
+   * Calls `use` with the file that this process has open for the segment, even if that file has been deleted
+   * or replaced on the disk. The writer may close the file, so no other caller may keep it across an `await`.
+   */
   withOwnFile<T>(segment: Segment, use: (file: OpenFile) => Promise<T>): Promise<T> {
     return this.active !== null && segment === this.segments.at(-1)
       ? use(this.active)
       : this.files.withSegment(segment, use);
   }
 
-  /** As `rewriteFile`, from the file that this process has open. Only the writer may call it. */
+  /**
+   * Replaces the segment's file by a copy of the file that this process has open. Only the writer may call
+   * this.
+   */
   async rewrite(segment: Segment, how: Pick<Rewrite, 'temporary' | 'keepIn'>): Promise<void> {
     const rewrite = { ...how, name: segment.name, size: segment.end, header: segment.headerFor(this.options.storeId) };
-    // Reads share this descriptor while the name is missing.
+    // The lease keeps a descriptor open, so that reads can use it while no file has the segment's name.
     const lease = this.files.lease(segment);
     this.truncating = this.withOwnFile(segment, (own) => rewriteFile(this.options, own, rewrite))
       .then(() => this.files.reopen(segment))
@@ -290,8 +310,11 @@ export class SegmentedLog {
   }
 
   /**
-   * As `splitSegment`.
-   * @param onMoved called when records have changed their file, so that reads under way start again
+   * Moves the piece into a new segment (see `splitSegment`). Rejects with a `StorageError`; after `full` the
+   * log is unchanged.
+   *
+   * @param onMoved called when the records have moved to the new file, so that reads under way can start
+   * again
    */
   async split(piece: Piece, onMoved: () => void): Promise<void> {
     const { segment, at } = piece;
@@ -307,14 +330,15 @@ export class SegmentedLog {
     });
   }
 
-  /** Begins a new segment, if the last one ends with this record. Rejects like `split`. */
+  /** Begins a new segment if the last one ends with this record. Rejects with a `StorageError`. */
   async rollAfter(index: number): Promise<void> {
     if (index === this.lastIndex && this.segments.at(-1)?.isEmpty === false) await this.addSegment();
   }
 
   /**
-   * Forgets the segments up to `base`, which is durable, at once, and then removes their files. A
-   * read under way may fail with ENOENT. Rejects with a `StorageError`.
+   * Drops the segments up to `base`, which must already be saved durably. They leave the log at once, and
+   * their files are removed afterwards, so a read under way may fail with ENOENT. After a crash, the next
+   * open removes the remaining files. Rejects with a `StorageError`.
    */
   async beginAfter(base: LogPoint): Promise<void> {
     this.base = base;
@@ -332,6 +356,10 @@ export class SegmentedLog {
     await this.options.marker.close();
   }
 
+  /**
+   * Returns the segment and the open file for the next group. Adds a segment if there is none or the last is
+   * full.
+   */
   private async writable(): Promise<{ segment: Segment; file: OpenFile }> {
     const last = this.segments.at(-1);
     if (last === undefined || (last.end >= this.options.segmentBytes && !last.isEmpty)) return this.addSegment();
@@ -343,7 +371,8 @@ export class SegmentedLog {
   }
 
   /**
-   * Writes a small group at the end of the file with zeros after it, unless the disk has no space for them.
+   * Writes the bytes at `start`. If a small group extends the file, zeros are written after it in the same
+   * call, unless the disk has no space for them.
    */
   private async write(file: OpenFile, start: number, bytes: Buffer): Promise<void> {
     const end = start + bytes.length;
@@ -382,6 +411,8 @@ export class SegmentedLog {
 
   private async addSegmentIn(folder: OpenDirectory): Promise<{ segment: Segment; file: OpenFile }> {
     const { storeId } = this.options;
+    // The old segment must end durably with its last frame first. The next open accepts trailing zeros only
+    // in the last segment, and would take them for damage in any other.
     await this.fatalIfFails('a full segment could not be truncated to its last record', async () => {
       await this.truncateAhead();
       await this.active?.sync();
@@ -400,12 +431,13 @@ export class SegmentedLog {
     return { segment, file };
   }
 
+  /** Adjusts the distance between read points to the size of the log, which limits their memory. */
   private spacePoints(): void {
     const spacing = spacingFor(this.bytes);
     for (const segment of this.segments) segment.space(spacing);
   }
 
-  /** Makes the file. When the disk is full it is removed again. */
+  /** Creates the segment's file and writes its header. If the disk is full, it removes the file again. */
   private async createSegment(segment: Segment, header: Buffer, folder: OpenDirectory): Promise<OpenFile> {
     const { fileSystem, directory } = this.options;
     let file: OpenFile | null = null;
@@ -426,7 +458,10 @@ export class SegmentedLog {
     }
   }
 
-  /** Takes back a write that may be partly in the file; resolves with the fault to report. */
+  /**
+   * Handles a failed write, and resolves with the error to throw. After a full disk or an unreadable sector,
+   * it truncates whatever part of the group has reached the file. Any other failure is fatal.
+   */
   private async undoWrite(file: OpenFile, segment: Segment, cause: unknown): Promise<Error> {
     if (!isOutOfResources(cause) && !(cause instanceof Unreadable))
       return fatalFault('the log could not be written', cause);
@@ -440,6 +475,7 @@ export class SegmentedLog {
     return cause instanceof Unreadable ? cause : fullFault('the log was not extended', cause);
   }
 
+  /** Moves the synced marker to the end of the log, without waiting for that write. */
   advanceMarker(): void {
     const segment = this.segments.at(-1);
     if (segment === undefined) return;
@@ -465,13 +501,13 @@ export class SegmentedLog {
       await this.active?.truncate(position.offset);
       await this.active?.sync();
     } finally {
-      // After a failure too, so that the scrub does not take the shorter file for damage.
+      // This runs after a failure too, so that the scrub does not take the shorter file for damage.
       this.activeBytes = position.offset;
       kept.endAt(position);
     }
   }
 
-  /** Throws a `TrimmedError` for a record that was dropped. */
+  /** Returns the segment that holds a durable record. Throws a `TrimmedError` if the record was dropped. */
   segmentOf(index: number): Segment {
     if (index <= this.base.index) throw new TrimmedError(index, this.base.index);
     const { segments } = this;
@@ -483,7 +519,7 @@ export class SegmentedLog {
     return segment;
   }
 
-  /** For writing. Rejects with a `StorageError`, `full` when no descriptor is free. */
+  /** Opens a segment for writing. Rejects with a `StorageError`, which is `full` if no descriptor is free. */
   private async openOrFault(segment: Segment, what: string): Promise<OpenFile> {
     try {
       return await this.options.fileSystem.open(this.files.pathOf(segment), 'write');

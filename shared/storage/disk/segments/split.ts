@@ -1,12 +1,19 @@
 /**
- * Splits a segment in two, so that records can be dropped from the middle of a file. The frames behind the
- * split are copied into a new segment, and the old file is then truncated. A long segment is split repeatedly
- * from its end, so a step needs only the space of its own piece.
+ * Splits a segment in two, so that a drop can end in the middle of a file (operations/dropping.ts).
  *
- *     split.json is written ─▶ the copy is synced and renamed ─▶ the old file is truncated ─▶ split.json goes
+ * The frames after the split point, the *piece*, are copied into a new segment, and the old file is then
+ * truncated. A long segment is split repeatedly from its end, so each step needs only the free space for its
+ * own piece.
  *
- * Every record is in a segment at each moment. A crash can leave some in both; the next open reads
- * split.json and truncates the old file. The result is a log that every release opens.
+ * Every record is in some segment at every moment. The steps, and what the next open does after a crash, are:
+ *
+ * 1. split.json is written, and the piece is copied to split.new. After a crash, the open deletes both files.
+ * 2. The synced copy is renamed to the new segment, so the piece is in two segments. After a crash, the open
+ *    reads split.json and performs the remaining steps.
+ * 3. The old file is truncated and synced.
+ * 4. split.json is removed.
+ *
+ * Every release can open the log that results from a finished split.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -22,23 +29,23 @@ import { type DamagedRange, intactParts } from './damaged-ranges';
 import { rewriteFile } from './rewrite';
 
 const NOTE = 'split.json';
-/** A segment that is being written. */
+/** The temporary name of a segment that is being written. Every open removes this file. */
 export const COPY = 'split.new';
 
 /** The content of split.json. */
 export interface Split {
-  /** Name of the segment that is split, and its size afterwards. */
+  /** The name of the segment that is split. `size` is its size after the split. */
   readonly name: string;
   readonly size: number;
-  /** Name of the segment that takes the rest. */
+  /** The name of the new segment. */
   readonly next: string;
 }
 
-/** The frames of a segment behind `at`. */
+/** The frames of a segment after the position `at`. */
 export interface Piece {
   readonly segment: Segment;
   readonly at: ScanPosition;
-  /** Ascending. Their bytes move as they are. */
+  /** The holes in the piece, in ascending order. Their bytes are copied unchanged and unverified. */
   readonly holes: readonly DamagedRange[];
 }
 
@@ -89,7 +96,10 @@ export async function splitSegment(
   }
 }
 
-/** The split whose copy is a segment already, so that the old file may be too long; null: none. */
+/**
+ * Returns the interrupted split whose new segment exists already, so that the old file may still need to be
+ * truncated. Returns null if there is no such split.
+ */
 export async function readSplit({ fileSystem, directory }: StoreLocation): Promise<Split | null> {
   const names = await fileSystem.list(directory);
   if (!names.includes(NOTE)) return null;
@@ -102,11 +112,14 @@ export async function finishSplit(location: StoreLocation): Promise<void> {
   const { fileSystem, directory } = location;
   const split = await readSplit(location);
   if (split !== null) {
-    // After a kill the new name may not be durable yet.
+    // After a kill, the new segment's name may not be durable yet. A power loss after the truncation below
+    // could then lose the piece from both files.
     await fileSystem.syncDirectory(directory);
     const folder = locationOf(location, await nextFolderName(location, 'damaged', Date.now()));
     const keepIn = (): Promise<StoreLocation> => fileSystem.makeDirectory(folder.directory).then(() => folder);
     await withFile(fileSystem.open(join(directory, split.name), 'write'), async (file) => {
+      // If the truncation would destroy unreadable bytes, the old file is set aside and replaced by a shorter
+      // copy.
       if ((await file.size()) > split.size)
         await file.truncate(split.size).catch(onUnreadable(() => rewriteFile(location, file, { ...split, keepIn })));
       await file.sync();
@@ -117,7 +130,10 @@ export async function finishSplit(location: StoreLocation): Promise<void> {
     await removeLeftovers(location, () => fileSystem.syncDirectory(directory));
 }
 
-/** The content of the new segment's file, verified. `next` gets its read points and its end. */
+/**
+ * Reads and verifies the piece, and returns the new segment's file content. Sets the read points and end of
+ * `next`.
+ */
 async function readPiece(
   { directory, storeId }: SplitLocation,
   file: OpenFile,
@@ -151,7 +167,10 @@ function writeCopy({ fileSystem, directory }: StoreLocation, content: Buffer): P
   });
 }
 
-/** Durably, because the note must not come back when its two names mean other files. */
+/**
+ * Removes the files of an unfinished split. The removal is synced: if split.json came back after a power
+ * loss, its two names might refer to other files by then.
+ */
 async function removeLeftovers({ fileSystem, directory }: StoreLocation, sync: () => Promise<void>): Promise<void> {
   for (const name of [COPY, NOTE, `${NOTE}.new`]) await fileSystem.remove(join(directory, name)).catch(nullIfMissing);
   await sync();

@@ -1,36 +1,41 @@
 /**
- * Verifies the frames of a segment, and adds their read points.
+ * Verifies the frames of a segment while the store is open, and adds their read points. The scrub and the
+ * search for holes use it.
  *
- * A truncation may change the bytes under a scan. A scan counts only if its segment is there and
- * was not truncated meanwhile; bytes that look damaged are judged after the truncation under way.
+ * A concurrent truncation may change the bytes under the scan. So a failed scan first waits for any
+ * truncation under way. The failure counts only if the segment is still in the log and was not truncated
+ * meanwhile.
  */
 
 import { DamagedFrame, type FrameVisitor, type ScanEnd, type ScanPosition, scanFile } from '../format/frame-scan';
 import type { Segment } from '../format/segment';
 import type { OpenFile } from '../io/file-system';
 
-/** Bytes that are verified at a time: half a millisecond. */
+/** The number of bytes that are verified at a time, which takes about half a millisecond. */
 const CHUNK_BYTES = 256 * 1024;
 
-/** Awaited after so many bytes were verified. The work ends when it resolves with false. */
+/**
+ * Throttles a verification, which awaits it with the size of each chunk. Resolving with false stops the work.
+ */
 export type Pace = (bytes: number) => Promise<boolean>;
 
 export type Between = readonly [from: ScanPosition, to: ScanPosition];
 
-/** A way to a segment's file. */
+/** Access to the file of a segment. */
 export type SegmentFiles = Pick<VerifiedLog, 'withSegment'>;
 
 export interface VerifiedLog {
   has(segment: Segment): boolean;
   pathOf(segment: Segment): string;
-  /** Opens the segment's file for `read`. Rejects with a `StorageError`. */
+  /** Calls `read` with the segment's open file. Rejects with a `StorageError`. */
   withSegment<T>(segment: Segment, read: (file: OpenFile) => Promise<T>): Promise<T>;
   /** Resolves when no truncation is under way. */
   truncationEnds(): Promise<void>;
 }
 
 /**
- * Verifies the frames between two positions. Resolves with false when `pace` has ended it. Rejects with a
+ * Verifies the frames between two positions. Resolves with false if `pace` has stopped the work. Resolves
+ * with true if the frames are intact, or if the segment was truncated or dropped meanwhile. Rejects with a
  * `DamagedFrame`, or with another `StorageError`.
  */
 export async function verifyFrames(
@@ -49,7 +54,7 @@ export async function verifyFrames(
   const onChunk = async (offset: number): Promise<void> => {
     if (!isThere) return;
     goesOn = await pace(offset - reached);
-    // An open file keeps its space on the disk, however long ago it was dropped.
+    // The scan of a dropped segment must stop, because a deleted file keeps its disk space while it is open.
     isThere = log.has(segment);
     reached = offset;
   };

@@ -1,14 +1,14 @@
 /**
- * Batches appends for group commit. While one group is being made durable, later appends collect
- * and become the next group; so the number of syncs follows the speed of the disk and not the
- * number of appends, without a timer. Truncations wait in the same queue, and so follow the appends
- * made before them, and so does other work that changes segments.
+ * Queues all writes to the segments, and batches appends for group commit.
  *
- * States: idle (nothing queued), writing (until the queue is empty), failed (after a fatal fault,
- * for good).
+ * While one group is being made durable, later appends collect and become the next group. The number of syncs
+ * thus follows the speed of the disk rather than the number of appends, and no timer is needed. Truncations
+ * and other changes to segments wait in the same queue, so they run after the appends that were made before
+ * them.
  *
- * When the disk is full, the group and every append queued after it are rejected, because they do
- * not follow the log any more; other queued work stays. The owner is told where the log then ends.
+ * When the disk is full, the group is rejected. So is every append queued after it, because those records
+ * would no longer follow the end of the log. Other queued work stays, and `onRefused` reports where the log
+ * ends. After a fatal fault, the writer rejects all work permanently.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { LogRecord } from '#protocol/record';
@@ -17,13 +17,17 @@ import { fatalFault, isTransient } from '#storage/storage-fault';
 import { type EncodedGroup, encodeGroup, FrameKind, type KindedRecords } from '../format/frame';
 
 /**
- * Makes groups and truncations durable: the segmented log. `running` is the CRC-32 of the records
- * up to `lastIndex`. Both methods reject with a `StorageError`.
+ * The segmented log as the writer sees it (operations/group-target.ts). `running` is the CRC-32 of the
+ * records up to `lastIndex`. `appendGroup` and `truncateAfter` resolve when the change is durable, and reject
+ * with a `StorageError`.
  */
 export interface GroupTarget {
   readonly lastIndex: number;
   readonly running: number;
-  /** Throws a `StorageError` `full` if entries of this size must not be written now (`DiskSpace.take`). */
+  /**
+   * Throws a `StorageError` if entries of this size must not be written now, such as `full` from
+   * `DiskSpace.take`.
+   */
   takeSpace(bytes: number, mayUseReserve: boolean): void;
   /** @param isControl the group has only control records */
   appendGroup(group: EncodedGroup, isControl: boolean): Promise<void>;
@@ -36,8 +40,9 @@ interface Waiter {
 }
 
 interface AppendParams {
-  /** What has to be done before the records are written. */
+  /** Work that must finish before the records are written, such as indexing them. */
   readonly prepared: readonly Promise<void>[];
+  /** The entries may use the free space that the store otherwise keeps in reserve (io/disk-space.ts). */
   readonly mayUseReserve: boolean;
 }
 
@@ -49,6 +54,7 @@ interface Truncation extends Waiter {
   readonly after: number;
 }
 
+/** Other work that needs the segments to itself, such as a split or a patch. */
 interface Turn extends Waiter {
   readonly work: () => Promise<void>;
 }
@@ -56,26 +62,25 @@ interface Turn extends Waiter {
 type Task = Append | Truncation | Turn;
 
 /**
- * A group takes no further append at this size: it is copied once, and one write should not occupy
- * the disk for long.
+ * The size limit of a group, unless a single append is larger. A group is copied into one buffer, and its
+ * write should not occupy the disk for long.
  */
 const GROUP_BYTES_MAX = 8 * 1024 * 1024;
-/** A truncation for which no descriptor was free is tried again after this time. */
+/** The delay before a truncation is retried after a transient fault, such as a lack of descriptors. */
 const TRUNCATE_RETRY_MS = 100;
 
 interface GroupWriterEvents {
-  /** The durable log has changed; called before the appends are resolved. */
+  /** Called when the durable log has changed, before the promises of that change resolve. */
   onDurable(): void;
   /**
-   * Appends were rejected, and the log now ends at `index` at most; called before they are
-   * rejected.
+   * Called just before appends are rejected. Once the queued truncations are done, the log ends at `index`.
    */
   onRefused(index: number): void;
 }
 
 /** The queue in front of a `GroupTarget`. */
 export class GroupWriter {
-  /** When not null, every later write is rejected with it. */
+  /** The fatal fault that has stopped the writer, or null. Every later write is rejected with it. */
   failure: StorageError | null = null;
   private queue: Task[] = [];
   private writing: Promise<void> | null = null;
@@ -85,7 +90,7 @@ export class GroupWriter {
     private readonly events: GroupWriterEvents,
   ) {}
 
-  /** Highest index up to which the durable log will not be changed by what is queued. */
+  /** The last durable index that no queued truncation will remove. */
   get stableIndex(): number {
     return this.queue.reduce(
       (least, task) => ('after' in task ? Math.min(least, task.after) : least),
@@ -94,8 +99,8 @@ export class GroupWriter {
   }
 
   /**
-   * Resolves when the records are durable, which they are not before all of `prepared` resolve.
-   * Rejects with a `StorageError`.
+   * Queues records, which are written once all of `params.prepared` have resolved. Resolves when the records
+   * are durable. Rejects with a `StorageError`.
    */
   append(records: readonly LogRecord[], kinds: readonly number[], params: AppendParams): Promise<void> {
     const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
@@ -107,7 +112,10 @@ export class GroupWriter {
     return this.enqueue((waiter) => ({ after: index, ...waiter }));
   }
 
-  /** Runs `work` between two groups. If it rejects with a fatal `StorageError`, the writer stops. */
+  /**
+   * Runs `work` between two groups. If it rejects with anything but a transient `StorageError`, the writer
+   * stops.
+   */
   inTurn(work: () => Promise<void>): Promise<void> {
     return this.enqueue((waiter) => ({ work, ...waiter }));
   }
@@ -117,7 +125,10 @@ export class GroupWriter {
     while (this.writing !== null) await this.writing;
   }
 
-  /** Stops the writer for a fault beside the log: everything queued is rejected with it. */
+  /**
+   * Stops the writer permanently, and rejects all queued work. The store also calls this for faults in other
+   * files.
+   */
   fail(failure: StorageError): void {
     this.failure ??= failure;
     const tasks = this.queue;
@@ -133,8 +144,9 @@ export class GroupWriter {
     });
   }
 
-  /** Starts in the next microtask, so that appends of one turn make one group. */
+  /** Works through the queue until it is empty. */
   private async writeAll(): Promise<void> {
+    // Waiting one microtask lets the appends that are made synchronously with the first one join its group.
     await Promise.resolve();
     while (this.queue.length > 0) {
       const first = this.queue[0] as Task;
@@ -174,7 +186,10 @@ export class GroupWriter {
     for (const { resolve } of group) resolve();
   }
 
-  /** The truncation stays at the head of the queue until it is done: `stableIndex` counts on it. */
+  /**
+   * Attempts a truncation. The task stays at the head of the queue until it succeeds, so that `stableIndex`
+   * takes it into account and `writeAll` retries it.
+   */
   private async truncate(task: Truncation): Promise<void> {
     try {
       await this.target.truncateAfter(task.after);
@@ -200,6 +215,7 @@ export class GroupWriter {
     }
   }
 
+  /** Rejects a failed group and all queued appends. A fatal fault rejects the other queued work too. */
   private refuse(group: readonly Append[], cause: unknown): void {
     const fault = isTransient(cause) ? cause : fatalFault('the log could not be written', cause);
     if (fault.fatal) this.failure = fault;

@@ -1,13 +1,17 @@
 /**
- * Keeps the most recently read segment files open, so that a read needs no `open`. A file is closed
- * only when no read uses it, so neither a rotation nor a truncation closes one under a read.
+ * Keeps the most recently read segment files open in an LRU cache, so that a read needs no `open` call. Reads
+ * hold a *lease* on their file. A file is closed only after its last lease is released, so neither an
+ * eviction nor a truncation closes it under a read.
  */
 import { join } from 'node:path';
 import type { Segment } from '#storage/disk/format/segment';
 import type { FileSystem, OpenFile } from '#storage/disk/io/file-system';
 import { storageFault } from '#storage/storage-fault';
 
-/** Of the descriptors that the HTTP server leaves to the process. They reach 2 GiB of log. */
+/**
+ * The most files that are kept open, which is enough for 2 GiB of log. They count against the descriptors
+ * that the HTTP server leaves to the rest of the process.
+ */
 const KEPT_MAX = 32;
 
 /** A segment's file, open for reading until every user has released it. */
@@ -15,17 +19,24 @@ export interface Lease {
   readonly segment: Segment;
   /** Rejects with the system error. */
   readonly opening: Promise<OpenFile>;
-  /** Null until `opening` has resolved. */
+  /** The open file, or null until `opening` has resolved. */
   file: OpenFile | null;
   users: number;
+  /** The value of the counter `uses` at the latest use, which orders the files for eviction. */
   usedAt: number;
 }
 
 export class OpenSegments {
-  /** Counts the completed reads of records. A caller that reads through a lease adds its own. */
+  /**
+   * The number of completed reads. `withSegment` counts itself; a caller that takes a lease must count its
+   * reads.
+   */
   readCount = 0;
   private readonly kept = new Map<Segment, Lease>();
-  /** A kept descriptor would hold their disk space, and the bytes of purged entries. */
+  /**
+   * Removed segments, whose files are never kept open. A descriptor would hold on to their disk space, and to
+   * the bytes of purged entries.
+   */
   private readonly removed = new WeakSet<Segment>();
   private uses = 0;
   private isClosed = false;
@@ -36,7 +47,7 @@ export class OpenSegments {
     return join(this.location.directory, name);
   }
 
-  /** Rejects with a `StorageError`. */
+  /** Calls `read` with the segment's open file. Rejects with a `StorageError`. */
   async withSegment<T>(segment: Segment, read: (file: OpenFile) => Promise<T>): Promise<T> {
     const lease = this.lease(segment);
     try {
@@ -49,12 +60,18 @@ export class OpenSegments {
     }
   }
 
-  /** A kept file, or else one with a descriptor of its own. A read takes at most one of these. */
+  /**
+   * Leases a cached file if possible, and otherwise opens a descriptor for this caller alone. To bound the
+   * descriptors, a read calls this at most once, and uses `leaseKept` for further segments.
+   */
   lease(segment: Segment): Lease {
     return this.leaseKept(segment) ?? this.open(segment);
   }
 
-  /** Null while all kept files are in use. */
+  /**
+   * Leases a cached file, and opens it if necessary. Returns null if the cache is full of files in use, or if
+   * the segment was removed or the cache is closed.
+   */
   leaseKept(segment: Segment): Lease | null {
     this.uses += 1;
     const known = this.kept.get(segment);
@@ -80,7 +97,7 @@ export class OpenSegments {
     await this.reopen(segment);
   }
 
-  /** The next read opens the file by its name. */
+  /** Evicts the segment's file, so that the next read opens the file that then has the segment's name. */
   async reopen(segment: Segment): Promise<void> {
     const lease = this.kept.get(segment);
     if (lease !== undefined) await this.evict(lease);
@@ -104,12 +121,13 @@ export class OpenSegments {
       (file) => {
         lease.file = file;
       },
-      // The next read tries again.
+      // A failed open is not cached, so that the next read tries again.
       () => this.kept.get(segment) === lease && this.kept.delete(segment),
     );
     return lease;
   }
 
+  /** Evicts the least recently used idle file if the cache is full. Returns whether another file fits. */
   private makeRoom(): boolean {
     if (this.kept.size < KEPT_MAX) return true;
     let oldest: Lease | null = null;
@@ -125,8 +143,8 @@ export class OpenSegments {
   }
 }
 
-/** Never rejects: a file that was only read loses nothing if it fails to close. */
+/** Never rejects, because a failed close loses nothing of a file that was only read. */
 async function closeIfUnused({ users, file, opening }: Lease): Promise<void> {
-  // Within the call if possible, so that the descriptor is free before the next file is opened.
+  // An open file is closed synchronously, so that its descriptor is free before the next file is opened.
   if (users === 0) await (file?.close() ?? opening.then((opened) => opened.close())).catch(() => undefined);
 }

@@ -1,28 +1,38 @@
 /**
- * Keeps the verified bytes of the records that scattered reads have fetched, so that a hot stream is read
- * without a system call. Records are copied into a ring of slabs, and the oldest slab is evicted whole.
+ * Caches the verified bytes of the records that scattered reads (scattered-reader.ts) have fetched, so that a
+ * hot stream is read without a system call. Records are copied into a ring of slabs, and the oldest slab is
+ * evicted whole.
  *
  * Most reads of a large log miss, so a miss must cost little and leave no garbage. Slabs are therefore
  * reused, and records are found through a set-associative table, as in a CPU's cache. With a Map, misses cost
- * a tenth more CPU. A record's *position* counts all bytes ever added, so its slot expires by itself when the
- * ring has passed that position.
+ * a tenth more CPU.
+ *
+ * A record's *position* is its offset in the ring, counted without wrapping around. An eviction thus only
+ * advances `start`, and need not touch the table: a slot with a lower position has expired.
  */
 import type { RecordSink } from './record-sinks';
 
 const SLAB_BYTES = 1024 * 1024;
-/** 16 MiB: about 300 streams of 200 small events. */
+/** The slabs total 16 MiB, which holds about 300 streams of 200 small events. */
 const SLABS = 16;
-/** The system call of a larger record costs little beside its bytes. Its length must fit into the prefix. */
+/**
+ * Larger records are not cached, because their system call costs little compared with copying their bytes.
+ * The limit must fit into the length prefix.
+ */
 const RECORD_BYTES_MAX = 16 * 1024;
+/** In a slab, each record follows a prefix that holds its length. */
 const PREFIX_BYTES = 2;
-/** 131,072 slots in 2 MiB. When the ring is full of small events, the sets are half full, and few overflow. */
+/**
+ * The table has 131,072 slots in 2 MiB. When the ring is full of small events, the sets are half full, and
+ * few overflow.
+ */
 const SET_BITS = 14;
 const WAYS = 8;
-/** A slot holds a record's index, or 0, and the record's position. */
+/** A slot is two numbers: a record's index (0 if the slot is free) and the record's position. */
 const SET_LENGTH = 2 * WAYS;
 
 export class RecordCache {
-  /** Both are allocated on demand. */
+  /** The slabs and the table of slots are allocated on demand. */
   private slabs: Buffer[] = [];
   private slots: Float64Array | null = null;
   /** The position of the next record. */
@@ -32,7 +42,10 @@ export class RecordCache {
 
   constructor(private readonly slabBytes: number = SLAB_BYTES) {}
 
-  /** @returns false: the record is not cached, and the sink is unchanged */
+  /**
+   * Adds a cached record to the sink. Returns false, and leaves the sink unchanged, if the record is not
+   * cached.
+   */
   passTo(sink: RecordSink, index: number): boolean {
     const { slots } = this;
     if (slots === null) return false;
@@ -44,12 +57,14 @@ export class RecordCache {
     return true;
   }
 
-  /** Copies a record, unless it is too large. */
+  /** Copies a record into the cache, unless it is too large. */
   add(index: number, buffer: Buffer, start: number, end: number): void {
     const { slabBytes } = this;
     const size = PREFIX_BYTES + end - start;
     if (size > Math.min(RECORD_BYTES_MAX, slabBytes)) return;
     const left = slabBytes - (this.end % slabBytes);
+    // A record never spans two slabs. If it does not fit, it begins the next slab, which evicts that slab's
+    // records.
     const position = size > left ? this.end + left : this.end;
     const offset = position % slabBytes;
     this.start = position - offset - (SLABS - 1) * slabBytes;
@@ -62,7 +77,7 @@ export class RecordCache {
     this.slots[slot + 1] = position;
   }
 
-  /** Also releases the slabs, which may hold purged records. */
+  /** Empties the cache. It also releases the slabs, because they may hold the bytes of purged records. */
   clear(): void {
     this.slabs = [];
     this.slots = null;
@@ -77,9 +92,11 @@ export class RecordCache {
   }
 }
 
-/** The slot that has this index, or else the one to replace: a free one, or the oldest of its set. */
+/**
+ * Returns the slot that holds this index, or else the slot to replace: a free one, or the oldest of the set.
+ */
 function slotOf(slots: Float64Array, index: number): number {
-  // Fibonacci hashing, because the indexes of a stream often have a regular stride.
+  // The set is chosen by Fibonacci hashing, because the indexes of a stream often have a regular stride.
   const first = (Math.imul(index, 0x9e3779b1) >>> (32 - SET_BITS)) * SET_LENGTH;
   let oldest = first;
   for (let slot = first; slot < first + SET_LENGTH; slot += 2) {

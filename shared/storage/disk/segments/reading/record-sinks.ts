@@ -1,21 +1,28 @@
-/** Collects the records of a scattered read, from the files and the cache, up to a number of bytes. */
+/**
+ * Collects the records of a scattered read (scattered-reader.ts), up to a limit in bytes. A *sink* receives
+ * them from the files and the caches, and keeps them either as decoded records or as one buffer.
+ */
 import { decodeRecord, type LogRecord } from '#protocol/record';
 import type { EntryBytes } from '#storage/log-store';
 
 export abstract class RecordSink {
   count = 0;
-  /** The sink is full when this is negative: it keeps the record that passes the limit, and no later one. */
+  /**
+   * The sink is full when this is negative. It keeps the record that exceeds the limit, and ignores later
+   * ones.
+   */
   bytesLeft: number;
 
   constructor(maxBytes: number) {
     this.bytesLeft = maxBytes;
   }
 
-  /** Takes a record whose verified bytes are a part of a buffer that will be used again. */
+  /** Adds a record from its verified bytes. The caller reuses `buffer`, so the sink copies them. */
   addStored(index: number, buffer: Buffer, start: number, end: number): void {
     if (this.admits(end - start)) this.keepStored(index, buffer, start, end);
   }
 
+  /** Adds a decoded record from the tail cache. */
   addCached(record: LogRecord): void {
     if (this.admits(record.bytes.length)) this.keepCached(record);
   }
@@ -43,17 +50,22 @@ export class DecodedRecords extends RecordSink {
   }
 }
 
-/** Enough for a short stream. */
+/** The initial size of the buffer, which is enough for a short stream. */
 const FIRST_BYTES = 8 * 1024;
-/** Later records tend to be a little longer, because their seqs and versions have more digits. */
+/**
+ * A margin on the projected size. Later records tend to be a little longer, because their seqs and versions
+ * have more digits.
+ */
 const SLACK = 1.1;
 
-/** The records' bytes in one piece, with `separator` behind each. No record becomes an object. */
+/** Joins the records' bytes in one buffer, each followed by the byte `separator`, without decoding them. */
 export class JoinedRecords extends RecordSink {
   private buffer = Buffer.allocUnsafe(FIRST_BYTES);
   private end = 0;
 
-  /** @param expected the records that will be offered, so that the buffer need not double its way up to them */
+  /**
+   * @param expected the number of records to come, so that the buffer can grow to its final size in one step
+   */
   constructor(
     maxBytes: number,
     private readonly separator: number,
@@ -64,7 +76,8 @@ export class JoinedRecords extends RecordSink {
 
   get joined(): EntryBytes {
     const bytes = this.buffer.subarray(0, this.end);
-    // Large first records make the projection too high, and a reader is charged only for the bytes in use.
+    // Large first records make the projected size too high. A reader's memory budget counts only the bytes in
+    // use, so a mostly empty buffer is replaced by an exact copy.
     const isOversized = this.buffer.length > Math.max(FIRST_BYTES, 2 * this.end);
     return { bytes: isOversized ? Buffer.from(bytes) : bytes, count: this.count };
   }
@@ -79,13 +92,14 @@ export class JoinedRecords extends RecordSink {
     this.buffer.set(bytes, at);
   }
 
-  /** Returns where the bytes go. The separator is written behind them. */
+  /** Reserves space for a record, writes the separator after that space, and returns the record's offset. */
   private reserve(bytes: number): number {
     const at = this.end;
     this.end += bytes + 1;
     if (this.end > this.buffer.length) {
       const projected = Math.ceil((SLACK * this.end * (this.expected - this.count)) / this.count);
-      // A reader is charged for the bytes that it holds, so the last growth must not double them.
+      // The growth is capped at what the sink can still take, plus separators. Otherwise the last growth
+      // could double the memory that the reader holds.
       const allowed = Math.max(0, this.bytesLeft) + Math.max(this.count, this.expected);
       const grown = Buffer.allocUnsafe(this.end + Math.min(Math.max(this.end, projected), allowed));
       this.buffer.copy(grown, 0, 0, at);

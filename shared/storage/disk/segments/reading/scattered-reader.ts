@@ -1,6 +1,9 @@
 /**
- * Reads records that lie apart, such as those of one stream: one small range of a file for each, and all
- * ranges in one go. Of the other frames in a range, only the headers are verified.
+ * Reads records that lie far apart in the log, such as the entries of one stream.
+ *
+ * For each record it reads the small range between the two read points around that record. Ranges that touch
+ * are merged into one *piece*, and all pieces go to the `Gatherer` in one call. The wanted records are
+ * verified in full; of the other frames in a piece, only the headers are.
  */
 
 import { FRAME_HEADER_BYTES, Frame, readFrameHeader } from '#storage/disk/format/frame';
@@ -13,21 +16,29 @@ import type { Lease, OpenSegments } from './open-segments';
 import type { RecordSink } from './record-sinks';
 import type { SegmentReader } from './segment-reader';
 
-/** Most bytes of one read, unless its first range is larger. Two such reads fit into one batch. */
+/**
+ * The most bytes of one read, unless its first range is larger. Two such reads fit into one batch of the
+ * `Gatherer`.
+ */
 const READ_BYTES_MAX = 512 * 1024;
-/** Each search may take a descriptor, and a thread of the pool that syncs need too. */
+/**
+ * The most searches for read points that one read runs at a time. Each may take a descriptor, and a thread of
+ * the pool that syncs need too.
+ */
 const SEARCHES_MAX = 4;
 
-/** The indexes that are in the files, both ends inclusive. */
+/** The range of indexes that may be read from the files. Both ends are inclusive. */
 export interface Within {
   readonly first: number;
   readonly last: number;
 }
 
-/** Gets each verified record, as a part of a buffer that will be used again. */
+/** Receives each verified record as a part of a buffer, which is valid only during the call. */
 export type OnRecord = (index: number, buffer: Buffer, start: number, end: number) => void;
 
-/** Consecutive frames that hold the records of `count` indexes of the list, from position `start` on. */
+/**
+ * Consecutive frames that hold `count` of the wanted records, beginning with the record at `indexes[start]`.
+ */
 interface Piece extends FileRange {
   readonly lease: Lease;
   readonly start: number;
@@ -46,15 +57,18 @@ interface ScatteredParts {
 }
 
 export class ScatteredReader {
-  /** Both are used again for each piece: garbage was a third of what a read cost. */
+  /**
+   * `frame` and `bounds` are reused for each piece to avoid garbage, which was measured at a third of a
+   * read's cost.
+   */
   private readonly frame = new Frame();
   private readonly bounds: number[] = [];
 
   constructor(private readonly parts: ScatteredParts) {}
 
   /**
-   * Adds the next records of a list to the sink, at least one. The indexes ascend or descend, and the
-   * sink has the records of the first ones. Rejects with a `StorageError`.
+   * Adds at least one more record to the sink, beginning with `indexes[sink.count]`. The caller repeats the
+   * call until it has enough. The indexes must ascend or descend. Rejects with a `StorageError`.
    */
   async read(indexes: readonly number[], within: Within, sink: RecordSink, onRecord: OnRecord): Promise<void> {
     const { files, gatherer, segmentOf } = this.parts;
@@ -78,7 +92,10 @@ export class ScatteredReader {
     }
   }
 
-  /** Finds read points side by side. Only the failure of the first record counts: the others may not be read. */
+  /**
+   * Searches concurrently for read points near these records. Only a failure for the first record is thrown,
+   * because the read may end before the others.
+   */
   private async approach(indexes: readonly number[], { first, last }: Within): Promise<void> {
     const { reader, segmentOf } = this.parts;
     const searches = indexes
@@ -88,7 +105,11 @@ export class ScatteredReader {
     await searches[0];
   }
 
-  /** Adds pieces, each with a lease. Ranges that touch become one. */
+  /**
+   * Appends the pieces of the next read to `pieces`, each with a lease that the caller must release. The plan
+   * always includes the first record. It ends at a record that is outside `within` or far from a read point,
+   * at a size limit, or when no further file can be kept open.
+   */
   private plan(indexes: readonly number[], { first, last }: Within, sink: RecordSink, pieces: Piece[]): void {
     const { files, segmentOf } = this.parts;
     let [bytes, recordBytes] = [0, 0];
@@ -106,12 +127,13 @@ export class ScatteredReader {
         end >= piece.position;
       bytes += touches && scanPosition.offset >= piece.position && end <= piece.position + piece.length ? 0 : length;
       if (piece !== undefined && bytes > READ_BYTES_MAX) return;
-      // An estimate: the span does not say how large each of its records is.
+      // This is an estimate, because a span does not say how large each of its records is.
       recordBytes += length / (lastIndex - scanPosition.index);
       if (touches) extend(piece, scanPosition, end);
       else {
         const lease = piece === undefined ? files.lease(segment) : files.leaseKept(segment);
         if (lease === null) return;
+        // The file may still be null here. `read` waits for it and fills it in.
         const file = lease.file as OpenFile;
         pieces.push({ lease, start: at, count: 1, file, scanPosition, position: scanPosition.offset, length });
       }
@@ -128,6 +150,7 @@ export class ScatteredReader {
       const isWhole = at + FRAME_HEADER_BYTES <= end && readFrameHeader(buffer, at, frame) && at + frame.size <= end;
       frame.runningBefore = running;
       if (!isWhole || frame.index !== index || (isWanted && !frame.isIntact)) {
+        // A full scan of the piece finds the position and the reason for the error message.
         const scanned = scanBuffer(buffer.subarray(start, end), piece.scanPosition, () => true);
         throw new DamagedFrame(this.parts.files.pathOf(piece.lease.segment), scanned);
       }
@@ -139,6 +162,7 @@ export class ScatteredReader {
     }
   }
 
+  /** Passes the records that `locate` has found to `onRecord` and the sink, in the order of `indexes`. */
   private pass(piece: Piece, indexes: readonly number[], buffer: Buffer, sink: RecordSink, onRecord: OnRecord): void {
     const { bounds } = this;
     for (let each = 0; each < piece.count; each += 1) {
@@ -152,12 +176,16 @@ export class ScatteredReader {
   }
 }
 
-/** The position in the list of the piece's nth record in the file, from 0. */
+/**
+ * Returns the position in `indexes` of the piece's nth wanted record, counted from 0 in the order of the
+ * file.
+ */
 function positionOf({ start, count }: Piece, indexes: readonly number[], nth: number): number {
   const isDescending = count > 1 && (indexes[start] as number) > (indexes[start + 1] as number);
   return start + (isDescending ? count - 1 - nth : nth);
 }
 
+/** Adds one more wanted record to the piece, and widens the piece to include that record's span. */
 function extend(piece: Piece, scanPosition: ScanPosition, end: number): void {
   const last = Math.max(end, piece.position + piece.length);
   if (scanPosition.offset < piece.position) piece.scanPosition = scanPosition;

@@ -1,8 +1,8 @@
 /**
- * Reads consecutive records from segment files, and verifies all that it returns.
+ * Reads consecutive records from segment files, and verifies everything that it returns.
  *
- * A read begins and, where it can, ends at a read point of the segment: the next one then finds its
- * first record at the beginning of what it reads.
+ * A read begins at a *read point*, a known frame position (format/read-points.ts). If possible it also ends
+ * at one, so that the next sequential read has no frames to skip.
  */
 import { decodeRecord, type LogRecord } from '#protocol/record';
 import { type Frame, FrameKind } from '#storage/disk/format/frame';
@@ -14,31 +14,37 @@ import type { EntryBytes, FrameBytes, ReadLimits } from '#storage/log-store';
 import { damagedFault } from '#storage/storage-fault';
 import type { OpenSegments } from './open-segments';
 
-/** Most bytes of records in one read, unless one record is larger. */
+/** The most bytes of records in one read, unless a single record is larger. */
 const READ_CHUNK_BYTES = 1024 * 1024;
-/** A read of fewer records looks for its end, instead of taking a whole chunk. */
+/**
+ * A read of up to this many records searches for a read point at its end, instead of reading a whole chunk.
+ */
 const SHORT_RECORDS = 1_024;
+/** `approachOffset` begins to look for a frame this many bytes before its target. */
 const AHEAD_BYTES = 8 * 1024;
 
-/** Records of one segment, which must be durable there: `from` … `last` at most. */
+/** The records to read: `from` and at most up to `last`. They must be durable and in one segment. */
 interface ReadRange extends Pick<ReadLimits, 'allocate'> {
   readonly from: number;
   readonly last: number;
-  /** The read stops after the record that passes this many bytes of records. */
+  /** The read stops after the record with which the total exceeds this many bytes. */
   readonly maxBytes: number;
 }
 
-/** The reads of one log. Errors are `StorageError`s: `damaged`, or what the system said. */
+/**
+ * The methods reject with a `StorageError`, which is `damaged` for a bad frame and otherwise wraps a system
+ * error.
+ */
 export class SegmentReader {
   constructor(private readonly files: OpenSegments) {}
 
-  /** Adds a read point near the record. */
+  /** Searches the file until the segment has a read point near the record. */
   async approach(segment: Segment, index: number): Promise<void> {
     const damaged = await this.files.withSegment(segment, (file) => searchPoint(file, segment, index));
     if (damaged !== null) throw new DamagedFrame(this.files.pathOf(segment), damaged);
   }
 
-  /** Adds a read point behind `position` with a little more than `bytes` behind it. */
+  /** Tries to add a read point after `position`, a little more than `bytes` before the end of the segment. */
   async approachOffset(segment: Segment, position: ScanPosition, bytes: number): Promise<void> {
     const { truncations } = segment;
     const span = segment.spanOf(position.index + 1);
@@ -47,10 +53,11 @@ export class SegmentReader {
     if (first !== undefined && segment.truncations === truncations) segment.addPoint(first);
   }
 
-  /** At least the record `from`. */
+  /** Reads the records of the range. The result may be shorter, but always includes the record `from`. */
   async read(segment: Segment, range: ReadRange): Promise<readonly LogRecord[]> {
     const heads: { readonly epoch: number; readonly seq: number }[] = [];
     const { buffer, ends } = await this.pack(segment, range, ({ epoch, seq }) => heads.push({ epoch, seq }));
+    // The buffer also holds the records between the read point and `from`.
     const skipped = ends.length - heads.length;
     return heads.map(({ epoch, seq }, at) => {
       const bytes = buffer.subarray(ends[skipped + at - 1] ?? 0, ends[skipped + at]);
@@ -63,14 +70,14 @@ export class SegmentReader {
     });
   }
 
-  /** Like `read`, but only the bytes of the entries, each with `separator` behind it. */
+  /** Like `read`, but returns only the bytes of the entries, each followed by the byte `separator`. */
   async readEntries(segment: Segment, range: ReadRange, separator: number): Promise<EntryBytes> {
     const isEntry: boolean[] = [];
     const packed = await this.pack(segment, range, ({ kind }) => isEntry.push(kind !== FrameKind.control));
     return separated(packed, isEntry, separator);
   }
 
-  /** Like `read`, but the frames as they are in the file. */
+  /** Like `read`, but returns the frames as they are in the file. */
   async copyFrames(segment: Segment, range: ReadRange): Promise<FrameBytes> {
     const { from, last, maxBytes } = range;
     const { position, buffer } = await this.readFrames(segment, range);
@@ -86,7 +93,7 @@ export class SegmentReader {
     return { bytes: buffer.subarray(start, offset - position.offset), lastIndex, runningBefore, running };
   }
 
-  /** The position behind the record `index`, which must be in the segment. */
+  /** Returns the position after the record `index`, which must be in the segment. */
   async positionBehind(segment: Segment, index: number): Promise<ScanPosition> {
     const known = segment.knownPositionBehind(index);
     if (known !== null) return known;
@@ -97,7 +104,10 @@ export class SegmentReader {
     return { offset: end.offset, index, running: end.running };
   }
 
-  /** Packs the records from a point at or before `from`; `visit` sees the frames of the range. */
+  /**
+   * Reads and verifies frames from the read point before `from`, and packs their records together without the
+   * frame headers. `visit` receives only the frames from `from` on.
+   */
   private async pack(segment: Segment, range: ReadRange, visit: (frame: Frame) => void): Promise<PackedRecords> {
     const { from, last, maxBytes } = range;
     const { position, buffer } = await this.readFrames(segment, range);
@@ -112,14 +122,15 @@ export class SegmentReader {
     return packed;
   }
 
-  /** Throws unless every frame is good, and that of `from` is there. */
+  /** Throws if the scan has met a bad frame, or has ended before the record `from`. */
   private check(segment: Segment, end: ScanEnd, from: number): void {
     if (end.stop === 'bad' || end.index < from) throw new DamagedFrame(this.files.pathOf(segment), end);
   }
 
   /**
-   * Reads frames from `position` on: at least that of `from`, and those up to `last` if they fit. The buffer
-   * belongs to the caller.
+   * Reads the bytes from the read point before `from`, and returns them unverified with that point. They
+   * include the frame of `from`, and the frames up to `last` as far as they fit. The buffer belongs to the
+   * caller.
    */
   private async readFrames(
     segment: Segment,
@@ -131,7 +142,8 @@ export class SegmentReader {
     const wanted = segment.offsetBehind(last) - position.offset;
     const needed = segment.offsetBehind(from) - position.offset;
     const chunk = Math.min(READ_CHUNK_BYTES, maxBytes);
-    // Without read points ahead, the read ends inside a frame, and the next one searches for it.
+    // An unread segment may have no read points ahead. The read then ends inside a frame, and the next read
+    // searches for that frame.
     const enough = segment.unread === null ? segment.offsetWithin(position, chunk) - position.offset : chunk;
     const buffer = allocate(Math.max(needed, Math.min(wanted, enough)));
     const count = await this.files.withSegment(segment, (file) => file.read(buffer, position.offset));

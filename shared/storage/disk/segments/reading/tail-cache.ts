@@ -1,25 +1,29 @@
 /**
- * Caches the newest records of the disk store in memory. Publishing, answering and tailing all read
- * what was just appended, so they never read the disk. The size is bounded in bytes, except that a
- * record which is not on disk yet is never dropped; those are bounded by how much the caller lets
- * be in flight.
+ * Caches the newest records of the disk store in memory. Replication, receipts and tailing readers mostly
+ * need what was just appended, so they rarely read the disk.
+ *
+ * The size is bounded in bytes, but a record that is not on disk yet is never evicted. The caller bounds
+ * those records by limiting its appends in flight.
  */
 import type { LogRecord } from '#protocol/record';
 import type { EntryBytes, ReadLimits } from '#storage/log-store';
 
-/** Rough cost of a cached record beside its bytes: the object, its id and its slot in the array. */
+/**
+ * The approximate memory of a cached record apart from its bytes: the object, its id and its slot in the
+ * array.
+ */
 const RECORD_OVERHEAD_BYTES = 200;
 
 /**
- * The array is copied, and its unused slots at the front are freed, when there are this many of
- * them and they make up half of it.
+ * The array is compacted when it has at least this many unused slots at the front, and they make up half of
+ * it.
  */
 const DROPPED_MAX = 1024;
 
 /** A contiguous range of records that ends at the end of the log. */
 export class TailCache {
   private records: (LogRecord | undefined)[] = [];
-  /** Slots at the front of `records` that are not used any more. */
+  /** The number of slots at the front of `records` whose records were evicted. */
   private dropped = 0;
   private bytes = 0;
 
@@ -29,7 +33,7 @@ export class TailCache {
     private lastIndex: number,
   ) {}
 
-  /** Lowest index in the cache; the end of the log + 1 when it is empty. */
+  /** The lowest index in the cache. If the cache is empty, this is the index after the end of the log. */
   get firstIndex(): number {
     return this.lastIndex + 1 - (this.records.length - this.dropped);
   }
@@ -43,8 +47,8 @@ export class TailCache {
   }
 
   /**
-   * Drops the oldest records down to the bound, but none above `stableIndex`. The record that crosses the
-   * bound stays: a large entry would otherwise be gone before its receipt is formed.
+   * Evicts the oldest records down to the size limit, but none after `stableIndex`. The record that crosses
+   * the limit stays, because a large entry would otherwise be evicted before its receipt is built.
    */
   evict(stableIndex: number): void {
     let first = this.firstIndex;
@@ -52,7 +56,8 @@ export class TailCache {
       const rest = this.bytes - costOf(this.records[this.dropped] as LogRecord);
       if (rest < this.bytesMax) break;
       this.bytes = rest;
-      // A discarded array in the old generation would keep it alive until a full collection.
+      // The slot is cleared at once. Otherwise an array that compaction has discarded in V8's old generation
+      // would keep the record alive until a full garbage collection.
       this.records[this.dropped] = undefined;
       this.dropped += 1;
       first += 1;
@@ -73,20 +78,20 @@ export class TailCache {
     this.lastIndex = Math.min(this.lastIndex, index);
   }
 
-  /** The record must be in the cache. */
+  /** Returns the record at `index`, which must be in the cache. */
   at(index: number): LogRecord {
     return this.records[this.dropped + index - this.firstIndex] as LogRecord;
   }
 
-  /** Records from index `from` on, which must not be below `firstIndex`. */
+  /** Returns the records from the index `from` on, which must not be below `firstIndex`. */
   read(from: number, limits: ReadLimits): LogRecord[] {
     return withinLimits(this.records, this.dropped + from - this.firstIndex, limits);
   }
 }
 
 /**
- * The records from position `start` of the array on that the limits allow: at least one, if there
- * is one at or below `limits.to`.
+ * Returns the records from `records[start]` on, as far as the limits allow. The first record is included
+ * whatever its size, unless it is after `limits.to`.
  */
 export function withinLimits(
   records: readonly (LogRecord | undefined)[],
@@ -105,7 +110,7 @@ export function withinLimits(
   return chosen;
 }
 
-/** The JSON bytes of the entries among these records, with the byte `separator` behind each. */
+/** Joins the JSON bytes of the entries among these records, each followed by the byte `separator`. */
 export function joinEntries(records: readonly LogRecord[], separator: number): EntryBytes {
   const entries = records.filter(({ control }) => control === null);
   const size = entries.reduce((sum, { bytes }) => sum + bytes.length + 1, 0);
