@@ -1,10 +1,13 @@
 /**
- * Turns an unreadable sector into ordinary damage: it reads as filler, which fails every checksum. On btrfs and
- * ZFS each flipped bit is such a sector. Any other failed write, and every failed sync, stays an error.
+ * Wraps a file system so that an unreadable sector looks like ordinary damage. The sector reads as *filler*,
+ * a fixed byte that fails every checksum. On btrfs and ZFS, every flipped bit causes such a read error.
  *
- * A read error can be transient, so filler must never replace records. Bytes that are to be written back or
- * truncated are read `strict`. Such a read rejects with `Unreadable`, and so does a write that would destroy
- * unreadable bytes of a segment (segments/rewrite.ts).
+ * A read error can be transient, so filler must never overwrite records. Callers therefore read in `strict`
+ * mode if they intend to write the bytes back or to truncate them. A strict read of a bad sector rejects with
+ * `Unreadable`. So does a write that would destroy unreadable bytes of a segment, and the store then
+ * continues on a copy (segments/rewrite.ts).
+ *
+ * A write that fails for any other reason stays an error, and so does every failed sync.
  */
 import { basename } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -19,7 +22,7 @@ import {
   withOperations,
 } from './file-system';
 
-/** Not zero, which would pass for a write that never finished. */
+/** The filler is not zero, because zeros would look like a torn write and be truncated. */
 const FILLER = 0xee;
 /** A direct read reports a medium error as ENODATA, and a failed integrity check as EILSEQ. */
 const UNREADABLE: ReadonlySet<string> = new Set(['EIO', 'ENODATA', 'EILSEQ']);
@@ -30,7 +33,7 @@ export class Unreadable extends StorageError {
   }
 }
 
-/** For `catch`: handles `Unreadable` alone. */
+/** Returns a `catch` handler that passes an `Unreadable` to `handle`, and rethrows any other error. */
 export function onUnreadable<T>(handle: (error: Unreadable) => T): (error: unknown) => T {
   return (error) => {
     if (!(error instanceof Unreadable)) throw error;
@@ -38,19 +41,26 @@ export function onUnreadable<T>(handle: (error: Unreadable) => T): (error: unkno
   };
 }
 
-/** Whether some of the bytes are, or once were, unreadable. UTF-8 has no such sequence. */
+/**
+ * Returns whether some of the bytes are, or once were, unreadable. Valid UTF-8 never has three filler bytes
+ * in a row.
+ */
 export function hasFiller(bytes: Buffer): boolean {
   return bytes.includes(Buffer.alloc(3, FILLER));
 }
 
-/** For bytes that may reach only just into an unreadable sector. UTF-8 never ends like this. */
+/**
+ * Detects bytes that reach too briefly into an unreadable sector for `hasFiller`. Valid UTF-8 never ends with
+ * the filler byte.
+ */
 export function endsInFiller(bytes: Buffer): boolean {
   return bytes.at(-1) === FILLER;
 }
 
 /**
- * Whether a header at this offset of its file lies partly in an unreadable sector. A header is binary and may end
- * like filler by chance, so a short run of filler counts only if it is all that the header has of one sector.
+ * Returns whether a header at this file offset lies partly in an unreadable sector. A header is binary, so it
+ * may begin or end with a filler byte by chance. One or two filler bytes therefore count only if they are the
+ * header's whole share of a sector.
  */
 export function isUnreadableHeader(header: Buffer, offset: number): boolean {
   const boundary = SECTOR_BYTES - (offset % SECTOR_BYTES);
@@ -67,7 +77,10 @@ export function toleratingBadSectors(fileSystem: FileSystem): FileSystem {
 }
 
 function tolerant(file: OpenFile, name: string, openDirect: () => Promise<OpenFile>): OpenFile {
-  /** The page cache fails a whole folio, of up to 2 MiB, for one bad sector. */
+  /**
+   * Repeats a failed read sector by sector, with filler for the bad sectors. It uses direct I/O if the name
+   * still refers to this file, because the page cache fails a whole folio of up to 2 MiB for one bad sector.
+   */
   const reread: OpenFile['read'] = async (into, position, mode) => {
     const count = Math.max(0, Math.min(into.length, (await file.size()) - position));
     const direct = await openDirect().catch(nullIfMissing);
@@ -85,13 +98,18 @@ function tolerant(file: OpenFile, name: string, openDirect: () => Promise<OpenFi
       await direct?.close();
     }
   };
-  /** The kernel reads a sector to change a part of it. If that has failed, whole sectors are written. */
+  /**
+   * Repeats a failed write as a write of whole sectors. To change a part of a sector, the kernel first reads
+   * that sector, so a bad sector fails such a write too.
+   */
   const rewrite = async (error: unknown, bytes: Uint8Array, at: number): Promise<void> => {
     const [start, end] = [at - (at % SECTOR_BYTES), at + bytes.length];
     const sectors = ifUnreadable(error, () => Buffer.alloc(Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES - start));
     const isAligned = sectors.length === bytes.length;
+    // If the write had no partial sector, or its sectors are readable, then the write itself has failed.
     if (isAligned || (await file.read(sectors, start).catch(() => null)) !== null) throw error;
     const size = Math.max(await file.size(), end);
+    // In a segment, the rest of the sector may hold records, which filler must not replace.
     const mode = name.includes('.log') ? 'strict' : undefined;
     await reread(sectors.subarray(0, at - start), start, mode);
     await reread(sectors.subarray(end - start), end, mode);
@@ -121,6 +139,7 @@ function tolerant(file: OpenFile, name: string, openDirect: () => Promise<OpenFi
   };
 }
 
+/** Returns `instead()` if the system error means an unreadable sector, and rethrows any other error. */
 export function ifUnreadable<T>(error: unknown, instead: () => T): T {
   if (!UNREADABLE.has(errorCode(error))) throw error;
   return instead();

@@ -1,38 +1,50 @@
 /**
- * Keeps the ballast: files that hold back some space for the day when other programs fill the disk. A trim
- * has to write its record, the hard state, the base and the indexes before it frees anything.
+ * Maintains the *ballast*: files that occupy some disk space, so that the store can free it when other
+ * programs have filled the disk. Even a trim needs space, because it writes its record, the hard state, the
+ * base and the indexes before it frees anything. disk-space.ts decides when to release the ballast.
  *
- * It has several parts, so that a vote spends only one. Whatever is released may be taken by another
- * program. A part is a file with bytes, such as `3`, and empty files that hold inodes, such as `3.1`.
+ * Another program may take whatever is released. So the ballast has several parts, and a small write such as
+ * a vote releases only one. A part is a file with data, such as `3`, plus empty files that occupy inodes,
+ * such as `3.1`.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isOutOfSpace, storageFault } from '#storage/storage-fault';
 
-/** Enough for those files, and for the recent postings of both indexes. */
+/**
+ * The total size, which is enough for the files that a trim writes, including the recent postings of both
+ * indexes.
+ */
 const BALLAST_BYTES = 2 * 1024 * 1024;
 export const BALLAST_PARTS = 8;
-/** 40 in all. A purge may need some 25 at once: for the pieces of a split segment, runs and small files. */
+/**
+ * The files of one part, which makes 40 inodes in all. A purge may need about 25 at once, for the pieces of a
+ * split segment, index runs and small files.
+ */
 const PART_FILES = 5;
 const NAMES = Array.from({ length: BALLAST_PARTS }, (_, part) =>
   Array.from({ length: PART_FILES }, (_, file) => (file === 0 ? `${part}` : `${part}.${file}`)),
 ).flat();
-/** A tiny disk gives up no more than this fraction. */
+/** On a tiny disk, the ballast shrinks to the disk's size divided by this number. */
 const DISK_SHARE = 16;
 const PROBE = 'probe';
 
 export interface Ballast {
   /**
-   * Completes the ballast. Resolves with false when the disk has no space; never rejects.
-   * @param mustSpare as many bytes again have to be free, and one inode for each part
+   * Creates the missing files of the ballast, provided that its size in bytes and one inode for each part
+   * stay free besides. Resolves with false if the disk lacks the space. Other errors are ignored, so it never
+   * rejects.
+   *
+   * @param mustSpare checks that spare space even if no file is missing, and confirms the bytes by a test
+   * write
    */
   hold(mustSpare: boolean): Promise<boolean>;
-  /** Removes so many of its parts. Resolves with false when none was left; never rejects. */
+  /** Removes up to this many parts. Resolves with false if nothing was removed, and never rejects. */
   release(parts: number): Promise<boolean>;
 }
 
-/** The ballast of the store in this folder. */
+/** Returns the ballast of the store in this folder. */
 export function ballastIn(directory: string): Ballast {
   const folder = join(directory, 'ballast');
   return {
@@ -61,7 +73,7 @@ async function complete(directory: string, folder: string, mustSpare: boolean): 
   if (files > 0 && ffree < BALLAST_PARTS + missing.length) return false;
   if (held === null) await mkdir(folder);
   for (const name of missing) await write(join(folder, name), bytesOf(name));
-  // Only a write shows a quota.
+  // statfs does not show a quota, so only a write proves that the space is available.
   if (mustSpare) await write(join(folder, PROBE), total);
   await rm(join(folder, PROBE), { force: true });
   return true;
@@ -71,9 +83,13 @@ function partOf(name: string): string {
   return name.split('.', 1)[0] as string;
 }
 
+/** The stand-in for a failed statfs. Its zeros turn off the checks for free bytes and inodes. */
 const UNKNOWN = { blocks: 0, bavail: 0, bsize: 0, files: 0, ffree: 0 };
 
-/** Random bytes, so that a compressing file system allocates them. */
+/**
+ * Writes a file of random bytes, which a compressing file system cannot shrink. A failed write leaves no
+ * file.
+ */
 async function write(path: string, bytes: number): Promise<void> {
   try {
     await writeFile(path, randomBytes(bytes), { mode: 0o640 });

@@ -1,21 +1,24 @@
 /**
- * Encodes a JSON value as a line, with the CRC-32 of that line as a second one: for values that a
- * person may look at, and whose damage has to be noticed.
+ * Encodes and decodes a *checked line*: one line of JSON, followed by a line with its CRC-32. The store uses
+ * this format for metadata that a person may want to read, and whose damage must be detected.
  */
 import { crc32 } from 'node:zlib';
 import { parseBoundedJson } from '#protocol/bounded-json';
 
-/** Both lines in UTF-8, each with its line feed. */
+/** Returns both lines in UTF-8, each with its line feed. */
 export function checkedLine(value: unknown): Buffer {
   return withCheck(Buffer.from(JSON.stringify(value)));
 }
 
-/** As `checkedLine`, for a value that is encoded already. */
+/** Turns JSON that is already encoded into a checked line. */
 export function withCheck(json: Buffer): Buffer {
   return Buffer.concat([json, Buffer.from(`\n${checkOf(json)}\n`)]);
 }
 
-/** Decodes exactly such two lines; null when they do not match, or something else is there. */
+/**
+ * Decodes a checked line. Returns null if the checksum does not match, other bytes follow, or the JSON is
+ * invalid.
+ */
 export function parseCheckedLine(bytes: Buffer): { readonly value: unknown } | null {
   const end = bytes.indexOf('\n');
   const line = bytes.subarray(0, Math.max(end, 0)).toString('utf8');
@@ -24,8 +27,8 @@ export function parseCheckedLine(bytes: Buffer): { readonly value: unknown } | n
 }
 
 /**
- * Parses stored metadata; null when it is not JSON or is nested too deeply. Members are not limited,
- * because an outline grows with every epoch and a valid store must always open.
+ * Parses stored metadata. Returns null if the text is not JSON or is nested too deeply. The number of members
+ * is not limited, because an outline grows with every epoch and a valid store must always open.
  */
 export function parseMetadata(text: string): { readonly value: unknown } | null {
   try {

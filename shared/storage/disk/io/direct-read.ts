@@ -1,6 +1,10 @@
 /**
- * Reads with O_DIRECT, which needs aligned offsets and an aligned buffer. A `WebAssembly.Memory` is the only
- * aligned memory that Node offers. Each reserves gigabytes of address space, so all reads take turns with one.
+ * Reads files with O_DIRECT, which bypasses the page cache. The scrub and repairs use it to see what the disk
+ * really holds.
+ *
+ * O_DIRECT needs aligned offsets and an aligned buffer, and a `WebAssembly.Memory` is the only aligned memory
+ * that Node offers. Each such memory reserves gigabytes of address space, so all reads share one and run one
+ * at a time.
  */
 import fs from 'node:fs';
 import { systemErrorCode } from '#process/system-error';
@@ -8,13 +12,20 @@ import { systemErrorCode } from '#process/system-error';
 declare const WebAssembly: { readonly Memory: new (size: { initial: number }) => { readonly buffer: ArrayBuffer } };
 
 const ALIGNMENT = 4096;
-/** Of 64 KiB: a chunk of the scrub, and its unaligned ends. */
+/**
+ * The buffer's size in WebAssembly pages of 64 KiB. It holds a chunk of the scrub, plus the padding for
+ * alignment.
+ */
 const MEMORY_PAGES = 5;
 
+/** The shared buffer. It is undefined before the first open, and null if direct reads are unavailable. */
 let aligned: Uint8Array | null | undefined;
 let turn: Promise<unknown> = Promise.resolve();
 
-/** A descriptor; null where the platform or the file system has no direct reads. Rejects with the system error. */
+/**
+ * Opens a file for direct reads, and resolves with its descriptor. Resolves with null if the platform or the
+ * file system has no direct reads. Rejects with the system error of the open.
+ */
 export async function openDirect(path: string): Promise<number | null> {
   const { O_RDONLY, O_DIRECT } = fs.constants;
   if (aligned === undefined) aligned = O_DIRECT === undefined ? null : allocate();
@@ -22,7 +33,7 @@ export async function openDirect(path: string): Promise<number | null> {
   let fd: number | null = null;
   try {
     fd = fs.openSync(path, O_RDONLY | O_DIRECT);
-    // Some file systems refuse only the read.
+    // Some file systems accept O_DIRECT at the open, and refuse only the read.
     await readDirect(fd, new Uint8Array(1), 0);
   } catch (error) {
     const isRefused = systemErrorCode(error) === 'EINVAL';
@@ -33,7 +44,10 @@ export async function openDirect(path: string): Promise<number | null> {
   return fd;
 }
 
-/** As `OpenFile.read`. */
+/**
+ * Fills `into` as far as the file goes, and resolves with the number of bytes read. Nothing needs to be
+ * aligned.
+ */
 export function readDirect(fd: number, into: Uint8Array, position: number): Promise<number> {
   const reading = turn.then(async () => {
     const buffer = aligned as Uint8Array;
@@ -56,7 +70,7 @@ export function readDirect(fd: number, into: Uint8Array, position: number): Prom
   return reading;
 }
 
-/** Null under `ulimit -v` or `--jitless`. */
+/** Returns null if the memory is unavailable, as under `ulimit -v` or `--jitless`. */
 function allocate(): Uint8Array | null {
   try {
     return new Uint8Array(new WebAssembly.Memory({ initial: MEMORY_PAGES }).buffer);

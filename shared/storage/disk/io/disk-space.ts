@@ -1,15 +1,17 @@
 /**
- * Measures the free space of a folder's disk once a second (statfs), and refuses entries while it
- * is below a minimum. The store then acts as on a full disk, before the disk is full. What is left,
- * the *reserve*, is for votes, control records, entries without which the log cannot commit, and the
- * other programs of the machine.
+ * Watches the free space of the store's disk, and makes the store refuse entries before the disk is really
+ * full. It calls statfs once a second, and subtracts the entries written in between.
  *
- * Between two measurements what the log writes is subtracted. A file system that does not say how
- * much is free (no blocks at all, as some FUSE and shared folders report, or an error) has no
- * minimum.
+ * - The *reserve* is the configured minimum of free space. It is kept for votes, control records, entries
+ *   without which the log cannot commit, and the machine's other programs.
+ * - A *shortage* is the state in which entries are refused. It begins when they would reach into the reserve,
+ *   or when the disk is exhausted.
+ * - A disk is *exhausted* once it has refused a write, or has almost nothing free. It then takes no entry
+ *   until the ballast (ballast.ts) is complete and as much space again is free. Only essential writes, such
+ *   as those of a vote, a trim or a repair, may release the ballast.
  *
- * A disk that refuses a write is *exhausted*: it takes no entry until the ballast is complete and as much
- * again is free. Only the writes of a vote, a trim or a repair spend the ballast, and only when they fail.
+ * Some file systems do not report their free space: statfs fails, or reports no blocks at all, as on some
+ * FUSE and shared folders. No minimum applies there.
  */
 import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
@@ -19,28 +21,36 @@ import { isOutOfSpace, tooLittleSpace } from '#storage/storage-fault';
 import { BALLAST_PARTS, type Ballast } from './ballast';
 
 const MEASURE_MS = 1_000;
-/** A shortage ends this far above the minimum, so that it does not come and go with each append. */
+/** A shortage ends only this far above the minimum, so that it does not come and go with each append. */
 const RESUME_BYTES = 1024 * 1024;
-/** The refused write has to fit as well, if it is a batch that will be offered again. */
+/**
+ * A shortage also lasts until the refused write would fit, because a replicated batch will be offered again.
+ * At most this many bytes of that write count.
+ */
 const REFUSED_BYTES_MAX = 4 * BATCH_BYTES_MAX;
-/** Entries never take the last quarter of the reserve. */
+/** Even the entries that may use the reserve never take its last quarter. */
 const FLOOR_SHARE = 4;
-/** With less, a disk counts as exhausted before a write has failed. */
+/** A disk with fewer free bytes counts as exhausted even before a write has failed. */
 const EXHAUSTED_BYTES = 64 * 1024;
 
-/** What a store asks of its disk's free space. */
+/** The store's view of its disk's free space. */
 export interface DiskSpace {
-  /** The shortage is null while the disk has enough free space. */
+  /** The current shortage, or null while the disk has enough free space. */
   readonly shortage: Shortage | null;
-  /** Throws a `StorageError` `full` when entries of so many bytes are not to be written now. */
+  /** Accounts for entries of this size, or throws a `StorageError` `full` if they must not be written now. */
   take(bytes: number, mayUseReserve?: boolean): void;
-  /** Whether background work may write so many bytes: they would not reach the reserve. */
+  /**
+   * Returns whether background work, such as a merge, can write this many bytes without reaching the reserve.
+   */
   spares(bytes: number): boolean;
-  /** A write has failed. */
+  /** Reports a failed write. If it failed for lack of space, the disk counts as exhausted. */
   recordFault(fault: unknown): void;
   /**
-   * Runs `work`, and again with a further part of the ballast each time that the disk refuses it.
-   * @param isLarge it gets all of the ballast of an exhausted disk at once
+   * Runs an essential write. Each time that `work` fails for lack of space, this releases one part of the
+   * ballast and retries, until no part is left.
+   *
+   * @param isLarge releases the whole ballast at once, and does so before the first attempt if the disk is
+   * exhausted
    */
   spend<T>(work: () => Promise<T>, isLarge?: boolean): Promise<T>;
   /** Ends the measurements. */
@@ -59,12 +69,12 @@ export const UNLIMITED: DiskSpace = {
 
 interface DiskSpaceOptions {
   readonly directory: string;
-  /** Bytes; 0 for no minimum. */
+  /** The size of the reserve in bytes, or 0 for no reserve. */
   readonly freeBytesMin: number;
   readonly ballast: Ballast;
   /** Called when a shortage begins, and with null when it ends. */
   readonly onChange: (shortage: Shortage | null) => void;
-  /** Free bytes for this process; for tests. */
+  /** Replaces the measurement of the free bytes, for tests. */
   readonly measure?: (directory: string) => Promise<number>;
 }
 
@@ -75,7 +85,10 @@ export async function watchDiskSpace(options: DiskSpaceOptions): Promise<DiskSpa
   return space;
 }
 
-/** Releases a part of the ballast of an exhausted disk, so that the folder can be locked. Never rejects. */
+/**
+ * Releases two parts of the ballast if the disk is exhausted, so that the lock file can be created. Never
+ * rejects.
+ */
 export async function makeSpaceToOpen(directory: string, ballast: Ballast): Promise<void> {
   if ((await usableBytesOf(directory).catch(() => Number.POSITIVE_INFINITY)) < EXHAUSTED_BYTES)
     await ballast.release(2);
@@ -84,11 +97,15 @@ export async function makeSpaceToOpen(directory: string, ballast: Ballast): Prom
 class MeasuredDiskSpace implements DiskSpace {
   shortage: Shortage | null = null;
   private freeBytes = Number.POSITIVE_INFINITY;
+  /** The size of the last write that was refused in this shortage, capped at `REFUSED_BYTES_MAX`. */
   private refusedBytes = 0;
   private isExhausted = false;
-  /** Number of the works that may spend the ballast now. */
+  /**
+   * The number of `spend` calls under way. The ballast is not restored meanwhile, because they need its
+   * space.
+   */
   private spending = 0;
-  /** The last change of the ballast; they are made one after the other. */
+  /** The latest change of the ballast. `inOrder` chains the changes, so that they run one at a time. */
   private balancing: Promise<unknown> = Promise.resolve();
   private timer: NodeJS.Timeout | undefined;
   private isClosed = false;
@@ -139,13 +156,18 @@ class MeasuredDiskSpace implements DiskSpace {
     await this.balancing;
   }
 
-  /** Without the ballast, entries would take the space that a trim needs. */
+  /**
+   * Creates the ballast and begins to measure. If the ballast does not fit, the disk counts as exhausted,
+   * because entries would otherwise take the space that a trim needs.
+   */
   async start(): Promise<void> {
     this.isExhausted = !(await this.options.ballast.hold(false));
     await this.measure();
   }
 
-  /** Measures now, and again and again until `close`. The timer does not keep the process alive. */
+  /**
+   * Measures the free space, and schedules the next measurement. The timer does not keep the process alive.
+   */
   private async measure(): Promise<void> {
     const { directory, measure = usableBytesOf, freeBytesMin } = this.options;
     if (this.isExhausted && this.spending === 0)
@@ -183,18 +205,19 @@ class MeasuredDiskSpace implements DiskSpace {
   }
 }
 
-/** As `freeBytesOf`, but 0 when no file can be created. */
+/** Returns the free bytes, or 0 if no inode is free and so no file can be created. */
 async function usableBytesOf(directory: string): Promise<number> {
   const { files, ffree } = await statfs(directory);
   return files > 0 && ffree === 0 ? 0 : freeBytesOf(directory);
 }
 
 /**
- * Free bytes for this process on the disk of a folder; infinite where the file system has no blocks.
- * Rejects with the system error of statfs(2).
+ * Returns the bytes that this process can still write to the folder's disk, or infinity if the file system
+ * reports no blocks. Rejects with the system error of statfs(2).
  */
 export async function freeBytesOf(directory: string): Promise<number> {
-  // Blocks are counted in `frsize`, which older Node.js releases omit. On virtiofs, `bsize` is far larger.
+  // Blocks are counted in units of `frsize`, which older Node.js releases omit. `bsize` is only the fallback,
+  // because it is far larger on virtiofs.
   const { blocks, bavail, bsize, frsize = 0 }: StatsFs & { readonly frsize?: number } = await statfs(directory);
   return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * (frsize > 0 ? frsize : bsize);
 }

@@ -1,11 +1,11 @@
 /**
- * Defines the few file operations that the disk store uses, as a port, and implements them with
- * Node's fs. A test double can stop at each operation, forget what was not synced and tear a write
- * in progress (tests/support of the crash tests). This file makes no decisions.
+ * Defines the file operations that the disk store uses as an interface, and implements them with Node's fs.
+ * The crash tests substitute a test double, which can stop at each operation, forget what was not synced, and
+ * tear a write in progress.
  *
- * Positions are always explicit, so there is no hidden file offset. A write either writes all its
- * bytes or rejects, possibly with a part of them written; the caller knows its last good end and
- * truncates back to it. Every operation rejects with the system error of the operating system.
+ * Positions are always explicit, so there is no hidden file offset. A write either writes all its bytes or
+ * rejects. A rejected write may have written a part, so the caller must truncate back to its last good end.
+ * Every operation rejects with the plain system error; the callers classify it.
  */
 
 import fs from 'node:fs';
@@ -14,19 +14,25 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { nullIfMissing, systemErrorCode } from '#process/system-error';
 import { openDirect, readDirect } from './direct-read';
 
-/** A page of the kernel, and the largest common sector. */
+/** The size of a kernel page, which is also the largest common sector size. */
 export const SECTOR_BYTES = 4096;
 
 /** An open file. Sizes and positions are in bytes from the start of the file. */
 export interface OpenFile {
-  /** The system's descriptor, which another thread can read; absent in a test double. */
+  /** The file descriptor, through which another thread can read. A test double has none. */
   readonly descriptor?: number | undefined;
   write(bytes: Uint8Array, position: number): Promise<void>;
-  /** Fills `into` as far as the file goes; resolves with the number of bytes read. `strict`: bad-sectors.ts. */
+  /**
+   * Fills `into` as far as the file goes, and resolves with the number of bytes read. In `strict` mode, an
+   * unreadable sector makes the read reject instead of yielding filler (bad-sectors.ts).
+   */
   read(into: Uint8Array, position: number, mode?: 'strict'): Promise<number>;
   /** Like `read`, for a look-up that has to answer synchronously. */
   readSync(into: Uint8Array, position: number): number;
-  /** fdatasync(2): the bytes, and the file size needed to read them, survive a power loss. */
+  /**
+   * Calls fdatasync(2), so that the bytes and the file size survive a power loss. It does not sync the file's
+   * name.
+   */
   sync(): Promise<void>;
   truncate(size: number): Promise<void>;
   size(): Promise<number>;
@@ -34,8 +40,8 @@ export interface OpenFile {
 }
 
 /**
- * An open folder. It is opened before names in it are changed, so that no descriptor is needed when
- * the change is to be made durable.
+ * An open folder. Callers open it before they change names in it, so that the sync afterwards cannot fail for
+ * lack of a descriptor.
  */
 export interface OpenDirectory {
   /**
@@ -49,14 +55,15 @@ export interface OpenDirectory {
 export interface FileSystem {
   /** Makes the folder and its missing parents, durably. */
   makeDirectory(path: string): Promise<void>;
-  /** Names in a folder, in no particular order. */
+  /** Returns the names in a folder, in no particular order. */
   list(path: string): Promise<readonly string[]>;
   /**
-   * `create` truncates a file that exists; `read` and `write` reject with ENOENT when there is
-   * none. `direct` is `read` past the page cache, where the platform allows that.
+   * Opens a file. The mode `create` truncates an existing file, and the other modes reject with ENOENT if
+   * there is none. `direct` reads past the page cache where the platform allows that, and otherwise acts like
+   * `read`.
    */
   open(path: string, mode: 'create' | 'read' | 'direct' | 'write'): Promise<OpenFile>;
-  /** The content of the whole file; null when it does not exist. */
+  /** Returns the content of the whole file, or null if the file does not exist. */
   readAll(path: string): Promise<Buffer | null>;
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
@@ -70,14 +77,14 @@ export interface FileSystem {
 const FLAGS = { create: 'w+', read: 'r', write: 'r+' } as const;
 
 /**
- * Writes of at most this size are made synchronously. They only reach the kernel's page cache,
- * which takes a few microseconds; the round trip to a thread of libuv's pool costs thirty. A sync,
- * which waits for the disk, is never synchronous.
+ * Writes of at most this size are made synchronously. They only reach the kernel's page cache, which takes a
+ * few microseconds, whereas the round trip to libuv's thread pool takes thirty. A sync waits for the disk, so
+ * it always runs in the pool.
  */
 const SMALL_WRITE_BYTES = 64 * 1024;
 
 /**
- * Uses raw descriptors and callbacks: `FileHandle` costs several times as much for a small write.
+ * Uses raw descriptors and callbacks, because a `FileHandle` costs several times as much for a small write.
  */
 class NodeFile implements OpenFile {
   constructor(protected readonly fd: number) {}
@@ -140,8 +147,8 @@ class NodeFile implements OpenFile {
 }
 
 /**
- * A file that is only read. Opening and closing it takes a few microseconds in place, and a round
- * trip to the thread pool thirty.
+ * A file that is only read. It is opened and closed synchronously, which takes a few microseconds instead of
+ * thirty for a round trip to the thread pool.
  */
 class ReadFile extends NodeFile {
   override async close(): Promise<void> {
@@ -156,9 +163,9 @@ class DirectFile extends ReadFile {
 }
 
 /**
- * Codes with which fsync(2) of a folder, or its opening, is refused by file systems that know no
- * such thing: CIFS, some FUSE and shared folders, NetBSD. PostgreSQL (fd.c) passes over four of
- * them: EBADF and EINVAL of the sync, EISDIR and EACCES of the opening.
+ * The error codes with which a file system refuses to open or fsync a folder, because it does not support
+ * that. Examples are CIFS, some FUSE and shared folders, and NetBSD. These errors are ignored. PostgreSQL
+ * (fd.c) ignores four of them: EBADF and EINVAL from the sync, and EISDIR and EACCES from the open.
  */
 const UNSYNCABLE = new Set([
   'EINVAL',
@@ -172,7 +179,10 @@ const UNSYNCABLE = new Set([
   'ENOTTY',
 ]);
 
-/** Codes with which Windows refuses a change while a reader, such as a virus scanner, has a file open. */
+/**
+ * The error codes with which Windows refuses a change while a reader, such as a virus scanner, has the file
+ * open.
+ */
 const IN_USE: ReadonlySet<string> = new Set(['EPERM', 'EACCES', 'EBUSY']);
 const IN_USE_PAUSES_MS: readonly number[] = [10, 20, 40, 80, 150, 300, 600, 800];
 
@@ -204,6 +214,7 @@ export const nodeFileSystem: FileSystem = {
       return path;
     });
     if (first === undefined) return;
+    // `first` is the topmost new folder. The name of each new folder is made durable by a sync of its parent.
     for (let at = resolve(path); at.length >= resolve(first).length; at = dirname(at)) {
       await nodeFileSystem.syncDirectory(dirname(at));
     }
@@ -227,7 +238,7 @@ export const nodeFileSystem: FileSystem = {
   removeDirectory: (path) => retryWhileInUse(() => fs.promises.rmdir(path)),
 
   /**
-   * Opens nothing on Windows, which can neither open a folder nor needs to: NTFS journals its
+   * Opens nothing on Windows. A folder cannot be opened there, and needs no sync because NTFS journals
    * renames.
    */
   async openDirectory(path) {
@@ -255,7 +266,7 @@ async function retryWhileInUse<T>(operation: () => Promise<T>): Promise<T> {
   return operation();
 }
 
-/** The file system with some operations replaced. */
+/** Returns a file system that delegates to `fileSystem`, except for the `replaced` operations. */
 export function withOperations(fileSystem: FileSystem, replaced: Partial<FileSystem>): FileSystem {
   return {
     makeDirectory: (path) => fileSystem.makeDirectory(path),
@@ -271,13 +282,15 @@ export function withOperations(fileSystem: FileSystem, replaced: Partial<FileSys
   };
 }
 
-/** False when a name has come to mean another file since the first one was opened. */
+/**
+ * Returns whether both refer to the same inode. They do not if the file was replaced between the two opens.
+ */
 export function isSameFile(a: OpenFile, b: OpenFile): boolean {
   const inodeOf = ({ descriptor }: OpenFile) => descriptor && fs.fstatSync(descriptor, { bigint: true }).ino;
   return inodeOf(a) === inodeOf(b);
 }
 
-/** Closes the file or folder after `use`. */
+/** Calls `use` with the opened file or folder, and closes it afterwards, even if `use` rejects. */
 export async function withFile<F extends Pick<OpenFile, 'close'>, T>(
   opening: Promise<F>,
   use: (file: F) => Promise<T>,
@@ -290,7 +303,10 @@ export async function withFile<F extends Pick<OpenFile, 'close'>, T>(
   }
 }
 
-/** Writes a file under a temporary name, and renames it durably. A failed write leaves no file. */
+/**
+ * Writes and syncs a file under a temporary name, and renames it durably. A failed write removes the
+ * temporary file. A crash may leave that file, but never an incomplete file under `name`.
+ */
 export async function writeFileAs(
   fileSystem: FileSystem,
   { directory, temporary, name }: Readonly<Record<'directory' | 'temporary' | 'name', string>>,
@@ -307,19 +323,19 @@ export async function writeFileAs(
   await fileSystem.syncDirectory(directory);
 }
 
-/** As `FileSystem.readAll`. */
+/** Reads a whole file and closes it. Resolves with null if the file does not exist. */
 export function readWhole(opening: Promise<OpenFile>, mode?: 'strict'): Promise<Buffer | null> {
   return withFile(opening, async (file) => readRange(file, 0, await file.size(), mode)).catch(nullIfMissing);
 }
 
-/** `length` bytes of a file, with zeros beyond its end. */
+/** Reads exactly `length` bytes, padded with zeros beyond the end of the file. */
 export async function readRange(file: OpenFile, position: number, length: number, mode?: 'strict'): Promise<Buffer> {
   const bytes = Buffer.alloc(length);
   await file.read(bytes, position, mode);
   return bytes;
 }
 
-/** The system's name of an error, such as `ENOSPC`; '' when the error has none. */
+/** Returns the code of a system error, such as `ENOSPC`, or '' if the error has none. */
 export function errorCode(error: unknown): string {
   return systemErrorCode(error) ?? '';
 }

@@ -1,6 +1,7 @@
 /**
- * Repeats a file operation that has found no free descriptor, after closing the files that are only
- * kept open for later reads. Under a low `ulimit -n` they would otherwise block appends and votes for good.
+ * Wraps a file system so that an operation that finds no free descriptor is retried once. Before the retry,
+ * it closes the segment files that are only kept open for later reads. Under a low `ulimit -n`, those files
+ * would otherwise block appends and votes permanently.
  */
 import { isOutOfDescriptors } from '#storage/storage-fault';
 import { type FileSystem, withOperations } from './file-system';
@@ -19,7 +20,8 @@ export function reclaiming(fileSystem: FileSystem, reclaim: () => Promise<void>)
     readAll: (path) => retried(() => fileSystem.readAll(path)),
     openDirectory: (path) => retried(() => fileSystem.openDirectory(path)),
     syncDirectory: (path) => retried(() => fileSystem.syncDirectory(path)),
-    // A second attempt would find the folder, and skip the sync that has failed.
+    // This reclaims first instead of retrying. A retry would find the folder present, and skip the sync that
+    // failed.
     makeDirectory: (path) => reclaim().then(() => fileSystem.makeDirectory(path)),
   });
 }

@@ -1,7 +1,11 @@
 /**
- * Reads and replaces a small file with one JSON value. A replacement is written under another name,
- * synced, renamed over the old file, and the folder is synced: after a crash the file is the old or
- * the new one. A second line with the CRC-32 of the first detects damage.
+ * Reads and atomically replaces a small file that holds one JSON value. A second line with the CRC-32 of the
+ * first detects damage (checked-line.ts).
+ *
+ *     <name>.new is written and synced ─▶ it is renamed over the old file ─▶ the folder is synced
+ *
+ * A crash leaves either the old or the new content under the name, and perhaps a `<name>.new` that is never
+ * read.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -11,14 +15,17 @@ import { checkedLine, parseCheckedLine } from './checked-line';
 import { type FileSystem, type OpenDirectory, type OpenFile, withFile } from './file-system';
 
 const BESIDE = '.new';
-/** A refused write of up to one block keeps its file for the next attempt. A larger one frees the space. */
+/**
+ * If the disk refuses a write of up to one block, the temporary file stays for the next attempt. A larger
+ * temporary file is removed to free its space.
+ */
 const LEFTOVER_BYTES_MAX = 4096;
 
 /**
- * Makes `value` the content of `name` in `directory`, durably. Rejects with a `StorageError`:
- * `full` when the disk is full, or no descriptor is free, and the old content stays, otherwise
- * `failed`.
- * @param value a buffer is a checked line already
+ * Durably replaces the content of the file `name` by `value`. Rejects with a `StorageError`. The code `full`
+ * means that no space or descriptor was free, and the old content stays. Any other failure is fatal.
+ *
+ * @param value a JSON value, or a buffer that already holds a checked line
  */
 export async function replaceSmallFile(
   fileSystem: FileSystem,
@@ -57,8 +64,8 @@ export async function removeSmallFile(
 }
 
 /**
- * Opens a folder before names in it are changed. Rejects with a `StorageError`, `full` when no
- * descriptor is free; `what` begins its message.
+ * Opens a folder, so that later changes to its names can be synced. Rejects with a `StorageError` whose
+ * message begins with `what`, and whose code is `full` if no descriptor is free.
  */
 export async function openDirectory(fileSystem: FileSystem, path: string, what: string): Promise<OpenDirectory> {
   try {
@@ -69,8 +76,9 @@ export async function openDirectory(fileSystem: FileSystem, path: string, what: 
 }
 
 /**
- * The value in `name`; null when there is no such file. Rejects with a `StorageError` `damaged`
- * when it cannot be read, or does not match its checksum.
+ * Returns the value in the file `name`, or null if there is no such file. Rejects with a `StorageError`
+ * `damaged` if the file has an unreadable sector or does not match its checksum. Other system errors pass
+ * through.
  */
 export async function readSmallFile(
   fileSystem: FileSystem,
@@ -85,7 +93,7 @@ export async function readSmallFile(
   );
 }
 
-/** The old file is unchanged. */
+/** Signals that no space or descriptor was free for the temporary file. The old file is unchanged. */
 class OutOfResources extends Error {}
 
 async function writeWhole(fileSystem: FileSystem, path: string, bytes: Buffer): Promise<void> {
@@ -98,6 +106,7 @@ async function writeWhole(fileSystem: FileSystem, path: string, bytes: Buffer): 
     if (isOutOfResources(cause)) throw new OutOfResources('no room', { cause });
     throw cause;
   }
+  // A failed sync is fatal even if its code is ENOSPC, so it must not become an `OutOfResources`.
   try {
     await file.sync();
   } finally {

@@ -1,4 +1,7 @@
-/** Counts the completed syncs of a store. While the count moves, its disk is slow at worst, not stopped. */
+/**
+ * Wraps a file system to count the completed syncs of a store. A rising count shows that the disk is at worst
+ * slow, and has not stalled.
+ */
 import type { FileSystem } from './file-system';
 
 export interface SyncCount {

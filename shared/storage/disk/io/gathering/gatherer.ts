@@ -1,7 +1,9 @@
 /**
- * Reads many small ranges of open files. The ranges of all concurrent callers go to the reading thread
- * in batches. A range that the thread does not read, for whatever reason, is read the ordinary way,
- * which also reports its error.
+ * Reads many small ranges of open files, for scattered reads of records and for index blocks. The ranges of
+ * all concurrent callers go in batches to one reading thread (reading-thread.ts).
+ *
+ * If the thread does not read a range, for whatever reason, the range is read with `OpenFile.read` instead.
+ * That read also reports any error.
  */
 import type { OpenFile } from '#storage/disk/io/file-system';
 import { BATCH_BYTES, BATCH_RANGES, ReadingThread } from './reading-thread';
@@ -18,16 +20,20 @@ export interface FileRange {
  */
 export type TakeRange<Range> = (range: Range, buffer: Buffer, start: number, end: number) => void;
 
+/** The ranges of one `read` call. They always go into the same batch. */
 interface Job {
   readonly ranges: readonly FileRange[];
   readonly bytes: number;
   readonly take: TakeRange<FileRange>;
-  /** With the number of ranges that were taken. */
+  /** Receives the number of ranges that were passed to `take`. `read` reads the remaining ranges itself. */
   readonly resolve: (count: number) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** A thread may fail to start for want of descriptors or memory, which can be transient. */
+/**
+ * The minimum time between two attempts to start the thread. A start may fail for lack of descriptors or
+ * memory, which can be transient.
+ */
 const RESTART_MS = 10_000;
 
 export class Gatherer {
@@ -36,10 +42,14 @@ export class Gatherer {
   private waiting: Job[] = [];
   /** The jobs that the thread is reading. */
   private batch: readonly Job[] = [];
+  /** `wake` has scheduled the start of a batch. */
   private isDue = false;
   private isClosed = false;
 
-  /** The files must stay open until it settles. Rejects with a system error, or with what `take` throws. */
+  /**
+   * Reads the ranges, and passes each to `take`. The files must stay open until the promise settles. Rejects
+   * with a system error, or with what `take` throws.
+   */
   async read<Range extends FileRange>(ranges: readonly Range[], take: TakeRange<Range>): Promise<void> {
     const bytes = ranges.reduce((sum, { length }) => sum + length, 0);
     const suitsThread =
@@ -68,7 +78,10 @@ export class Gatherer {
     });
   }
 
-  /** After the other requests of this turn, so that they share the batch. */
+  /**
+   * Schedules a batch, unless one is scheduled or running. The start waits for the other requests of this
+   * turn of the event loop, so that they share the batch.
+   */
   private wake(): void {
     if (this.isDue || this.batch.length > 0 || this.waiting.length === 0) return;
     this.isDue = true;
@@ -96,6 +109,10 @@ export class Gatherer {
     thread.start();
   }
 
+  /**
+   * Delivers the first `count` ranges of the batch, which the thread has read into `bytes`, and starts the
+   * next batch.
+   */
   private finishBatch(bytes: Buffer, count: number): void {
     let [start, left] = [0, count];
     for (const job of this.batch) {
@@ -107,6 +124,7 @@ export class Gatherer {
     if (this.waiting.length > 0 && !this.isDue) this.startBatch();
   }
 
+  /** Returns the thread, and starts it if necessary. Returns null if reads must do without it for now. */
   private runningThread(): ReadingThread | null {
     if (this.isClosed) return null;
     if (this.thread?.hasEnded === false) return this.thread;

@@ -1,23 +1,27 @@
 /**
- * Runs a thread that reads a batch of file ranges into shared memory.
+ * Runs a worker thread that reads a batch of file ranges into shared memory, for gatherer.ts.
  *
- * libuv's pool costs a thread switch for each range, which is 20 times what a cached range takes to
- * read. `readSync` on the event loop has no such cost, but stops heartbeats for as long as a cold or
- * stalled disk takes. This thread costs one switch for each batch, and the event loop never waits.
+ * libuv's pool costs a thread switch for each range, which takes 20 times as long as reading a cached range.
+ * `readSync` on the event loop avoids that cost, but a cold or stalled disk would then hold up heartbeats.
+ * This thread costs one switch for each batch, and never blocks the event loop.
  */
 import { Worker } from 'node:worker_threads';
 
 export const BATCH_BYTES = 1024 * 1024;
 export const BATCH_RANGES = 2_048;
-/** A cached batch takes about a millisecond. A cold disk is faster with several reads at a time. */
+/**
+ * The thread abandons a batch after this time; a cached batch takes about a millisecond. The callers then
+ * read the rest through libuv's pool, because a cold disk is faster with several reads at a time.
+ */
 const BATCH_MS_MAX = 20;
 
-/** The numbers that describe a range. */
+/** A range is described by three numbers: its descriptor, position and length. */
 const FIELDS = 3;
 
 /**
- * The thread's program, as text because a node is one bundled file. It answers how many ranges it has
- * read whole. The first error or short read ends the batch; the caller reads that range again.
+ * The thread's program. It is a string, because a node is shipped as one bundled file. For each batch, the
+ * program replies with the number of ranges that it has read completely. The first error or short read ends
+ * the batch, and the caller reads the remaining ranges itself.
  */
 const PROGRAM = `
 const { readSync } = require('node:fs');
@@ -39,21 +43,25 @@ for (;;) {
   parentPort.postMessage(done);
 }`;
 
-/** One batch at a time: `add` its ranges, `start` it, and wait for `onDone`. */
+/** The thread handles one batch at a time: `add` its ranges, `start` it, and wait for `onDone`. */
 export class ReadingThread {
-  /** The ranges of the last batch, one after the other. */
+  /** The content of the last batch's ranges, without gaps between them. */
   readonly bytes = Buffer.from(new SharedArrayBuffer(BATCH_BYTES));
   /** The thread has ended, and takes no more batches. */
   hasEnded = false;
   private readonly ranges = new Float64Array(new SharedArrayBuffer(BATCH_RANGES * FIELDS * 8));
+  /**
+   * The number of ranges in a batch that the thread has yet to pick up. The thread sleeps while this is 0.
+   */
   private readonly pending = new Int32Array(new SharedArrayBuffer(4));
   private readonly worker: Worker;
   private count = 0;
   private isEnding = false;
 
   /**
-   * Throws where threads are not allowed.
-   * @param onDone gets the number of ranges that were read; 0 when the thread has ended
+   * Starts the thread. Throws if the process may not start threads.
+   *
+   * @param onDone receives the number of ranges that were read, or 0 when the thread has ended
    */
   constructor(onDone: (count: number) => void) {
     const { pending, ranges, bytes } = this;
@@ -62,11 +70,11 @@ export class ReadingThread {
     const resourceLimits = { maxYoungGenerationSizeMb: 1 };
     this.worker = new Worker(PROGRAM, { eval: true, ...apart, resourceLimits, workerData: { pending, ranges, bytes } });
     this.worker.on('message', (count: number) => {
-      // The process must not exit while `end` waits.
+      // An idle thread must not keep the process alive, except while `end` waits for it.
       if (!this.isEnding) this.worker.unref();
       onDone(count);
     });
-    // `exit` follows.
+    // An `exit` event follows every error, and is handled below.
     this.worker.on('error', () => undefined);
     this.worker.on('exit', () => {
       this.hasEnded = true;

@@ -18,13 +18,19 @@ export class KeptLock {
     return { takenFrom, check: () => this.check(), release: async () => undefined };
   }
 
-  /** As `StoreLock.check`. After `revoke` it throws a `StorageError` `closed`. */
+  /**
+   * Throws a `StorageError` if the lock is lost (see `StoreLock.check`). After `revoke`, its code is
+   * `closed`.
+   */
   check(): void {
     if (this.isRevoked) throw closedFault();
     this.held?.check();
   }
 
-  /** Fails all further writes, which interrupts a salvage. The next start resumes it. */
+  /**
+   * Makes all further writes of the store fail, which interrupts a salvage. The next start resumes the
+   * salvage.
+   */
   revoke(): void {
     this.isRevoked = true;
   }

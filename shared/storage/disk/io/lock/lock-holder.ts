@@ -1,10 +1,10 @@
 /**
  * Describes the process that holds the lock of a folder, and tells whether it still runs.
  *
- * A pid means something only to the processes of the same PID namespace of the same boot: in each
- * container the node can be pid 1. So a holder also names its boot and its namespace. Of a holder
- * in this process's namespace it is known at once whether it runs, by its pid and its start time,
- * because pids are reused. Of any other nothing can be said (lock.ts watches its heartbeat).
+ * A pid is meaningful only within one PID namespace and one boot: the node may be pid 1 in every container.
+ * So a holder also records its boot and its namespace, and is *visible* if both are those of this process. A
+ * visible holder can be checked at once by its pid, and by its start time because pids are reused. For any
+ * other holder, lock.ts has to watch the heartbeat.
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
@@ -14,19 +14,19 @@ import { errorCode } from '#storage/disk/io/file-system';
 /** The content of a lock file, as one line of JSON. */
 export interface Holder {
   readonly pid: number;
-  /** Start of the process in clock ticks since boot; '' where that is not known. */
+  /** The start time of the process in clock ticks since boot, or '' if it is unknown. */
   readonly started: string;
-  /** Id of the machine's boot, or the host's name where there is none. */
+  /** The machine's boot id, or the host name on a system without boot ids. */
   readonly boot: string;
-  /** PID namespace of the process; '' where there are none. */
+  /** The PID namespace of the process, or '' on a system without namespaces. */
   readonly namespace: string;
-  /** Host name, for messages: in a container its id. */
+  /** The host name, for messages. In a container, this is the container's id. */
   readonly host: string;
-  /** Random, so that two locks of one process differ. */
+  /** A random value, so that two locks of one process differ. */
   readonly nonce: string;
 }
 
-/** This process as the holder of a new lock. */
+/** Describes this process as the holder of a new lock. */
 export function newHolder(): Holder {
   return {
     pid: process.pid,
@@ -37,14 +37,17 @@ export function newHolder(): Holder {
   };
 }
 
-/** The lock's content after this many heartbeats; its length does not change. */
+/**
+ * Returns the lock file's content after this many heartbeats. Its length is constant, so that a heartbeat can
+ * overwrite the file in place.
+ */
 export function encodeHolder(holder: Holder, beats: number): string {
   return JSON.stringify({ ...holder, beats: String(beats).padStart(12, '0') });
 }
 
 /**
- * Null when the text is not a lock of this version: one that is just being written, one that was
- * cut short by a kill or a full disk, or one of an earlier version.
+ * Parses a lock file. Returns null if the file is still being written, was cut short by a kill or a full
+ * disk, or has the format of an earlier version.
  */
 export function parseHolder(text: string): Holder | null {
   try {
@@ -58,13 +61,16 @@ export function parseHolder(text: string): Holder | null {
   }
 }
 
-/** Whether `isAlive` can tell: the holder is or was in this process's PID namespace. */
+/** Returns whether the holder is from this boot and PID namespace. Only then is `isAlive` meaningful. */
 export function isVisible({ boot, namespace }: Holder): boolean {
   const own = place();
   return boot === own.boot && namespace === own.namespace;
 }
 
-/** Whether the process of a visible holder still runs. */
+/**
+ * Returns whether a visible holder may still run. If a start time is unknown, any live process with its pid
+ * counts.
+ */
 export function isAlive({ pid, started }: Holder): boolean {
   if (pid <= 0) return false;
   try {
@@ -77,12 +83,18 @@ export function isAlive({ pid, started }: Holder): boolean {
   return now === '' || started === '' || now === started;
 }
 
-/** Whether a live pid is certainly the holder. Without /proc it may have been reused. */
+/**
+ * Returns whether the live process with this pid is certainly the holder. Without /proc, a reused pid is
+ * undetectable.
+ */
 export function isIdentified({ pid, started }: Holder): boolean {
   return started !== '' && statOf(pid).started === started;
 }
 
-/** Pid of the running process that holds the lock with this content; null when none is visible. */
+/**
+ * Returns the pid of the holder that this lock file content names, or null unless that holder is visible and
+ * alive.
+ */
 export function runningHolderOf(lock: string): number | null {
   const holder = parseHolder(lock);
   return holder !== null && isVisible(holder) && isAlive(holder) ? holder.pid : null;
@@ -95,15 +107,17 @@ function place(): Pick<Holder, 'boot' | 'namespace'> {
   };
 }
 
-/** States in which a process still has its pid but has ended: zombie, dead (proc(5)). */
+/** The states in which a process has ended but still has its pid: zombie and dead (proc(5)). */
 const ENDED_STATES: ReadonlySet<string> = new Set(['Z', 'X']);
 
 /**
- * State and start time of a process, fields 3 and 22 of /proc/<pid>/stat (proc(5)); '' where there
- * is no such file. Field 2, the command, is in parentheses and may hold any character.
+ * Returns the state and start time of a process, which are fields 3 and 22 of /proc/<pid>/stat (proc(5)).
+ * Both are '' if that file cannot be read.
  */
 function statOf(pid: number): { readonly state: string; readonly started: string } {
   const stat = textOr('', () => readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  // Field 2 is the command in parentheses, and may hold any character. So the split begins after it, at field
+  // 3.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return { state: fields[0] ?? '', started: fields[19] ?? '' };
 }

@@ -1,29 +1,31 @@
 /**
- * Locks the folder of a store for one process. The lock is a file, made with O_EXCL, that names its
- * holder (lock-holder.ts). The holder overwrites it every second: its heartbeat.
+ * Locks the folder of a store for one process. The lock is a file, created with O_EXCL, that names its holder
+ * (lock-holder.ts). The holder overwrites the file every second as a heartbeat.
  *
- * A start that finds a lock decides so:
+ * A process that finds an existing lock decides as follows:
  *
- *     holder in this PID namespace, runs         refused at once
- *     holder in this PID namespace, has ended    taken over at once, as after a kill -9
- *     any other: another container or machine,   watched for five seconds: refused when the lock
- *     a boot before this one, a torn lock, a     changes, taken over when it does not
- *     live pid whose start time is unknown
+ * - If the holder is in this PID namespace and runs, the start is refused at once.
+ * - If the holder was in this PID namespace and has ended, as after a kill -9, the lock is taken over at
+ *   once.
+ * - Otherwise the process watches the lock for `WATCH_MS`. It gives up if it sees a heartbeat, and takes over
+ *   if the file does not change. This covers another container or machine, an earlier boot, a torn lock file,
+ *   and a live pid whose start time is unknown.
  *
- * No clocks are compared, and nothing but the creation of a file and a write is asked of the file
- * system. Rejected: flock(2), which Node does not have; link(2), which exFAT, SMB and the shared
- * folders of virtual machines refuse; a listening socket in the folder, because most of those have
- * no sockets, and the socket of a live holder on another machine looks like that of a dead one, so
- * the heartbeat would be needed beside it.
+ * The scheme compares no clocks, and needs only exclusive creation and plain writes from the file system. The
+ * alternatives do not work everywhere:
  *
- * A holder that was stopped for long (a paused container) may have lost the lock. So it checks its
- * lock at each heartbeat, and before each write that comes late after one; a lock that is lost ends
- * the process.
+ * - Node has no flock(2).
+ * - exFAT, SMB and the shared folders of virtual machines refuse link(2).
+ * - Most of those cannot hold a listening socket either. Also, the socket of a live holder on another machine
+ *   looks like that of a dead one, so the heartbeat would still be needed.
  *
- * Only the process that holds a second lock, the guard, may remove an abandoned lock, and it reads
- * the lock once more before it does; so no process removes a lock that a faster one has taken. (The
- * remaining race: a process is killed in the millisecond in which it holds the guard, while two
- * others start.)
+ * A holder that was suspended for long, as in a paused container, may have lost the lock. So it checks the
+ * lock at each heartbeat, and before each write while a heartbeat is overdue. A node that has lost its lock
+ * exits.
+ *
+ * Only the holder of a second lock file, the *guard*, may remove an abandoned lock, and it rereads the lock
+ * first. Otherwise a slow process could remove the lock that a faster one has just taken. One race remains: a
+ * process is killed during the millisecond in which it holds the guard, while two others start.
  */
 import { readFileSync } from 'node:fs';
 import { type FileHandle, open, readFile } from 'node:fs/promises';
@@ -37,29 +39,32 @@ import { encodeHolder, type Holder, isAlive, isIdentified, isVisible, newHolder,
 
 /** A lock that is held. */
 export interface StoreLock {
-  /** Pid of the process whose abandoned lock was taken over; null when there was no lock. */
+  /**
+   * The pid of the process whose abandoned lock was taken over, or 0 if that lock named none. Null means that
+   * no lock was taken over.
+   */
   readonly takenFrom: number | null;
   /**
-   * Throws a `StorageError` when another process has taken the lock over meanwhile (`locked`), or
-   * when that cannot be found out. Costs nothing while the heartbeats are in time.
+   * Throws a `StorageError` if another process has taken the lock over (`locked`), or if the lock file cannot
+   * be read. The check does no I/O while the heartbeats are on time.
    */
   check(): void;
   release(): Promise<void>;
 }
 
-/** What a start waits for: fields of a log line. */
+/** The details of a wait for an existing lock, for a log line. */
 export interface LockWait {
-  /** Pid and host of the process that had the lock; null when the lock does not say. */
+  /** The pid and host of the lock's holder, or null if the lock file cannot be parsed. */
   readonly holder: { readonly pid: number; readonly host: string } | null;
   readonly waitMs: number;
 }
 
-/** All are optional; the durations, in milliseconds, are for tests. */
+/** The durations are in milliseconds, and only tests set them. */
 export interface LockOptions {
   readonly beatMs?: number;
-  /** Longer than three heartbeats. */
+  /** The time for which an existing lock is watched. It must be longer than three heartbeats. */
   readonly watchMs?: number;
-  /** Called when the start has to watch the lock. */
+  /** Called when the process begins to watch an existing lock. */
   readonly onWait?: (wait: LockWait) => void;
   /** Called once, when another process has taken the lock over. */
   readonly onLost?: (error: StorageError) => void;
@@ -71,14 +76,14 @@ export interface LockOptions {
  */
 const ATTEMPTS_MAX = 10;
 const BEAT_MS = 1_000;
-/** Five heartbeats, so that a busy disk may delay some. */
+/** The watch lasts five heartbeats, so that a busy disk may delay some of them. */
 const WATCH_MS = 5_000;
-/** Looks at a lock that is watched. */
+/** The number of times that a lock is read while it is watched. */
 const LOOKS = 20;
 
 /**
- * Takes the folder's lock. Rejects with a `StorageError` `locked` whose message names the process
- * that holds it; nothing in the folder was changed then.
+ * Takes the folder's lock. If a running process holds it, this rejects with a `StorageError` `locked` that
+ * names the process, and nothing in the folder has changed.
  */
 export async function takeStoreLock(directory: string, options: LockOptions = {}): Promise<StoreLock> {
   const path = join(directory, 'lock');
@@ -96,7 +101,7 @@ export async function takeStoreLock(directory: string, options: LockOptions = {}
 
 class HeldLock implements StoreLock {
   readonly takenFrom: number | null;
-  /** The lock is known to be held at this time, by the monotonic clock in milliseconds. */
+  /** The start of the last successful heartbeat, in milliseconds of the monotonic clock. */
   private heldAt = performance.now();
   private beats = 0;
   private timer: NodeJS.Timeout | undefined;
@@ -134,12 +139,13 @@ class HeldLock implements StoreLock {
     clearTimeout(this.timer);
     const { path, file } = this.parts;
     await this.beating;
+    // A heartbeat that was under way has scheduled the next one.
     clearTimeout(this.timer);
     await file.close();
     if (this.isOwn(await readIfThere(path))) await nodeFileSystem.remove(path);
   }
 
-  /** Does not keep the process alive. */
+  /** Schedules the next heartbeat. The timer does not keep the process alive. */
   private beatSoon(): void {
     this.timer = setTimeout(() => {
       this.beating = this.beat();
@@ -147,13 +153,15 @@ class HeldLock implements StoreLock {
   }
 
   /**
-   * A heartbeat that fails is tried again; a lock that cannot be read, for want of a descriptor, is
-   * still this one's if the heartbeats were in time.
+   * Checks that this process still holds the lock, and writes a heartbeat. After a system error, the next
+   * heartbeat tries again.
    */
   private async beat(): Promise<void> {
     const { path, own, file } = this.parts;
     const now = performance.now();
     try {
+      // The read may fail, for example for lack of a descriptor. While the heartbeats are on time, nobody can
+      // have taken the lock over, so the heartbeat is written anyway.
       const text = await readIfThere(path).catch((error: unknown) => {
         if (this.isLate()) throw error;
         return encodeHolder(own, this.beats);
@@ -171,7 +179,10 @@ class HeldLock implements StoreLock {
     this.beatSoon();
   }
 
-  /** Whether so much time has passed since the last heartbeat that the lock may be lost soon. */
+  /**
+   * Returns whether the heartbeat is so overdue that another process may soon take the lock over, or already
+   * has.
+   */
   private isLate(): boolean {
     return performance.now() - this.heldAt > 2 * (this.parts.options.beatMs ?? BEAT_MS);
   }
@@ -190,7 +201,7 @@ class HeldLock implements StoreLock {
   }
 }
 
-/** Creates the lock and resolves with its open file; null when there is a lock. */
+/** Creates the lock and resolves with its open file, or with null if a lock exists already. */
 async function createLock(path: string, own: Holder): Promise<FileHandle | null> {
   const file = await openNew(path);
   if (file === null) return null;
@@ -214,8 +225,9 @@ async function openNew(path: string): Promise<FileHandle | null> {
 }
 
 /**
- * The content of the lock when its holder has ended; null when the lock is gone or another one, so
- * that it is looked at again. Rejects with `locked` when its holder runs.
+ * Decides whether an existing lock is abandoned, and resolves with its content if so. Resolves with null if
+ * the lock has vanished or was replaced, so that the caller tries again. Rejects with `locked` if its holder
+ * runs.
  */
 async function abandonedLock(path: string, { onWait, watchMs = WATCH_MS }: LockOptions): Promise<string | null> {
   const found = await readIfThere(path);
@@ -237,8 +249,8 @@ async function abandonedLock(path: string, { onWait, watchMs = WATCH_MS }: LockO
 }
 
 /**
- * Removes the lock if it is still the abandoned one; resolves with false when it must be looked at
- * again. Rejects with `locked` when a process that runs is doing the same.
+ * Removes the lock under the guard, if it still has the abandoned content `found`. Resolves with false if the
+ * caller must examine the lock again. Rejects with `locked` if a running process holds the guard.
  */
 async function removeAbandoned(
   path: string,
