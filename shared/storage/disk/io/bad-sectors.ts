@@ -103,7 +103,8 @@ function tolerant(file: OpenFile, name: string, openDirect: () => Promise<OpenFi
    * that sector, so a bad sector fails such a write too.
    */
   const rewrite = async (error: unknown, bytes: Uint8Array, at: number): Promise<void> => {
-    const [start, end] = [at - (at % SECTOR_BYTES), at + bytes.length];
+    const start = at - (at % SECTOR_BYTES);
+    const end = at + bytes.length;
     const sectors = ifUnreadable(error, () => Buffer.alloc(Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES - start));
     const isAligned = sectors.length === bytes.length;
     // If the write had no partial sector, or its sectors are readable, then the write itself has failed.

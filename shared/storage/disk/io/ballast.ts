@@ -69,7 +69,8 @@ async function complete(directory: string, folder: string, mustSpare: boolean): 
   const { blocks, bavail, bsize, files, ffree } = await statfs(directory).catch(() => UNKNOWN);
   const total = blocks === 0 ? BALLAST_BYTES : Math.min(BALLAST_BYTES, Math.floor((blocks * bsize) / DISK_SHARE));
   const bytesOf = (name: string): number => (name === partOf(name) ? Math.floor(total / BALLAST_PARTS) : 0);
-  if (blocks > 0 && bavail * bsize < missing.reduce((sum, name) => sum + bytesOf(name), total)) return false;
+  const neededBytes = missing.reduce((sum, name) => sum + bytesOf(name), total);
+  if (blocks > 0 && bavail * bsize < neededBytes) return false;
   if (files > 0 && ffree < BALLAST_PARTS + missing.length) return false;
   if (held === null) await mkdir(folder);
   for (const name of missing) await write(join(folder, name), bytesOf(name));

@@ -176,7 +176,8 @@ class MeasuredDiskSpace implements DiskSpace {
     if (this.isClosed) return;
     this.isExhausted ||= this.freeBytes < EXHAUSTED_BYTES;
     const needed = freeBytesMin + (this.shortage === null ? 0 : Math.max(RESUME_BYTES, this.refusedBytes));
-    this.become(this.isExhausted || (freeBytesMin > 0 && this.freeBytes < needed) ? this.facts() : null);
+    const isShort = this.isExhausted || (freeBytesMin > 0 && this.freeBytes < needed);
+    this.become(isShort ? this.facts() : null);
     this.timer = setTimeout(() => void this.measure(), MEASURE_MS).unref();
   }
 

@@ -14,7 +14,7 @@ import { hasFiller } from './bad-sectors';
 import { checkedLine, parseCheckedLine } from './checked-line';
 import { type FileSystem, type OpenDirectory, type OpenFile, withFile } from './file-system';
 
-const BESIDE = '.new';
+const TEMPORARY_SUFFIX = '.new';
 /**
  * If the disk refuses a write of up to one block, the temporary file stays for the next attempt. A larger
  * temporary file is removed to free its space.
@@ -32,16 +32,16 @@ export async function replaceSmallFile(
   { directory, name }: { readonly directory: string; readonly name: string },
   value: unknown,
 ): Promise<void> {
-  const beside = join(directory, name + BESIDE);
+  const temporary = join(directory, name + TEMPORARY_SUFFIX);
   const bytes = Buffer.isBuffer(value) ? value : checkedLine(value);
   const folder = await openDirectory(fileSystem, directory, `${name} was not written`);
   try {
-    await writeWhole(fileSystem, beside, bytes);
-    await fileSystem.rename(beside, join(directory, name));
+    await writeWhole(fileSystem, temporary, bytes);
+    await fileSystem.rename(temporary, join(directory, name));
     await folder.sync();
   } catch (cause) {
     if (!(cause instanceof OutOfResources)) throw fatalFault(`${name} could not be made durable`, cause);
-    if (bytes.length > LEFTOVER_BYTES_MAX) await fileSystem.remove(beside).catch(() => undefined);
+    if (bytes.length > LEFTOVER_BYTES_MAX) await fileSystem.remove(temporary).catch(() => undefined);
     throw fullFault(`${name} was not written`, cause.cause);
   } finally {
     await folder.close();

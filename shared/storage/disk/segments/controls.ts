@@ -74,7 +74,8 @@ export function bridgeHole(outline: LogOutline, end: HoleEnd, known: KnownContro
   // An unknown control record was counted as an entry above, so it would make the last seq too high.
   if (end.seq !== undefined) return outline.lastSeq === end.seq;
   // Without a seq to compare, all committed control records must be in the file or in the outline.
-  return Math.max(known.count, outline.controlCountAt(end.index)) >= (known.committedCount ?? Number.POSITIVE_INFINITY);
+  const knownCount = Math.max(known.count, outline.controlCountAt(end.index));
+  return knownCount >= (known.committedCount ?? Number.POSITIVE_INFINITY);
 }
 
 /**

@@ -53,7 +53,7 @@ export async function confirmedSegments(
     const expected = { ...before, storeId: location.storeId, end, readFrom: isLast ? readFrom : null };
     if (names[at] !== segment.name || firstIndex !== before.lastIndex + 1) return null;
     const opening = location.fileSystem.open(join(location.directory, segment.name), 'read');
-    if (!(await withFile(opening, (file) => holds(file, segment, expected)))) return null;
+    if (!(await withFile(opening, (file) => matches(file, segment, expected)))) return null;
     segment.endAt(end);
     if (isLast) segment.addPoint(readFrom);
     segment.unread = end;
@@ -61,7 +61,8 @@ export async function confirmedSegments(
     before = segment;
   }
   // If the covered log ends exactly at the synced marker, their checksums must agree.
-  return before.lastIndex === location.synced.index && before.running !== location.synced.running ? null : confirmed;
+  const contradictsMarker = before.lastIndex === location.synced.index && before.running !== location.synced.running;
+  return contradictsMarker ? null : confirmed;
 }
 
 /** The expected state of one segment file. `lastIndex` and `running` describe the log before that segment. */
@@ -78,7 +79,7 @@ interface Expected {
 }
 
 /** Returns whether the file matches. A damaged header is no mismatch, and only sets `segment.lacksHeader`. */
-async function holds(file: OpenFile, segment: Segment, expected: Expected): Promise<boolean> {
+async function matches(file: OpenFile, segment: Segment, expected: Expected): Promise<boolean> {
   const { end, readFrom } = expected;
   const size = await file.size();
   if (size < end.offset || (readFrom === null && size > end.offset)) return false;

@@ -70,17 +70,18 @@ export async function damagedRangesIn(bytes: Buffer, start: ScanPosition, end: F
   const longest = bestBefore(chains, null) as Chain;
   // If the next segment is lost, this file ends with an earlier record than `end.index` says.
   const endsFile = longest.end.offset === end.offset && chains.every((each) => each.end.index <= longest.end.index);
-  const isOpen = !Number.isFinite(end.index) || endsFile;
+  const isEndUnknown = !Number.isFinite(end.index) || endsFile;
   // The best last chain reaches the end with the expected checksum. The second best leaves space for the
   // frames that are missing up to the end, and those frames are then a damaged range.
   const whole = chains.find((each) => each.end.offset === end.offset && each.end.running === running);
-  const partial = whole !== undefined || isOpen ? null : bestBefore(chains, end);
+  const partial = whole !== undefined || isEndUnknown ? null : bestBefore(chains, end);
   let chain = whole ?? partial ?? longest;
   const ranges: DamagedRange[] = [];
   if (running !== undefined && partial !== null && partial.end.index < end.index)
     ranges.push({ before: partial.end, after: { ...end, running }, header: null });
   for (; chain.previous !== null && chain.header !== null; chain = chain.previous) {
-    const [before, header] = [chain.previous.end, chain.header];
+    const before = chain.previous.end;
+    const { header } = chain;
     ranges.push({ before, after: endOf(bytes.subarray(before.offset - start.offset), before, header), header });
   }
   return ranges.reverse();

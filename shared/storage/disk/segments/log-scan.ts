@@ -14,6 +14,7 @@ import type { LogPoint } from '../format/base';
 import type { StoreLocation } from '../format/files';
 import { FRAME_HEADER_BYTES, Frame, FrameKind, readFrameHeader } from '../format/frame';
 import { headerFault, type ScanEnd, type ScanPosition, scanBuffer, scanFile } from '../format/frame-scan';
+import type { FoundFrame } from '../format/frame-search';
 import { spacingFor } from '../format/read-points';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, Segment, startFault } from '../format/segment';
 import type { SyncedUpTo } from '../format/sync-marker';
@@ -93,7 +94,8 @@ const RESUMED_CHUNK_BYTES = 64 * 1024;
 export async function segmentSizes(location: StoreLocation, baseIndex: number): Promise<Map<string, number>> {
   const sizes = new Map<string, number>();
   for (const name of (await location.fileSystem.list(location.directory)).toSorted())
-    if ((firstIndexOf(name) ?? 0) > baseIndex) sizes.set(name, await withName(location, name, (file) => file.size()));
+    if ((firstIndexOf(name) ?? 0) > baseIndex)
+      sizes.set(name, await withFileNamed(location, name, (file) => file.size()));
   return sizes;
 }
 
@@ -129,7 +131,7 @@ export class LogScan {
         return segment !== null && this.scanFrames(file, segment, Math.max(size, segment.end), next);
       };
       const isCovered = at < this.segments.length - 1;
-      if (!isCovered && !(await withName(this.params, name, scan))) break;
+      if (!isCovered && !(await withFileNamed(this.params, name, scan))) break;
       this.bytesBefore += size;
     }
     return this;
@@ -142,7 +144,8 @@ export class LogScan {
    */
   private async addSegment(file: OpenFile, name: string, size: number, next?: string): Promise<Segment | null> {
     const { base, outline, synced, commit, storeId } = this.params;
-    const [{ lastIndex }, { running }] = [outline, this.segments.at(-1) ?? base];
+    const { lastIndex } = outline;
+    const { running } = this.segments.at(-1) ?? base;
     const segment = new Segment({ firstIndex: lastIndex + 1, running }, spacingFor(this.bytesTotal));
     if (name !== segment.name) {
       this.passes('records', name, null, `it should begin with record ${lastIndex + 1}: a segment is missing`);
@@ -195,8 +198,8 @@ export class LogScan {
   private takeFrame(frame: Frame, segment: Segment): boolean {
     const { directory, outline, synced, onFrame } = this.params;
     const { index, epoch, seq, kind, offset } = frame;
-    const isOther = index === synced.index && frame.running !== synced.running;
-    if (isOther && !this.passes('marker', segment.name, offset, 'it is not the one that was made durable'))
+    const contradictsMarker = index === synced.index && frame.running !== synced.running;
+    if (contradictsMarker && !this.passes('marker', segment.name, offset, 'it is not the one that was made durable'))
       return false;
     try {
       const control = kind === FrameKind.control ? decodeRecord(index, frame.bytes).control : null;
@@ -224,7 +227,7 @@ export class LogScan {
     const range = this.ranges.find(isHere);
     if (range === undefined || !isHole(range, { commit, otherHoles: this.holes.length })) return null;
     const { after, header } = range;
-    const seq = header === null ? end.seq : header.index === after.index ? header.seq : seqBefore(header);
+    const seq = header === null ? end.seq : seqAtHoleEnd(after.index, header);
     if (!bridgeHole(outline, { index: after.index, seq }, controls)) {
       outline.truncateAfter(before.index);
       return null;
@@ -241,8 +244,10 @@ export class LogScan {
     const isMarked = synced.segment === firstIndex && synced.index > outline.lastIndex && synced.offset <= size;
     if (next === undefined) return isMarked ? synced : { index: Number.POSITIVE_INFINITY, offset: size };
     const length = SEGMENT_HEADER_BYTES + FRAME_HEADER_BYTES;
-    const bytes = await withName(this.params, next, (file) => readRange(file, 0, length));
-    const [index, start, frame] = [(firstIndexOf(next) as number) - 1, decodeSegmentHeader(bytes), new Frame()];
+    const bytes = await withFileNamed(this.params, next, (file) => readRange(file, 0, length));
+    const index = (firstIndexOf(next) as number) - 1;
+    const start = decodeSegmentHeader(bytes);
+    const frame = new Frame();
     if (start?.firstIndex !== index + 1) return isMarked && synced.index === index ? synced : { index, offset: size };
     const isInPlace = readFrameHeader(bytes, SEGMENT_HEADER_BYTES, frame) && frame.index === index + 1;
     return { index, offset: size, running: start.running, seq: isInPlace ? seqBefore(frame) : undefined };
@@ -270,6 +275,11 @@ export class LogScan {
   }
 }
 
-function withName<T>(location: StoreLocation, name: string, read: (file: OpenFile) => Promise<T>): Promise<T> {
+/** Returns the seq of the last entry up to `lastIndex`, from the header of that record or of the next one. */
+function seqAtHoleEnd(lastIndex: number, header: FoundFrame): number {
+  return header.index === lastIndex ? header.seq : seqBefore(header);
+}
+
+function withFileNamed<T>(location: StoreLocation, name: string, read: (file: OpenFile) => Promise<T>): Promise<T> {
   return withFile(location.fileSystem.open(join(location.directory, name), 'read'), read);
 }

@@ -71,14 +71,15 @@ async function removeDropped({ fileSystem, directory, base }: RecoveryOptions): 
  * Truncates the last segment after its last frame, and rewrites and syncs the frames that may not be durable.
  */
 async function syncEnd({ fileSystem, directory, synced }: RecoveryOptions, scan: LogScan): Promise<void> {
-  const [last, hole] = [scan.segments.at(-1), scan.holes.at(-1)?.after];
+  const last = scan.segments.at(-1);
+  const holeEnd = scan.holes.at(-1)?.after;
   if (last === undefined) return;
   // The rewrite skips a damaged header, the part that is known to be synced, and everything up to the last
   // hole.
   const from = Math.max(
     last.lacksHeader ? SEGMENT_HEADER_BYTES : 0,
     synced.segment === last.firstIndex ? synced.offset : 0,
-    hole !== undefined && hole.index >= last.firstIndex ? hole.offset : 0,
+    holeEnd !== undefined && holeEnd.index >= last.firstIndex ? holeEnd.offset : 0,
   );
   await withFile(fileSystem.open(join(directory, last.name), 'write'), async (file) => {
     if ((await file.size()) > last.end) await file.truncate(last.end);

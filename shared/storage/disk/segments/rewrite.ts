@@ -48,7 +48,8 @@ export interface Rewrite {
 export async function rewriteFile(location: StoreLocation, source: OpenFile, rewrite: Rewrite): Promise<void> {
   const { fileSystem, directory } = location;
   const { name, temporary = `${name}.new`, size = await source.size(), header, keepIn } = rewrite;
-  const [copyPath, path] = [join(directory, temporary), join(directory, name)];
+  const copyPath = join(directory, temporary);
+  const path = join(directory, name);
   const what = `${path} could not be written again`;
   let folder: StoreLocation | undefined;
   try {

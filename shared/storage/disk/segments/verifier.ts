@@ -45,26 +45,29 @@ export async function verifyFrames(
   pace: Pace,
 ): Promise<boolean> {
   const { truncations } = segment;
-  let [goesOn, isThere, reached] = [true, true, from.offset];
+  let shouldContinue = true;
+  let isInLog = true;
+  let reached = from.offset;
   const visit: FrameVisitor = (frame) => {
-    if (segment.truncations !== truncations || !isThere) return false;
+    if (segment.truncations !== truncations || !isInLog) return false;
     segment.noteFrame(frame);
-    return goesOn;
+    return shouldContinue;
   };
   const onChunk = async (offset: number): Promise<void> => {
-    if (!isThere) return;
-    goesOn = await pace(offset - reached);
+    if (!isInLog) return;
+    shouldContinue = await pace(offset - reached);
     // The scan of a dropped segment must stop, because a deleted file keeps its disk space while it is open.
-    isThere = log.has(segment);
+    isInLog = log.has(segment);
     reached = offset;
   };
-  let [end, error]: [ScanEnd | null, unknown] = [null, null];
+  let end: ScanEnd | null = null;
+  let error: unknown = null;
   try {
     end = await log.withSegment(segment, (file) => scanFile(file, from, to.offset, visit, onChunk, CHUNK_BYTES));
   } catch (cause) {
     error = cause;
   }
-  if (!goesOn) return false;
+  if (!shouldContinue) return false;
   if (end?.stop === 'end' && end.index === to.index && end.running === to.running) return true;
   await log.truncationEnds();
   if (segment.truncations !== truncations || !log.has(segment)) return true;

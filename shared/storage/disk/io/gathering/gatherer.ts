@@ -97,7 +97,8 @@ export class Gatherer {
       for (const { resolve } of this.waiting.splice(0)) resolve(0);
       return;
     }
-    let [bytes, count] = [0, 0];
+    let bytes = 0;
+    let count = 0;
     const end = this.waiting.findIndex((job) => {
       bytes += job.bytes;
       count += job.ranges.length;
@@ -114,7 +115,8 @@ export class Gatherer {
    * next batch.
    */
   private finishBatch(bytes: Buffer, count: number): void {
-    let [start, left] = [0, count];
+    let start = 0;
+    let left = count;
     for (const job of this.batch) {
       deliver(job, bytes, start, Math.min(left, job.ranges.length));
       start += job.bytes;

@@ -66,9 +66,14 @@ export class ReadingThread {
   constructor(onDone: (count: number) => void) {
     const { pending, ranges, bytes } = this;
     // Without `execArgv` and `env` the thread would load the process's preloaded modules too.
-    const apart = { execArgv: [], env: {}, stdout: true, stderr: true };
+    const isolation = { execArgv: [], env: {}, stdout: true, stderr: true };
     const resourceLimits = { maxYoungGenerationSizeMb: 1 };
-    this.worker = new Worker(PROGRAM, { eval: true, ...apart, resourceLimits, workerData: { pending, ranges, bytes } });
+    this.worker = new Worker(PROGRAM, {
+      eval: true,
+      ...isolation,
+      resourceLimits,
+      workerData: { pending, ranges, bytes },
+    });
     this.worker.on('message', (count: number) => {
       // An idle thread must not keep the process alive, except while `end` waits for it.
       if (!this.isEnding) this.worker.unref();

@@ -78,9 +78,9 @@ export function isAlive({ pid, started }: Holder): boolean {
   } catch (error) {
     if (errorCode(error) !== 'EPERM') return false;
   }
-  const { state, started: now } = statOf(pid);
+  const { state, started: actualStart } = statOf(pid);
   if (ENDED_STATES.has(state)) return false;
-  return now === '' || started === '' || now === started;
+  return actualStart === '' || started === '' || actualStart === started;
 }
 
 /**

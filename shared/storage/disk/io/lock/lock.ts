@@ -240,9 +240,10 @@ async function abandonedLock(path: string, { onWait, watchMs = WATCH_MS }: LockO
   onWait?.({ holder: holder === null ? null : { pid: holder.pid, host: holder.host }, waitMs: watchMs });
   for (let look = 1; look <= LOOKS; look += 1) {
     await pause(watchMs / LOOKS);
-    const now = await readIfThere(path);
-    if (now === found) continue;
-    if (now !== null && holder !== null && parseHolder(now)?.nonce === holder.nonce) throw lockedBy(path, holder);
+    const current = await readIfThere(path);
+    if (current === found) continue;
+    const isHeartbeat = current !== null && holder !== null && parseHolder(current)?.nonce === holder.nonce;
+    if (isHeartbeat) throw lockedBy(path, holder);
     return null;
   }
   return found;

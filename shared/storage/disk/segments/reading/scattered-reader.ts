@@ -112,7 +112,8 @@ export class ScatteredReader {
    */
   private plan(indexes: readonly number[], { first, last }: Within, sink: RecordSink, pieces: Piece[]): void {
     const { files, segmentOf } = this.parts;
-    let [bytes, recordBytes] = [0, 0];
+    let bytes = 0;
+    let recordBytes = 0;
     for (let at = sink.count; at < indexes.length && recordBytes <= sink.bytesLeft; at += 1) {
       const index = indexes[at] as number;
       const piece = pieces[pieces.length - 1];

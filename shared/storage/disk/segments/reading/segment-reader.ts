@@ -81,7 +81,9 @@ export class SegmentReader {
   async copyFrames(segment: Segment, range: ReadRange): Promise<FrameBytes> {
     const { from, last, maxBytes } = range;
     const { position, buffer } = await this.readFrames(segment, range);
-    let [start, bytes, { running: runningBefore }] = [0, 0, position];
+    let start = 0;
+    let bytes = 0;
+    let runningBefore = position.running;
     const end = scanBuffer(buffer, position, (frame) => {
       if (frame.index < from) return true;
       if (frame.index === from) [start, runningBefore] = [frame.at, frame.runningBefore];
