@@ -1,28 +1,42 @@
 /**
- * Keeps the names and inputs of the consumers, also after a trim, because the indexes hold only hashes. It may
- * have too many: a reader asks the stream index what a name is. All numbers are seqs.
+ * Keeps the names of the log's consumers for `GET /consumers`, because the indexes hold only hashes of names.
+ * It also keeps each consumer's *input*: the selection of entries that the consumer reads. Both outlive a
+ * trim.
+ *
+ * The list may have stale names, for example after a truncation, so a reader checks each name against the
+ * stream index. All positions in this file are seqs.
  */
 import { isRetirement } from '#protocol/bookkeeping';
 import { type ConsumerInput, consumerInputIn } from '#protocol/consumer-input';
 import { entryWithoutHeadersOf, type LogRecord } from '#protocol/record';
 
-/** As many as a master has leases for. They take up to 1.5 MB of the checkpoint. */
+/**
+ * The maximum number of names, which equals the master's limit on leases. The names take up to 1.5 MB of the
+ * checkpoint.
+ */
 export const CONSUMER_NAMES_MAX = 10_000;
-/** Characters of all inputs, as JSON. The others are known only while their entries are retained. */
+/**
+ * The maximum total length of all inputs, in characters of JSON. An input that does not fit is known only
+ * while the entry that states it is retained.
+ */
 const INPUTS_LENGTH_MAX = 2 * 1024 * 1024;
 
-/** What a consumer's entries have said, and the entry since which that holds. */
+/** The state of a consumer according to its entries. */
 export interface ConsumerFacts {
-  /** As JSON; null: not known. */
+  /** The consumer's input as JSON, or null if it is not known. */
   readonly input: string | null;
   readonly isRetired: boolean;
+  /** The seq of the entry from which these facts hold, or 0 if nothing is known. */
   readonly since: number;
 }
 
-/** `seq`: of its last entry, which may have been truncated since. Releases up to 0.5.0 save no facts. */
+/**
+ * A consumer as it is saved. `seq` belongs to its last entry, which may have been truncated since. Releases
+ * up to 0.5.0 save no facts.
+ */
 export type SavedConsumer = readonly [name: string, seq: number, facts?: ConsumerFacts];
 
-/** The names, as a part of a checkpoint. */
+/** The state of `ConsumerNames`, as a checkpoint saves it. */
 export interface SavedConsumers {
   readonly names: readonly SavedConsumer[];
   readonly unknownTo: number;
@@ -32,22 +46,29 @@ export interface SavedConsumers {
 const UNKNOWN: ConsumerFacts = { input: null, isRetired: false, since: 0 };
 
 export class ConsumerNames {
-  /** The entries up to this one have not been searched for names. */
+  /**
+   * The entries up to this seq have yet to be searched for names, for example after a lost checkpoint. The
+   * first request for the list starts that search.
+   */
   unknownTo = 0;
-  /** The last entry whose name did not fit. */
+  /** The seq of the last entry whose name was omitted because the list was full, or 0 if none was. */
   omittedTo = 0;
-  /** Called with the bytes that a search has read. */
+  /** Called with the number of bytes that a step of the search has read. */
   onSearched: (bytes: number) => void = () => undefined;
   private readonly known = new Map<string, Required<SavedConsumer>>();
   private inputsLength = 0;
-  /** No name has all its entries below this seq. */
+  /** A lower bound for the last seq of every known name. It saves `makeRoom` scans that cannot succeed. */
   private oldest = 0;
 
-  /** @param trims the seqs below which entries are trimmed, and purged by an operator */
+  /**
+   * @param trims returns the seq below which entries are trimmed (`first`), and the seq below which an
+   * operator has purged them (`purge`)
+   */
   constructor(
     private readonly trims: () => { readonly first: number; readonly purge: number } = () => ({ first: 1, purge: 1 }),
   ) {}
 
+  /** The known names, except those whose last entry is purged. */
   get names(): string[] {
     const { purge } = this.trims();
     return this.saved.names.filter(([, seq]) => seq >= purge).map(([name]) => name);
@@ -63,14 +84,19 @@ export class ConsumerNames {
     this.omittedTo = omittedTo;
   }
 
-  /** What the entries up to `seq`, which is one of them, have said. A snapshot may have skipped that entry. */
+  /**
+   * Returns the consumer's state as of its entry `seq`. The input is null if the saved facts do not cover
+   * that entry, for example because this store has skipped the entry by installing a snapshot.
+   */
   factsOf(name: string, seq: number): { readonly input: ConsumerInput | null; readonly isRetired: boolean } {
     const [, newest = 0, facts = UNKNOWN] = this.known.get(name) ?? [];
     const { input, isRetired } = facts.since <= seq && seq <= newest ? facts : UNKNOWN;
     return { input: input === null ? null : consumerInputIn(input), isRetired };
   }
 
-  /** Takes any entry of the log. */
+  /**
+   * Notes an appended record. Ignores the record unless it has a position or is in a known consumer's stream.
+   */
   add({ stream, seq, position, bytes }: Pick<LogRecord, 'stream' | 'seq' | 'position' | 'bytes'>): void {
     if (stream === undefined || (position === undefined && !this.known.has(stream))) return;
     const entry = entryWithoutHeadersOf(bytes);
@@ -78,7 +104,7 @@ export class ConsumerNames {
     this.note(stream, seq, { input, isRetired: isRetirement(entry), since: seq });
   }
 
-  /** Takes the name of a consumer, the seq of one of its entries, and what holds as of that entry. */
+  /** Notes that the entry `seq` belongs to the consumer `name`. `said` has the facts as of that entry. */
   note(name: string, seq: number, said: ConsumerFacts = UNKNOWN): void {
     if (!this.known.has(name) && !this.makeRoom(seq)) return;
     const [, newest, old] = this.known.get(name) ?? [name, 0, UNKNOWN];
@@ -92,7 +118,9 @@ export class ConsumerNames {
     this.known.set(name, [name, Math.max(newest, seq), facts]);
   }
 
-  /** The entries above `seq` were searched, by reading so many bytes. */
+  /**
+   * Notes that all entries above `seq` have been searched, and that this step of the search has read `bytes`.
+   */
   markSearched(seq: number, bytes: number): void {
     this.unknownTo = Math.min(this.unknownTo, seq);
     this.onSearched(bytes);
@@ -106,14 +134,17 @@ export class ConsumerNames {
     }
   }
 
-  /** Forgets the consumers whose last entry is below `seq`. @returns whether there was one */
+  /** Forgets the consumers whose last entry is below `seq`, and returns whether there were any. */
   purgeBelow(seq: number): boolean {
     const { size } = this.known;
     for (const [name, newest] of this.known.values()) if (newest < seq) this.forget(name);
     return this.known.size < size;
   }
 
-  /** A name without a retained entry gives way to a newer one. */
+  /**
+   * Returns whether there is room for a new name, which was found in the entry `seq`. A full list evicts one
+   * older name that has no retained entry.
+   */
   private makeRoom(seq: number): boolean {
     if (this.known.size < CONSUMER_NAMES_MAX) return true;
     const below = Math.min(this.trims().first, seq);

@@ -1,11 +1,11 @@
 /**
- * Gives the files that an operator has written into a node's folder as root to the owner of the
- * folder: the node runs as that user, and could not open them.
+ * Changes the owner of the files in a data folder to the owner of the folder itself. An operator may run
+ * `rlog begin` or `rlog restore` as root, and the node's own user could then not open the new files.
  */
 import { lchown, lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** Does nothing for other users than root, who own what they write. */
+/** Does nothing unless the process runs as root. */
 export async function giveToFolderOwner(directory: string): Promise<void> {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = await lstat(directory);

@@ -1,4 +1,8 @@
-/** Reads for inspect.ts the intact entries that a scan of the log does not reach. */
+/**
+ * Reads the intact entries that the scan of inspect.ts does not reach, so that `rlog inspect --entries` can
+ * print them. These entries lie behind damage in the store's own segments, or in folders that a repair has
+ * set aside.
+ */
 import { crc32 } from 'node:zlib';
 import { nullIfMissing } from '#process/system-error';
 import type { Identity } from '#protocol/identity';
@@ -13,22 +17,26 @@ import { type OwnLog, statusOf } from './disk/set-aside/status';
 import type { TakeEntries } from './log-walk';
 import { unlessDamaged } from './storage-fault';
 
+/** The number of consecutive record indexes that share one `Set` in `handOver`. */
 const BLOCK_RECORDS = 2 ** 20;
-/** Entries that are handed over at once. */
+/** The maximum number of entries in one call of `TakeEntries`. */
 const LINES_MAX = 1024;
 
 export interface Unreached {
-  /** What the scan has found. */
+  /** The log as far as the scan has read it. */
   readonly own: OwnLog;
-  /** The store's log, and the seq of its first entry that is not trimmed. */
+  /** The identity of the store's log. */
   readonly log: Identity | null;
+  /** The seq of the first entry that is not trimmed. */
   readonly first: number;
-  /** The scan has ended at damage, so the folder's own segments may have more. */
+  /** The scan has stopped at damage, so the store's own segments may hold further entries. */
   readonly isDamaged: boolean;
   readonly takeEntries: TakeEntries | null;
 }
 
-/** A folder with segments, and the log that they are of. */
+/**
+ * A folder with segments, and the identity of their log. `framesAt` sets `isUnreadable` after a read error.
+ */
 type Source = StoreLocation & { readonly log: Identity | null; isUnreadable?: true };
 
 /** A frame with an intact header. */
@@ -37,8 +45,9 @@ interface Found extends Pick<Frame, 'index' | 'epoch' | 'seq' | 'kind' | 'runnin
 }
 
 /**
- * Hands over, once each, the retained entries behind the damage and those of set-aside folders that the log
- * has not caught up with. Resolves with the losses that these folders stand for.
+ * Passes each unreached entry to `takeEntries` once, unless the entry is trimmed. A set-aside folder is read
+ * only if the log has not caught up with it. Resolves with the losses of these folders, as sentences for the
+ * operator.
  */
 export async function inspectUnreached(location: StoreLocation, unreached: Unreached): Promise<string[]> {
   const { own, log, isDamaged, takeEntries } = unreached;
@@ -47,7 +56,7 @@ export async function inspectUnreached(location: StoreLocation, unreached: Unrea
   for (const name of setAsideAmong(await location.fileSystem.list(location.directory))) {
     const folder = locationOf(location, name);
     const note = await readNote(folder);
-    // A running node may remove a folder meanwhile.
+    // A running node may have removed the folder since it was listed.
     const former = note ?? (takeEntries && (await formerLogIn(folder).catch(nullIfMissing)));
     if (former === null || statusOf(former, own) !== 'missing') continue;
     if (note !== null) losses.push(...lossOf(note, folder.directory));
@@ -60,19 +69,24 @@ export async function inspectUnreached(location: StoreLocation, unreached: Unrea
 }
 
 async function handOver(sources: readonly Source[], unreached: Unreached, take: TakeEntries): Promise<void> {
-  // A trim record that was set aside still counts, for the seqs of its own branch.
+  // The first pass finds the trim point of each branch. A trim record that was set aside still hides the
+  // entries of its own branch.
   const firsts = new Map([[unreached.log, unreached.first]]);
   for await (const { log, kind, index, bytes } of inLogOrder(sources)) {
     const control = kind === FrameKind.control ? decodeRecord(index, bytes).control : null;
     if (control?.control === 'trim') firsts.set(log, Math.max(firsts.get(log) ?? 1, control.first));
   }
-  /** Indexes by epoch and block, because a set has a limited size. */
+  /**
+   * The indexes of the records that were passed on. They are split by epoch and block, because the size of a
+   * `Set` is limited.
+   */
   const given = new Map<string, Set<number>>();
   const lines: Buffer[] = [];
   for await (const { log, kind, index, epoch, seq, bytes } of inLogOrder(sources)) {
     if (kind === FrameKind.control || seq < (firsts.get(log) ?? 1)) continue;
     const key = `${epoch}.${Math.floor(index / BLOCK_RECORDS)}`;
     const indexes = given.get(key) ?? new Set();
+    // Skip a record that the scan has already read, or that another source has supplied.
     if (unreached.own.outline.epochAt(index) === epoch || indexes.has(index)) continue;
     given.set(key, indexes.add(index));
     if (lines.push(bytes) === LINES_MAX) await take(lines.splice(0));
@@ -80,7 +94,7 @@ async function handOver(sources: readonly Source[], unreached: Unreached, take: 
   if (lines.length > 0) await take(lines);
 }
 
-/** Merges the intact records of the sources. One may have a record or a checksum that another one lacks. */
+/** Merges the intact records of all sources, ordered by epoch and index. */
 async function* inLogOrder(sources: readonly Source[]): AsyncGenerator<Found> {
   const heads: { readonly found: Found; readonly rest: AsyncGenerator<Found> }[] = [];
   const advance = async (rest: AsyncGenerator<Found>): Promise<void> => {
@@ -92,12 +106,15 @@ async function* inLogOrder(sources: readonly Source[]): AsyncGenerator<Found> {
   let running = 0;
   for (let head = heads.shift(); head !== undefined; head = heads.shift()) {
     const { found } = head;
+    // A frame is verified with the running checksum of the frame before it, which may survive only in another
+    // source.
     if (found.isIntact || crc32(found.bytes, running) === found.running) yield found;
     running = found.running;
     await advance(head.rest);
   }
 }
 
+/** Yields the frames with an intact header in the segments of one folder. */
 async function* framesAt(source: Source): AsyncGenerator<Found> {
   const { fileSystem, directory, log } = source;
   let running = 0;
@@ -108,9 +125,10 @@ async function* framesAt(source: Source): AsyncGenerator<Found> {
     for (const [frame, isIntact] of framesOf((whole ?? (await loadSegment(source, segment))).bytes, running)) {
       const { index, epoch, seq, kind, bytes } = frame;
       running = frame.running;
+      // A frame of index 0 is a stub without a record (disk/set-aside/frames.ts).
       if (index > 0) records.push({ log, index, epoch, seq, kind, running, bytes, isIntact });
     }
-    // Misplaced sectors have intact frames too.
+    // The disk may have written a sector to the wrong place, so intact frames can be out of order.
     yield* records.sort((a, b) => a.index - b.index);
   }
 }

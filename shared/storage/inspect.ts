@@ -1,11 +1,12 @@
 /**
- * Reports what the folder of a disk store holds without changing it: it takes no lock, truncates no torn tail
- * and makes no file. So it works on the folder of a running node, on a read-only one and on a damaged one;
- * everything up to the damage is reported, and the intact entries beyond it are read too.
+ * Reports the contents of a disk store's folder, for `rlog inspect`. The inspection changes nothing: it takes
+ * no lock, truncates no torn tail and creates no file. It therefore works on a read-only folder, a damaged
+ * folder, and the folder of a running node. The report covers the log up to the first damage, and
+ * inspect-set-aside.ts reads the intact entries behind that.
  *
- * It calls damage what an open would call damage (disk/segments/log-scan.ts). The files of a running node are
- * read one after the other, so the newest records may be missing or look torn. A purge can also remove
- * or split files between two reads, so a fault counts only when the next scan finds it again.
+ * Damage is judged by the same scan that opens a store (disk/segments/log-scan.ts). A running node changes
+ * its files between two reads, so its newest records may be missing or look torn. A purge can even remove or
+ * split files meanwhile. A fault is therefore reported only when the next scan finds it again.
  */
 
 import { join } from 'node:path';
@@ -54,37 +55,43 @@ import {
 import { readRestoreNote } from './restore-note';
 import { identityOfRecords } from './store-identity';
 
-/** A folder whose faults differ in so many successive scans is reported as the last one found it. */
+/** If every scan finds other faults, the inspection stops after this many scans and reports the last one. */
 const SCANS_MAX = 20;
 
-/** The report on one store. Positions are 0, and other fields null, where there is nothing. */
+/** The report on one store. An absent position is 0, and any other absent value is null. */
 export interface Inspection {
   readonly directory: string;
   /**
-   * Identity of the log: its id, followed by the reigns of its forced configurations; null when the store is
-   * blank.
+   * The identity of the log: its id, followed by the reigns of its forced configurations. It is null if the
+   * store is blank.
    */
   readonly identity: Identity | null;
   /** The first part of the identity, which all branches of the log share. */
   readonly logId: string | null;
   readonly logName: string | null;
   readonly storeId: string | null;
-  /** The node id that the log's configurations or epochs have for this store; null when they have none. */
+  /**
+   * The node id under which the log's configurations or epoch records name this store, or null if none does.
+   */
   readonly node: string | null;
   /** The hard state. `rlog inspect --json` prints it under this key. */
   readonly promised: Omit<HardState, 'identity'> | null;
   readonly format: LogFormat;
+  /** The number of records after the base. */
   readonly records: number;
-  /** Index of the last record; 0 for none. */
+  /** The index of the last record. */
   readonly lastIndex: number;
-  /** Last record that was dropped from the beginning of the log; 0 for none. */
+  /** The index of the last record that was dropped from the beginning of the log. */
   readonly baseIndex: number;
-  /** Seq of the last entry up to there. */
+  /** The seq of the last entry up to `baseIndex`. */
   readonly baseSeq: number;
-  /** Seq of the first entry that is there, and of the last one; 0 for none. */
+  /** The seq of the first entry in the segments. That entry may be trimmed, but not yet dropped. */
   readonly firstSeq: number;
   readonly lastSeq: number;
-  /** Seqs of the atomic append inside which the log ends; null: it ends between units. */
+  /**
+   * The range of seqs of the atomic append inside which the log ends. It is null if the log ends between
+   * units, or below its commit index.
+   */
   readonly incompleteUnit: { readonly first: number; readonly last: number } | null;
   readonly epochs: readonly EpochInspection[];
   /**
@@ -93,34 +100,32 @@ export interface Inspection {
   readonly list: ConfigurationInspection | null;
   /** The commit index that the store knows, and the seq of the last entry up to it. */
   readonly commit: { readonly index: number; readonly seq: number };
-  /** Total size of the segment files. */
+  /** The total size of the segment files. */
   readonly bytes: number;
   readonly segments: number;
-  /** Bytes after the last record that the next open truncates: a write that did not finish. */
+  /** The bytes of an unfinished write after the last record, which the next open truncates. */
   readonly tornBytes: number;
   readonly damages: readonly DamageFound[];
   /**
-   * Index of the last record that checkpoint.json covers: the next open reads what comes after it,
-   * if the segments are as the file says. Null for none.
+   * The index of the last record that checkpoint.json covers, or null without a checkpoint. If the segments
+   * match the checkpoint, the next open reads only the later records.
    */
   readonly checkpoint: number | null;
-  /**
-   * Set during a repair or the installation of a snapshot; the next open continues.
-   */
+  /** The unfinished repair or snapshot installation, which the next open resumes. */
   readonly salvage: Pick<Salvage, 'phase' | 'why' | 'what' | 'folder'> | null;
   readonly hasBeginPermission: boolean;
   readonly isRenewalAsked: boolean;
-  /** Pid of the process that has the folder open, if it is visible from here; null for none. */
+  /** The pid of the process that has the folder open, or null if no such process is visible from here. */
   readonly runningPid: number | null;
-  /** Names of the folders with what repairs could not keep, the oldest first. */
+  /** The names of the folders that repairs have set aside, oldest first. */
   readonly setAside: readonly string[];
-  /** What those folders stand for and the log has not regained, as sentences. */
+  /** Sentences for the operator about the set-aside records that the log has not regained. */
   readonly losses: readonly string[];
 }
 
 /**
- * Inspects the store in a folder; resolves with null when there is no store or no folder. Rejects
- * with the system error of a file that cannot be read, or with a `StorageError` `unknown-format`.
+ * Inspects the store in a folder. Resolves with null if the folder does not exist or holds no store. Rejects
+ * with a `StorageError` `unknown-format`, or with the system error of a file that cannot be read.
  * `takeEntries` receives each retained entry once, while the log is scanned.
  */
 export async function inspectStore(
@@ -148,7 +153,7 @@ export async function inspectStore(
   }
 }
 
-/** Skips the entries that an earlier scan has handed over. */
+/** Wraps `take` so that a repeated scan skips the entries that an earlier scan has passed on. */
 function withoutRepeats(take: TakeEntries): TakeEntries {
   let lastSeq = 0;
   const isNew = (line: Buffer): boolean => entryOf(line).seq > lastSeq;
@@ -173,11 +178,13 @@ class Inspector {
     private readonly takeEntries: TakeEntries | null,
   ) {}
 
+  /** Scans the folder once. Resolves with null if the files in `names` are not a store. */
   async run(names: readonly string[]): Promise<Scan | null> {
     const { fileSystem, directory } = this.location;
     const base = (await this.unlessDamaged(readBase(this.location), BASE)) ?? NO_BASE;
     const baseIndex = base.outline.lastIndex;
-    // What a crash has left of dropped segments is removed by the next open.
+    // A crash during a drop can leave segments below the base. They are ignored, because the next open
+    // removes them.
     const segments = names.filter((name) => (firstIndexOf(name) ?? 0) > baseIndex).sort();
     const salvage = (await this.unlessDamaged(readSalvage(this.location), 'salvage.json')) ?? (await this.repair());
     const manifest = await this.unlessDamaged(readManifest(this.location), MANIFEST);
@@ -187,7 +194,8 @@ class Inspector {
     if (!isStore) return null;
     if (!names.includes(MANIFEST) && salvage === null) this.damage({ file: MANIFEST, what: 'it is missing' });
     const hardState = await this.unlessDamaged(readHardState(this.location), 'promise.json');
-    // Read before the segments, so that the records of a running node up to the marker are there.
+    // The marker is read before the segments. Otherwise a running node could advance the marker past the
+    // records that were read, and the log would seem to have lost its tail.
     const synced = (await readSynced(fileSystem, join(directory, MARKER))) ?? NOTHING_SYNCED;
     const commit = hardState?.commit ?? 0;
     const log = manifest?.log ?? salvage?.kept.log ?? null;
@@ -247,6 +255,7 @@ class Inspector {
     return { found, reached };
   }
 
+  /** Returns the unfinished repair of repair.json in the shape of a `Salvage`, or null if there is none. */
   private async repair(): Promise<Salvage | null> {
     const plan = await readRepair(this.location);
     if (plan === null) return null;
@@ -255,7 +264,8 @@ class Inspector {
   }
 
   /**
-   * Reports faults of the log as a whole, unless damage was found: a damaged log ends early anyway.
+   * Reports a log that has another identity than store.json says, or that ends before its synced or committed
+   * index. The second check is skipped after other damage, because the scan then stops early anyway.
    */
   private checkWhole(
     outline: LogOutline,
@@ -275,7 +285,10 @@ class Inspector {
     this.damage({ file: this.location.directory, record, what });
   }
 
-  /** The ids and stream versions of entries that were dropped are nowhere else. */
+  /**
+   * Reports damage or a gap in the part of an index that covers dropped records. That part cannot be rebuilt
+   * from the log.
+   */
   private async checkIndex(folder: string, baseIndex: number, storeId: string | null): Promise<void> {
     const { fileSystem, directory } = this.location;
     const known =
@@ -294,6 +307,9 @@ class Inspector {
     this.damages.push({ file, offset, record, what });
   }
 
+  /**
+   * Resolves with null and reports `file` as damaged, if `reading` rejects with a `StorageError` `damaged`.
+   */
   private async unlessDamaged<T>(reading: Promise<T>, file: string): Promise<T | null> {
     try {
       return await reading;

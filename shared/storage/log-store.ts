@@ -1,10 +1,9 @@
 /**
- * Defines the port of the log store: what a node asks of the storage that holds its log. It has two
- * implementations and one contract suite (tests/contract/log-store.ts): `memory`, lost with the
- * process, and `disk`, segment files.
+ * Defines `LogStore`, the interface between a node and the storage that holds its log. memory.ts implements
+ * it in memory, and disk/store.ts in segment files. Both must pass the same contract suite
+ * (tests/contract/log-store.ts).
  *
- * One writer: the node's own state machine, which hands over records in order. Any number of
- * readers.
+ * A store has any number of readers but one writer: the node's state machine, which appends records in order.
  */
 
 import type { Distribution } from '#process/distribution';
@@ -19,20 +18,23 @@ import type { StoreKind } from '#protocol/store-kind';
 import type { StreamLookups } from '#protocol/stream-index';
 import type { ConsumerNames } from './consumer-names';
 
-/** Limits of a read, which stops at the first one that it meets. */
+/** The limits of a read. The read stops at the first limit that it reaches. */
 export interface ReadLimits {
-  /** Last index wanted, inclusive. */
+  /** The index of the last record to read, inclusive. */
   readonly to: number;
-  /** The read stops after the record that passes this many bytes; at least one record is read. */
+  /** The read stops after the record that exceeds this many bytes, so it returns at least one record. */
   readonly maxBytes: number;
   readonly maxRecords: number;
-  /** A read of a damaged record fails at once. Otherwise it first waits briefly for the repair. */
+  /** If true, a read of a damaged record fails at once. By default it first waits briefly for the repair. */
   readonly isImmediate?: boolean;
-  /** Provides the buffer for a read from the disk, of which the result may be a part. By default it is a new one. */
+  /**
+   * Provides the buffer for a read from the disk. The result may point into that buffer. By default, each
+   * read allocates a new buffer.
+   */
   readonly allocate?: ((bytes: number) => Buffer) | undefined;
 }
 
-/** With `to`, the limits for a look at one record. */
+/** The limits for reading a single record without waiting for a repair. The caller adds `to`. */
 export const ONE_RECORD = { maxBytes: 1, maxRecords: 1, isImmediate: true } as const;
 
 /** The decision to set aside the records after `keptIndex`. */
@@ -42,11 +44,10 @@ export interface Abandonment {
   readonly damage: string;
 }
 
-/** Several entries as one piece of bytes, which belongs to the caller. */
+/** Several entries in one buffer, which the caller owns. */
 export interface EntryBytes {
-  /** The JSON bytes of each entry, with one separator behind each. */
+  /** The JSON of the entries, each followed by the separator byte. */
   readonly bytes: Uint8Array;
-  /** Number of entries. */
   readonly count: number;
 }
 
@@ -54,76 +55,88 @@ export interface EntryBytes {
 export interface FrameBytes {
   readonly bytes: Uint8Array;
   readonly lastIndex: number;
-  /** Running CRC-32 of the records' bytes, before the first one and after the last. */
+  /** The running CRC-32 of the log before the first of these records. */
   readonly runningBefore: number;
+  /** The running CRC-32 of the log after the last of these records. */
   readonly running: number;
 }
 
-/** The disk has less free than it is to keep, or has refused a write: entries are refused until it has. */
+/**
+ * A shortage of disk space: the free space is below its minimum, or the disk has refused a write. The store
+ * refuses entries until the shortage ends.
+ */
 export interface Shortage {
   readonly freeBytes: number;
-  /** DISK_FREE_MIN. */
+  /** The setting DISK_FREE_MIN. */
   readonly freeBytesMin: number;
 }
 
-/** `page-cache`: some reads did not reach the device, so the scrub misses damage under cached pages. */
+/**
+ * The source from which a scrub has read. `page-cache` means that some reads did not reach the device, so the
+ * scrub may have missed damage under cached pages.
+ */
 export type ScrubSource = 'disk' | 'page-cache';
 
-/** A record after which the log could begin, so that the files before it are freed. */
+/** The last record of a segment. Dropping the log up to this record frees whole files. */
 export interface DropPoint {
   readonly index: number;
-  /** Bytes of the log after it. */
+  /** The size of the log after this record. */
   readonly bytesAfter: number;
 }
 
-/** The end of the log of another node, from which this one catches up. */
+/** The end of the log of the peer from which this node catches up. */
 export interface PeerLog {
   readonly log: Identity;
-  /** Epoch of its last record. */
+  /** The epoch of the peer's last record. */
   readonly epoch: number;
   readonly lastSeq: number;
 }
 
 /** A part of a snapshot (disk/snapshots/snapshot.ts). */
 export interface SnapshotPiece {
-  /** Last record that the snapshot stands for. */
+  /** The index of the last record that the snapshot replaces. */
   readonly baseIndex: number;
-  /** Where the piece begins, and the bytes of the whole snapshot. */
+  /** The offset of this piece in the snapshot, in bytes. */
   readonly offset: number;
+  /** The size of the whole snapshot, in bytes. */
   readonly size: number;
-  /** CRC-32 of `bytes`. */
+  /** The CRC-32 of `bytes`. */
   readonly crc: number;
   readonly bytes: Uint8Array;
 }
 
-/** What is still to come of a snapshot. */
+/** The progress of a snapshot that is being received. */
 export interface SnapshotProgress {
-  /** Offset of the next piece. */
+  /** The offset of the piece that the store expects next. */
   readonly next: number;
-  /** Of the records that it stands for, when all of it is here and intact; null: not yet. */
+  /**
+   * The outline of the records that the snapshot replaces, or null until the snapshot is complete and
+   * verified.
+   */
   readonly outline: LogOutline | null;
 }
 
 /**
- * The log of one node, with its hard state. Positions are indexes unless they are called seq. The stream
- * lookups throw like `seqOfId`.
+ * The log of one node, with its hard state. Positions are record indexes unless they are called seq. The
+ * stream lookups throw the same errors as `seqOfId`.
  */
 export interface LogStore extends StreamLookups {
-  /**
-   * Made when the store was created; a store that was wiped has another one (KIP-853: directory
-   * id).
-   */
+  /** The random id of this store (KIP-853: directory id). A store that is wiped or renewed gets a new id. */
   readonly storeId: string;
   readonly kind: StoreKind;
   /**
-   * The log's outline when the store was opened. The caller keeps its copy up to date from then on.
+   * The log's outline at the time when the store was opened. The store never changes this copy; the caller
+   * keeps it up to date.
    */
   readonly opened: LogOutline;
-  /** `part` of the last record when the store was opened; undefined: it has none, or was dropped. */
+  /**
+   * The `part` of the last record at the time when the store was opened. It is undefined if that record has
+   * no `part`, or was dropped.
+   */
   readonly openedPart: LogRecord['part'];
   /**
-   * The hard state as last saved. At open its identity is the longer of the saved one and that of the
-   * records.
+   * The hard state as last saved. If the records have a longer identity than the saved one, the open extends
+   * the saved identity.
    */
   readonly hardState: HardState;
   /**
@@ -132,198 +145,248 @@ export interface LogStore extends StreamLookups {
    */
   readonly mayBootstrap: boolean;
   /**
-   * The shortage is null while the disk has enough free space. During a shortage only entries are refused;
-   * the hard state and control records are still written.
+   * The current shortage, or null while the disk has enough free space. During a shortage the store refuses
+   * entries, but still writes the hard state and control records.
    */
   readonly shortage: Shortage | null;
-  /** What corruption has taken from this store and no repair has brought back, as sentences for the operator. */
+  /**
+   * Sentences for the operator about the data that corruption has destroyed and no repair has restored yet.
+   */
   readonly losses: readonly string[];
-  /** What a repair has to fetch from other nodes. Operations that need it fail with `repairing`. */
+  /**
+   * The data that a repair has to fetch from other nodes. Operations that need this data fail with
+   * `repairing`.
+   */
   readonly damage: Damage;
-  /** When the last complete scrub since the open ended, in milliseconds since 1970; null: none has. */
+  /**
+   * The time at which the last complete scrub ended, in milliseconds since 1970. It is null until a scrub has
+   * completed since the open.
+   */
   readonly scrubbedAt: number | null;
-  /** Of that scrub. */
+  /** The source from which the last complete scrub has read. */
   readonly scrubSource?: ScrubSource;
-  /** Sees every appended record, like the stream lookups. */
+  /**
+   * The names of the log's consumers. Like the stream lookups, they include records that are not durable yet.
+   */
   readonly consumers: ConsumerNames;
-  /** Highest index that is durable here. */
+  /** The index of the last durable record. */
   readonly durableIndex: number;
-  /** Last record that was dropped from the beginning of the log: reads begin after it. 0 for none. */
+  /** The index of the last record that was dropped from the beginning of the log, or 0 if none was. */
   readonly baseIndex: number;
-  /** Running CRC-32 of the records' bytes up to the durable index; 0 for none. */
+  /** The running CRC-32 of the records' bytes up to `durableIndex`, or 0 for an empty log. */
   readonly checksum: number;
-  /** Size of the log where it is stored. */
+  /** The size of the log in this store, in bytes. */
   readonly bytes: number;
-  /** Ascending; empty when dropping records would free nothing. */
+  /** The points up to which a drop would free whole files, in ascending order. */
   readonly dropPoints: readonly DropPoint[];
-  /** Durations of the syncs that made groups durable, in seconds; null: this store needs none. */
+  /** The durations of the group commits' syncs, in seconds. It is null for a store that needs no syncs. */
   readonly syncs: Distribution | null;
-  /** Rises with each completed sync, and with each step of the work before one: the store is making progress. */
+  /**
+   * A counter that rises with each completed sync, and with each step of the work before a sync. Callers use
+   * it to tell a slow store from a stuck one.
+   */
   readonly syncCount: number;
-  /** Rises with each completed read of records from a file: the reads that are under way are making progress. */
+  /**
+   * A counter that rises with each completed read of records from a file. It shows that pending reads are
+   * making progress.
+   */
   readonly readCount: number;
 
-  /** Writes and syncs so many bytes beside the log, and keeps nothing. Rejects with a `StorageError`. */
+  /**
+   * Writes and syncs `bytes` in a temporary file beside the log, so that the caller can time the disk.
+   * Rejects with a `StorageError`.
+   */
   probe(bytes: number): Promise<void>;
 
   /**
-   * Appends records that follow the last appended one. Resolves when they are durable; calls made
-   * meanwhile are made durable together (group commit) and resolve in order. Rejects with a
-   * `StorageError`. After a `fatal` one every later write rejects too, because the state of the
-   * disk after a failed fsync is not known. After `full` every pending append rejects as well, and
-   * the next one is expected to follow `durableIndex`.
+   * Appends records, which must follow the last appended record. Resolves when they are durable. Calls that
+   * arrive during a write are made durable together (group commit), and resolve in order.
    *
-   * Lookups of ids and streams see the records at once. After a call with more than
-   * `BATCH_RECORDS_MAX` records they may miss those and later ones until they are durable.
+   * Rejects with a `StorageError`. After a `fatal` error every later write rejects too, because a failed
+   * fsync leaves the disk in an unknown state. After `full` all pending appends reject, and the next append
+   * must follow `durableIndex`.
    *
-   * @param mayUseReserve the log has accepted these entries and cannot commit without them, so they are taken
-   *   during a `shortage` too, as far as `DiskSpace.take` allows
+   * Lookups of ids and streams see the records at once. The exception is a call with more than
+   * `BATCH_RECORDS_MAX` records: lookups may miss its records, and later ones, until they are durable.
+   *
+   * @param mayUseReserve true if the log has already accepted these entries and cannot commit without them.
+   * The store then takes them during a `shortage` too, as far as `DiskSpace.take` allows.
    */
   append(records: readonly LogRecord[], mayUseReserve?: boolean): Promise<void>;
 
   /**
-   * Makes the hard state durable, its identity first. Resolves when it is. Its commit must not be above
-   * `durableIndex`: a store that ends below its commit counts as rolled back. Rejects with a `StorageError`,
-   * or with a plain `Error` when the identity is neither the one saved before nor a later branch of it.
+   * Saves the hard state, and resolves when it is durable. The identity is saved first, so that a crash
+   * cannot leave a hard state for a branch that the store does not know. `commit` must not exceed
+   * `durableIndex`, because an open takes a log that ends below its commit index for rolled back.
+   *
+   * Rejects with a `StorageError`, or with a plain `Error` if the identity is neither the saved identity nor
+   * a later branch of it.
    */
   saveHardState(hardState: HardState): Promise<void>;
 
   /**
-   * Makes the next open give this store a new id. Resolves when the request is durable.
-   * @param abandonment left out: it has lost acknowledged records, and keeps the others
+   * Makes the next open give this store a new id, so that no majority counts on its earlier acknowledgements.
+   * Resolves when the request is durable.
+   *
+   * @param abandonment the records to set aside. Without it, the store is known to have lost acknowledged
+   * records, and keeps those that it still has.
    */
   renew(abandonment?: Abandonment): Promise<void>;
 
   /**
-   * Takes consecutive records from another node for the hole that needs the first of them. Once they are
-   * complete and match the checksums, they replace the damaged bytes. Rejects with a `StorageError`.
-   * @param prevChecksum the running CRC before them, with which they may begin inside a hole
+   * Offers consecutive records from another node to the hole that needs the first of them. Once the hole's
+   * records are complete and match the checksums, they replace the damaged bytes. Rejects with a
+   * `StorageError`.
+   *
+   * @param prevChecksum the running CRC before the first record. With it, the records may begin inside a
+   * hole.
    */
   patch(records: readonly LogRecord[], prevChecksum?: number): Promise<void>;
 
-  /** Reads the holes from this node's disk again, and fills what it finds intact. Rejects like `patch`. */
+  /**
+   * Reads the holes from this node's disk again, and fills them with the records that prove intact. Rejects
+   * with a `StorageError`.
+   */
   reread(): Promise<void>;
 
-  /** Removes the permission to bootstrap a log, durably; without one it only resolves. */
+  /** Durably removes the permission to bootstrap a log. Succeeds also if there is no permission. */
   consumePermission(): Promise<void>;
 
   /**
-   * Removes every record after `index`: at once for reads and ids, and durably when it resolves,
-   * after the appends made before the call. A crash before it resolves may leave the longer log.
-   * Rejects with a fatal `StorageError`.
+   * Removes every record after `index`. Reads and lookups see the shorter log at once. The truncation becomes
+   * durable after the appends that were called before it, and then resolves. A crash before that may leave
+   * the longer log. Rejects with a fatal `StorageError`.
    */
   truncateAfter(index: number): Promise<void>;
 
   /**
-   * Drops records from the beginning of the log up to `index`. Unless `isExact`, it may drop fewer, because
-   * it only removes whole files. An exact drop also erases those entries from what repairs have set aside,
-   * even if `index` is not above the base. The log keeps its outline, its checksums and the ids of all
-   * entries. Resolves when it is durable. Rejects with a `StorageError`, or with a plain `Error` when the
-   * saved hard state does not say that `index` is committed.
+   * Drops the records from the beginning of the log up to `index`, and resolves when that is durable. The
+   * store keeps their outline, their running checksum, and those of their ids that no trim has expired.
+   *
+   * By default only whole files are removed, so fewer records may be dropped. With `isExact`, all of them are
+   * dropped. An exact drop also erases the entries from set-aside folders, even if `index` is not above the
+   * base.
+   *
+   * Rejects with a `StorageError`, or with a plain `Error` if `index` is above the saved commit index.
    */
   dropUpTo(index: number, isExact?: boolean): Promise<void>;
 
   /**
-   * Removes what repairs have set aside and this store holds again. During a `shortage` it also removes
-   * what `peer` holds. To be called about once a second. Rejects with a `StorageError`.
+   * Removes the set-aside records that this store holds again. During a `shortage` it also removes those that
+   * `peer` holds. The node should call this about once a second. Rejects with a `StorageError`.
    */
   pruneSetAside(peer: PeerLog | null): Promise<void>;
 
-  /** A record after which the log has at least `bytes`, and not much more; at least `baseIndex`. */
+  /**
+   * Returns the index of a record after which the log has at least `bytes`, and not much more. Returns
+   * `baseIndex` if the whole log is smaller.
+   */
   indexKeeping(bytes: number): number;
 
   /**
-   * Records from index `from` on, in order. It may return fewer than the limits allow, and returns
-   * none only when `from` is beyond the end or beyond `to`. Reads appended records, durable or not.
-   * Rejects with a `StorageError` `damaged` that names the record, or with a `TrimmedError` when the
-   * record `from` was dropped.
+   * Reads consecutive records from index `from` on, whether they are durable or not. The result may be
+   * shorter than the limits allow, but is empty only if `from` is beyond the end or beyond `to`.
+   *
+   * Rejects with a `TrimmedError` if the record `from` was dropped. For a corrupt record it rejects with a
+   * `StorageError`: `repairing` if the record is in a hole, and otherwise `damaged`.
    */
   read(from: number, limits: ReadLimits): Promise<readonly LogRecord[]>;
 
   /**
-   * The records at `indexes`, which ascend or descend, in that order. Returns a prefix that ends at the
-   * latest with the record that passes `maxBytes`, and is empty only when the first index is beyond the
-   * end. After a truncation an index may hold another record. Rejects like `read` for the first index.
+   * Reads the records at `indexes`, which must ascend or descend, and returns them in that order. The result
+   * may cover only a prefix of `indexes`, and ends at the latest with the record that exceeds `maxBytes`. It
+   * is empty only if the first index is beyond the end. After a truncation, an index may hold another record
+   * than the caller expects. Rejects like `read` for the first index.
    */
   readAt(indexes: readonly number[], maxBytes: number): Promise<readonly LogRecord[]>;
 
-  /** As `readEntries`, for the records that `readAt` would give. The indexes must be those of entries. */
+  /**
+   * Reads the same records as `readAt`, and returns their JSON with the byte `separator` after each. Every
+   * index must belong to an entry.
+   */
   readEntriesAt(indexes: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes>;
 
   /**
-   * The entries among the records that `read` would give, as the bytes that readers get, with the
-   * byte `separator` behind each; no entry becomes an object on the way. Rejects like `read`.
+   * Reads the same records as `read`, and returns the JSON of the entries among them, with the byte
+   * `separator` after each. The entries are not parsed. Rejects like `read`.
    */
   readEntries(from: number, limits: ReadLimits, separator: number): Promise<EntryBytes>;
 
   /**
-   * The records that `read` would give, as they are stored: a copy of the log decodes none of them.
-   * `from` must be durable. Rejects like `read`.
+   * Reads the same records as `read`, and returns their stored frames, so that a backup need not decode them.
+   * The record `from` must be durable. Rejects like `read`.
    */
   readFrames(from: number, limits: ReadLimits): Promise<FrameBytes>;
 
   /**
-   * Seq of the last appended entry with this id; null when there is none, or when the committed trims say
-   * that its id is forgotten (`TrimControl.idsFrom`). A generated id is never forgotten. It is not looked up
-   * but computed: when the epoch of its reign wrote the entry at its seq, that seq is the answer, and the
-   * caller compares the entry's id. Throws a `StorageError` `damaged` when the id index does not match its
-   * checksums, or `lost` when that cannot be repaired.
+   * Returns the seq of the last appended entry with this id. Returns null if there is no such entry, or if a
+   * committed trim has expired the id (`TrimControl.idsFrom`).
+   *
+   * A generated id contains a reign and a seq, so it needs no index and never expires. If that reign wrote
+   * the entry at that seq, the seq is returned, and the caller has to compare the entry's id.
+   *
+   * Throws a `StorageError` if the id index is corrupt: `damaged` if a reopen has to repair it, `repairing`
+   * if the answer has to wait for a copy from another node, or `lost` if no repair is possible.
    */
   seqOfId(id: string): number | null;
 
   /**
-   * Runs lookups of streams so that the event loop does not wait for the disk. `find` may run several
-   * times, each time on the log as it is then, and must pass on an error that it does not know.
+   * Runs the stream lookups in `find` without blocking the event loop on the disk. A lookup that needs an
+   * uncached index block throws, and `find` runs again once the block is read. So `find` must rethrow errors
+   * that it does not know, and each run sees the log as it is at that time.
    */
   lookUp<T>(find: () => T): Promise<T>;
 
   /**
-   * Reads the index blocks that the lookups of these ids and streams will need. Null when they need none.
-   * Never rejects: the lookups report what fails.
+   * Reads the index blocks that the lookups of these ids and streams will need. Returns null if no block has
+   * to be read. The promise never rejects, because the lookups themselves report a failure.
    */
   prefetch(entries: readonly Pick<Partial<NewEntry>, 'id' | 'stream'>[]): Promise<void> | null;
 
   /**
-   * Whether the entry with this id has this text, by a hash of it that outlives the entry. Null when
-   * it cannot be told: the id was generated, or there is no such entry. Throws as `seqOfId`.
+   * Returns whether the entry with this id had this content, judged by a hash that outlives a trim of the
+   * entry. Returns null if the id was generated, or is not in the index. Throws like `seqOfId`.
    */
   hadText(id: string, content: EntryContent): boolean | null;
 
   /**
-   * Running CRC-32 of the records' bytes up to this durable index; 0 for index 0. Rejects like
-   * `read`; `baseIndex` itself is known.
+   * Returns the running CRC-32 of the records' bytes up to `index`, which must be durable. The checksum at
+   * index 0 is 0. Rejects like `read`, except that the checksum at `baseIndex` is known.
    */
   checksumAt(index: number): Promise<number>;
 
   /**
-   * A piece of the snapshot of the records up to `baseIndex`; null when that is below this store's base,
-   * or above what it has trimmed. It writes no file. Rejects with a `StorageError`.
+   * Reads one piece of the snapshot of the records up to `baseIndex`, without writing a file. Resolves with
+   * null if `baseIndex` is below this store's base, or above the records that it knows to be trimmed. Rejects
+   * with a `StorageError`.
    */
   readSnapshot(baseIndex: number, offset: number): Promise<SnapshotPiece | null>;
 
   /**
-   * Keeps a piece of another node's snapshot, if it is the next one. A snapshot with another base, or
-   * size, replaces one that is not complete. Rejects with a `StorageError`; the piece may be taken
-   * again then.
+   * Stores a piece of another node's snapshot, if it is the piece that the store expects next. The first
+   * piece of a snapshot with another base or size replaces the current snapshot. Rejects with a
+   * `StorageError`, after which the same piece may be offered again.
    */
   takeSnapshot(piece: SnapshotPiece): Promise<SnapshotProgress>;
 
   /**
-   * Makes the next open begin with the snapshot that was taken, in the place of the present log, under the
-   * same store id and hard state. Resolves when the request is durable.
+   * Makes the next open replace the log with the snapshot that `takeSnapshot` has received. The store keeps
+   * its id and hard state. Resolves when the request is durable. Does nothing if a renewal is pending.
    */
   installSnapshot(): Promise<void>;
 
   /**
-   * Makes the next open take its base and its indexes from the snapshot that was taken, and keep the
-   * records after it. Resolves with false, and changes nothing, unless the snapshot is of committed
-   * records of this log, from its base on. Rejects with a `StorageError`.
+   * Makes the next open take the base and the indexes from the snapshot that `takeSnapshot` has received, and
+   * keep the records after it. The snapshot must end between this store's base and its commit index, with the
+   * same running checksum. Otherwise the call changes nothing and resolves with false. Rejects with a
+   * `StorageError`.
    */
   installIndexes(): Promise<boolean>;
 
   /**
-   * Resolves when the ids of appended entries are out of memory, or few. A caller that appends without a
-   * pause waits for it now and then: ids are written in the background, more slowly than records.
+   * Resolves when the indexes have finished their queued writes, so that few ids remain in memory. The
+   * indexes are written in the background, more slowly than the records. A caller that appends without a
+   * pause should therefore await this now and then.
    */
   settled(): Promise<void>;
 
@@ -331,9 +394,9 @@ export interface LogStore extends StreamLookups {
   close(): Promise<void>;
 }
 
-/** The record was dropped with the beginning of the log. The store works. */
+/** The requested record was dropped from the beginning of the log. The store itself still works. */
 export class TrimmedError extends Error {
-  /** @param baseIndex as `LogStore.baseIndex` */
+  /** @param baseIndex the index of the last dropped record */
   constructor(
     readonly index: number,
     readonly baseIndex: number,
@@ -344,14 +407,16 @@ export class TrimmedError extends Error {
 }
 
 /**
- * - `full`: nothing was written; it works again when there is free space, or a free file descriptor.
- *   `failed`: a file operation failed.
- * - `locked`: another process has the folder. `closed`: this store is closed.
- * - `damaged`: a file does not match its checksums. `rolled-back`: the log ends below its commit.
- * - `repairing`: the answer depends on damaged data, of which another node may have a copy.
- * - `lost`: the answer depends on index entries of trimmed records that corruption has destroyed.
- * - `unknown-format`: a later version wrote the store. `unfinished`: a restore into the folder was
- *   interrupted.
+ * - `full`: Nothing was written. The operation can succeed once disk space or a file descriptor is free.
+ * - `failed`: A file operation failed.
+ * - `locked`: Another process holds the folder's lock.
+ * - `damaged`: A file does not match its checksums.
+ * - `repairing`: The answer depends on damaged data, of which another node may have a copy.
+ * - `lost`: The answer depends on index entries of trimmed records, which corruption has destroyed.
+ * - `rolled-back`: The log ends below its commit index.
+ * - `unknown-format`: A later version wrote the store.
+ * - `unfinished`: A restore into the folder was interrupted.
+ * - `closed`: The store is closed.
  */
 type StorageErrorCode =
   | 'full'
@@ -370,7 +435,10 @@ export class StorageError extends Error {
   readonly code: StorageErrorCode;
   /** The exit code of a process that cannot open its store. */
   readonly exitCode = EXIT.store;
-  /** No later write can succeed: the process must be restarted. */
+  /**
+   * If true, this open store accepts no further writes. After `damaged` the node reopens the store to repair
+   * it; after `failed` the process must restart.
+   */
   readonly fatal: boolean;
 
   constructor(message: string, options: ErrorOptions & { code: StorageErrorCode; fatal: boolean }) {

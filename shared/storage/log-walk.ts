@@ -1,6 +1,6 @@
 /**
- * Scans the segments of a store for inspect.ts: what the records say, up to the first fault, and what is
- * wrong there.
+ * Scans the segments of a store for inspect.ts. It summarizes the records up to the first fault, and reports
+ * that fault.
  */
 import { join } from 'node:path';
 import type { Part } from '#protocol/entry';
@@ -15,10 +15,10 @@ import type { Split } from './disk/segments/split';
 
 export interface EpochInspection {
   readonly epoch: number;
-  /** '' when the epoch does not begin with its control record. */
+  /** The epoch's reign, or '' if the epoch does not begin with its control record. */
   readonly reign: string;
   readonly firstIndex: number;
-  /** Null when the epoch has no entry. */
+  /** `firstSeq` and `lastSeq` are null if the epoch has no entry. */
   readonly firstSeq: number | null;
   readonly lastSeq: number | null;
 }
@@ -34,16 +34,16 @@ export interface ConfigurationInspection {
 /** One fault of the store. */
 export interface DamageFound {
   readonly file: string;
-  /** First byte of the bad part; null when the file as a whole is meant. */
+  /** The offset of the first bad byte, or null if the fault concerns the whole file. */
   readonly offset: number | null;
-  /** Index of the record that should be there; null when the fault is not about a record. */
+  /** The index of the record that should be at this place, or null if the fault does not concern a record. */
   readonly record: number | null;
-  /** Its seq, if it is an entry. */
+  /** The seq that this record has if it is an entry. */
   readonly seq?: number;
   readonly what: string;
 }
 
-/** Receives the JSON lines of good entries, in order. The scan waits for it. */
+/** Receives the JSON lines of intact entries, in order. The scan pauses until the promise resolves. */
 export type TakeEntries = (lines: readonly Buffer[]) => Promise<void>;
 
 interface Walked {
@@ -52,7 +52,7 @@ interface Walked {
   readonly configuration: ConfigurationInspection | null;
   readonly bytes: number;
   readonly tornBytes: number;
-  /** Of the last record. */
+  /** The `part` of the last record, which is its place in an atomic append. */
   readonly lastPart: Part | undefined;
   /** The store id in the segments' headers. */
   readonly storeId: string | null;
@@ -61,9 +61,9 @@ interface Walked {
 
 interface WalkOptions extends Pick<ScanParams, 'storeId' | 'synced' | 'commit'> {
   readonly base: LogBase;
-  /** An interrupted split: the end of its segment is also in the next one. */
+  /** The interrupted split, if there is one. The end of its segment is duplicated in the next segment. */
   readonly split: Split | null;
-  /** No entry below this seq is handed over. */
+  /** Entries below this seq are trimmed, and are not passed to `takeEntries`. */
   readonly first: number;
   readonly takeEntries: TakeEntries | null;
   readonly damage: (found: Partial<DamageFound> & { file: string; what: string }) => void;
@@ -78,10 +78,12 @@ export async function walkLog(
   const { fileSystem, directory } = location;
   const { split } = options;
   const [files, sizes] = [new Map<string, OpenFile>(), new Map<string, number>()];
+  // The scan borrows the files that are opened below, and must not close them.
   const open = async (path: string): Promise<OpenFile> =>
     Object.assign(Object.create(files.get(path) as OpenFile), { close: async () => undefined });
   try {
-    // An open file stays readable when a purge removes it, however slowly the entries are taken.
+    // All files are opened first. An open file stays readable even if a purge removes it while a slow
+    // `takeEntries` holds up the scan.
     for (const name of names) {
       const file = await fileSystem.open(join(directory, name), 'read');
       files.set(join(directory, name), file);
@@ -98,7 +100,7 @@ async function walkFiles(location: StoreLocation, sizes: ScanParams['sizes'], op
   const outline = new LogOutline();
   outline.restore(base.outline);
   const lines: Buffer[] = [];
-  /** The newest record of the current chunk; valid until the next chunk is read. */
+  /** The newest record of the current chunk. Its bytes are valid until the next chunk is read. */
   let lastLine: Uint8Array | null = null;
   let lastPart: Part | undefined;
   const { bytesTotal, tornBytes, storeIds } = await new LogScan({
@@ -124,7 +126,7 @@ async function walkFiles(location: StoreLocation, sizes: ScanParams['sizes'], op
   return { outline, epochs, configuration, bytes: bytesTotal, tornBytes, lastPart, storeId, nodeOf };
 }
 
-/** The masters and the voters that the log names, the oldest first. */
+/** Returns the masters and voters that the log's control records name, oldest first. */
 function storesIn(outline: LogOutline): Voter[] {
   return outline.factsUpTo(outline.lastIndex).controls.flatMap(({ control }) => {
     if (control.control === 'epoch') return [control];

@@ -1,9 +1,9 @@
 /**
- * Implements the log store in memory: what the first version of the task asks for, and what tests
- * use. The log is lost with the process, so every start is a new store with a new id. "Durable"
- * here means stored in memory, which is immediate.
+ * Implements the log store in memory, for LOG_STORE=memory and for tests. The log is lost with the process,
+ * so every start creates a new store with a new id.
  *
- * Every change takes effect within the call; only the answer is a promise.
+ * Every change takes effect within the call, and counts as durable at once. Only the result is delivered
+ * asynchronously.
  */
 import { randomBytes } from 'node:crypto';
 import type { EntryContent } from '#protocol/entry';
@@ -33,10 +33,10 @@ import { seqOfGeneratedId, seqOfNamed, takeRecords } from './record-kind';
 import { closedFault } from './storage-fault';
 import { checkExtends } from './store-identity';
 
-/** Ids are not hashed here. */
+/** The base needs no salt, because this store does not hash ids. */
 type MemoryBase = Omit<LogBase, 'salt'>;
 
-/** What a store hands over to the one that goes on with it. */
+/** The state that a closed store passes to its successor in the same process. */
 interface Kept {
   readonly storeId: string;
   readonly hardState: HardState;
@@ -48,14 +48,15 @@ interface Kept {
 }
 
 /**
- * The `LogStore` of kind `memory`. After `close` every call fails with a `StorageError` `closed`.
+ * The `LogStore` of kind `memory`. After `close`, reads, lookups and changes fail with a `StorageError`
+ * `closed`.
  */
 export class MemoryLogStore implements LogStore {
   readonly storeId: string;
   readonly kind = 'memory';
   readonly opened = new LogOutline();
   readonly openedPart: LogRecord['part'];
-  /** The permission is a file in a folder, and this store has none. */
+  /** The permission to bootstrap is a file, and this store has no folder. */
   readonly mayBootstrap = false;
   readonly shortage = null;
   readonly losses = [];
@@ -70,9 +71,9 @@ export class MemoryLogStore implements LogStore {
   private base: MemoryBase;
   /** The records after the base. */
   private readonly records: LogRecord[] = [];
-  /** Running CRC-32 after each of them. */
+  /** The running CRC-32 after each element of `records`. */
   private readonly running: number[] = [];
-  /** The entries whose ids clients chose. */
+  /** The id index: the entries whose ids were chosen by clients. */
   private readonly named = new Map<string, Found>();
   private readonly streams: StreamIndex;
   readonly consumers = new ConsumerNames(() => ({
@@ -81,7 +82,7 @@ export class MemoryLogStore implements LogStore {
   }));
   private closed = false;
 
-  /** @param kept of a closed store of this process; left out: the log is empty */
+  /** @param kept the state of a closed store of this process. By default the store is new and empty. */
   constructor(
     kept: Kept = {
       storeId: randomBytes(8).toString('hex'),
@@ -111,12 +112,12 @@ export class MemoryLogStore implements LogStore {
     return 0;
   }
 
-  /** Memory takes no time. */
+  /** Does nothing, because there is no disk to time. */
   probe(): Promise<void> {
     return Promise.resolve();
   }
 
-  /** The same store, opened again by this process: for a node that changes its role. */
+  /** Returns an open store with the contents of this one, for a node that changes its role. */
   reopened(): MemoryLogStore {
     // As after a restart, the node fetches the log again under a new store id.
     if (this.isRenewalAsked) return new MemoryLogStore();
@@ -170,12 +171,12 @@ export class MemoryLogStore implements LogStore {
     this.isRenewalAsked = true;
   }
 
-  /** Memory has no holes. */
+  /** Does nothing, because a log in memory has no holes. */
   async patch(): Promise<void> {
     this.checkOpen();
   }
 
-  /** Memory has no holes. */
+  /** Does nothing, because a log in memory has no holes. */
   async reread(): Promise<void> {
     this.checkOpen();
   }
@@ -209,12 +210,12 @@ export class MemoryLogStore implements LogStore {
     this.running.splice(0, count);
   }
 
-  /** Nothing is ever set aside. */
+  /** Does nothing, because this store never sets records aside. */
   pruneSetAside(): Promise<void> {
     return Promise.resolve();
   }
 
-  /** A log in memory is never trimmed. */
+  /** Keeps every record, because the master does not trim a log that a member holds in memory. */
   indexKeeping(): number {
     return this.baseIndex;
   }
@@ -298,7 +299,10 @@ export class MemoryLogStore implements LogStore {
     return found === undefined ? null : found.value === messageHashOf(content);
   }
 
-  /** A store in memory begins with an empty log, so no node may have to begin in the middle. */
+  /**
+   * Has no snapshot to offer. A store in memory cannot install a snapshot either, so the master does not trim
+   * a log with such a member.
+   */
   async readSnapshot(): Promise<SnapshotPiece | null> {
     this.checkOpen();
     return null;
@@ -324,7 +328,7 @@ export class MemoryLogStore implements LogStore {
   }
 
   async settled(): Promise<void> {
-    // Ids stay in memory, as all of it does.
+    // The ids stay in memory, so there are no index writes to wait for.
   }
 
   async close(): Promise<void> {

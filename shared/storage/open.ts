@@ -1,6 +1,7 @@
 /**
- * Opens the log store that the settings ask for; the only way for a service's main file. Reports
- * what was found, for the process's log.
+ * Opens the log store that the settings ask for, on disk or in memory. Nodes and `rlog restore` get their
+ * store here. For a disk store, this file also takes the folder's lock, watches the free space and runs the
+ * scrub.
  */
 
 import { setTimeout as delay } from 'node:timers/promises';
@@ -27,46 +28,55 @@ import { ForeignStoreError } from './store-identity';
 
 interface LogStoreOptions {
   readonly kind: StoreKind;
-  /** The store that this process has closed and goes on with; left out: it starts. */
+  /** The store that this process has just closed, if this is a reopen. */
   readonly former?: LogStore | undefined;
-  /** Folder of a disk store; made when it does not exist. */
+  /** The folder of a disk store. It is created if it does not exist. */
   readonly dataDir: string;
   /**
-   * LOG_NAME of the node. A store keeps that of its first open, and is refused under another one.
+   * The node's LOG_NAME. A store saves the name at its first open, and refuses to open under another name.
    */
   readonly logName: string;
-  /** NODE_ID of the node, by which a repair knows whether another voter has the log. */
+  /** The node's NODE_ID. A repair uses it to tell whether another node has the log. */
   readonly nodeId?: string;
-  /** The log id that the store must have, once it has one; null for any. */
+  /** The id that the store's log must have, or null to accept any log. A blank store is always accepted. */
   readonly logId: string | null;
-  /** A restore makes the store: no node opens the folder before it has finished (restore-note.ts). */
+  /**
+   * True if a restore is opening the store. Only the restore may open a folder that is marked as unfinished
+   * (restore-note.ts).
+   */
   readonly isRestore?: boolean;
   /** Called between chunks while a long log is verified. */
   readonly onProgress?: (progress: ScanProgress) => void;
-  /** Rate of the scrub. Left out or 0: there is none. */
+  /** The rate at which the scrub reads. If it is 0 or absent, there is no scrub. */
   readonly scrubBytesPerSecond?: number;
-  /** The pause between two passes of the scrub. The default is the pause after a pass that found no space. */
+  /** The pause between two passes of the scrub. The default is `SCRUB_RETRY_MS`. */
   readonly scrubIntervalMs?: number;
   /** Called when the first pass of the scrub is complete. */
   readonly onVerified?: (facts: { readonly bytes: number; readonly elapsedMs: number }) => void;
-  /** Called when the scrub cannot read a file, and when background work meets corruption that needs a reopen. */
+  /**
+   * Called when the scrub cannot read a file, or when background work finds corruption that only a reopen can
+   * repair.
+   */
   readonly onDamage?: (error: unknown) => void;
   readonly onRepair?: RepairReport;
-  /** Free bytes of the disk below which no entry is taken; 0 for no such bound. Left out: no ballast either. */
+  /**
+   * The store refuses entries while the disk has fewer free bytes than this; 0 sets no minimum. Without this
+   * option the store does not watch the free space, and keeps no ballast (disk/io/ballast.ts).
+   */
   readonly freeBytesMin?: number;
   /** Called when a shortage of space begins, and with null when it ends. */
   readonly onShortage?: (shortage: Shortage | null) => void;
-  /** How the folder's lock reports a wait and its loss. */
+  /** The callbacks that report a wait for the folder's lock, and the loss of that lock. */
   readonly lock?: LockOptions;
-  /** A lock that outlives the store. Left out: closing the store unlocks the folder. */
+  /** A lock that outlives the store. Without it, closing the store unlocks the folder. */
   readonly keptLock?: KeptLock;
-  /** Size at which a segment file is full; for tests. */
+  /** Overrides `SEGMENT_BYTES`, for tests. */
   readonly segmentBytes?: number;
-  /** Bound of the records kept in memory, in bytes. */
+  /** Overrides `CACHE_BYTES`. */
   readonly cacheBytes?: number;
-  /** Growth of the log after which a checkpoint is written; for tests. */
+  /** Overrides `CHECKPOINT_BYTES`, for tests. */
   readonly checkpointBytes?: number;
-  /** How long after the start the scrub begins; for tests. */
+  /** Overrides `SCRUB_AFTER_MS`, for tests. */
   readonly verifyAfterMs?: number;
 }
 
@@ -74,13 +84,16 @@ interface LogStoreOptions {
 interface OpenReport {
   readonly records: number;
   readonly segments: number;
-  /** Bytes of a torn write that were truncated from the end; 0 when the log ended well. */
+  /** The bytes of a torn write that were truncated from the end of the log, or 0 if there was none. */
   readonly tornBytes: number;
-  /** Bytes of the log that a checkpoint covers, and that are verified after the start. */
+  /**
+   * The bytes of the log that the open has skipped because a checkpoint covers them. The scrub verifies them
+   * later.
+   */
   readonly unreadBytes: number;
-  /** Pid of the process whose abandoned lock was taken over; null for none. */
+  /** The pid of the process whose abandoned lock was taken over, or null if there was no such lock. */
   readonly lockTakenFrom: number | null;
-  /** Null unless the store was repaired, or a snapshot was installed. */
+  /** The repair or snapshot installation that this open has carried out, or null if there was none. */
   readonly replaced: Replaced | null;
   readonly elapsedMs: number;
 }
@@ -90,43 +103,47 @@ interface Opened {
   readonly report: Omit<OpenReport, 'elapsedMs'>;
 }
 
-/** How a store of each kind is opened. */
 const OPENERS: Readonly<Record<StoreKind, (options: LogStoreOptions) => Promise<Opened>>> = {
   disk: openDisk,
   memory: openMemory,
 };
 
 /**
- * Large enough that few files are open and listed, small enough that each can be copied, removed
- * and repaired on its own.
+ * The size at which a segment is full. It is large enough that a store has few files to open and list, and
+ * small enough that one file can be copied, removed or repaired on its own.
  */
 const SEGMENT_BYTES = 64 * 1024 * 1024;
 
 /**
- * This is enough for some hundred small groups, so that the cost of a new file size, a write to the file
- * system's journal, is paid once for all of them.
+ * The number of zero bytes by which a segment is extended ahead of small groups. Each change of a file's size
+ * costs a write to the file system's journal, and some hundred small groups share that cost this way.
  */
 const AHEAD_BYTES = 256 * 1024;
 
 /**
- * Some thousand small records. Answers and tails find what was just appended here, and older
- * records in the kernel's cache. A larger cache keeps records alive until the garbage collector has
- * moved them twice, which doubles a busy master's full collections at 2 MiB.
+ * The size of the cache of the newest records, which holds some thousand small ones. Responses and tails find
+ * recent appends in this cache, and older records in the page cache. A larger cache keeps records alive until
+ * the garbage collector has moved them twice. At 2 MiB, that doubles the full collections of a busy master.
  */
 const CACHE_BYTES = 1024 * 1024;
 
 /**
- * Half a segment, which a start reads in some 60 ms. A checkpoint costs two syncs, which a full load
- * then pays once a second.
+ * The growth of the log after which a checkpoint is written. A start reads this much in about 60 ms. A
+ * checkpoint costs two syncs, and is due about once a second under full load.
  */
 const CHECKPOINT_BYTES = SEGMENT_BYTES / 2;
 
-/** A repair takes milliseconds, and half a second more for each node that does not answer. */
+/**
+ * The time for which reads wait for the repair of a hole. A repair takes milliseconds, plus half a second for
+ * each node that does not answer.
+ */
 const REPAIR_WAIT_MS = 2_000;
 
-/** The scrub begins when the node has had time to join the others. */
+/** The delay before the first scrub, which gives the node time to join the others. */
 const SCRUB_AFTER_MS = 2_000;
-/** The scrub pauses this long after a pass that found no space, or no free descriptor. */
+/**
+ * The pause after a scrub that failed transiently, for example for lack of disk space or file descriptors.
+ */
 const SCRUB_RETRY_MS = 10_000;
 
 const REPLACED_BECAUSE = {
@@ -136,7 +153,10 @@ const REPLACED_BECAUSE = {
   snapshot: 'store.snapshot-installed',
 } as const satisfies Record<SalvageReason, LogEvent>;
 
-/** Logs what an open has found: at error level a repair and each loss, at info the open. */
+/**
+ * Logs the findings of an open. A repair and each loss are errors; an installed snapshot and the open itself
+ * are info.
+ */
 export function logOpened(logger: Logger, store: LogStore, report: OpenReport): void {
   const { replaced } = report;
   const level = replaced?.why === 'snapshot' ? 'info' : 'error';
@@ -146,9 +166,9 @@ export function logOpened(logger: Logger, store: LogStore, report: OpenReport): 
 }
 
 /**
- * Opens the store, and repairs it as disk/segments/damage-policy.ts decides.
- * Rejects with a `StorageError`: `locked`, `full`, `failed`,
- * `unknown-format`, `unfinished`; or with a `ForeignStoreError`.
+ * Opens the store, and repairs it as disk/segments/damage-policy.ts decides. Rejects with a
+ * `ForeignStoreError`, or with a `StorageError`: `locked`, `full`, `failed`, `unknown-format`, `unfinished`,
+ * or `damaged` if the repairs did not help.
  */
 export async function openLogStore(options: LogStoreOptions): Promise<{ store: LogStore; report: OpenReport }> {
   const start = performance.now();
@@ -163,7 +183,7 @@ export async function openLogStore(options: LogStoreOptions): Promise<{ store: L
 
 const UNUSABLE = new Set(['EACCES', 'EPERM', 'EROFS', 'EEXIST', 'ENOTDIR', 'ENOENT']);
 
-/** What an operator can do when the folder itself is the trouble. */
+/** Returns advice for the operator if the folder itself is unusable, and '' otherwise. */
 function hintOf(cause: unknown): string {
   if (!UNUSABLE.has(errorCode(cause))) return '';
   const user = process.getuid === undefined ? 'this user' : `user ${process.getuid()}`;
@@ -186,7 +206,8 @@ async function openMemory({ former }: LogStoreOptions): Promise<Opened> {
 async function openDisk(options: LogStoreOptions): Promise<Opened> {
   const { dataDir: directory, former, keptLock, freeBytesMin, onShortage: onChange = () => undefined } = options;
   const failure = former instanceof DiskLogStore ? former.failure : null;
-  // A process never continues after a failed write or sync, even one that failed during the close.
+  // A process never reopens a store after a failed write or sync, even if the failure occurred during the
+  // close. The state of the disk is unknown then (storage-fault.ts).
   if (failure !== null && !isDamage(failure) && !isTransient(failure)) throw failure;
   await nodeFileSystem.makeDirectory(directory);
   const ballast = ballastIn(directory);
@@ -230,12 +251,15 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
   }
 }
 
-/** The scrub holds its options for as long as its store is open, so they must not include the former store. */
+/**
+ * The scrub holds its options for as long as its store is open. They must not include `former`, which would
+ * keep the closed store in memory.
+ */
 type ScrubOptions = {
   readonly [Name in 'scrubIntervalMs' | 'verifyAfterMs' | 'onVerified' | 'onDamage']: LogStoreOptions[Name];
 };
 
-/** Scrubs the store until it is closed, or has to be. Never rejects. */
+/** Scrubs the store again and again, until it is closed or a pass meets a fatal fault. Never rejects. */
 async function keepScrubbing(store: DiskLogStore, bytesPerSecond: number, options: ScrubOptions): Promise<void> {
   await idle(options.verifyAfterMs ?? SCRUB_AFTER_MS, store.closed);
   for (;;) {
@@ -256,7 +280,7 @@ async function keepScrubbing(store: DiskLogStore, bytesPerSecond: number, option
   }
 }
 
-/** Waits without keeping the process alive, or until the signal. */
+/** Waits for `ms`, or until `signal` aborts. The timer does not keep the process alive. */
 async function idle(ms: number, signal: AbortSignal): Promise<void> {
   await delay(ms, undefined, { ref: false, signal }).catch(() => undefined);
 }

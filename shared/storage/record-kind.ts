@@ -1,7 +1,8 @@
 /**
- * Decides which entries the id index must hold: those whose id was chosen by the client. A
- * generated id itself says where its entry is, so the many appends without an id need no index.
- * Both stores use these two functions, so they agree on the meaning of a generated id.
+ * Decides which entries the id index must hold, and turns ids into seqs. Only ids that a client chose are
+ * indexed; their entries are called *named*. An id that the master generated contains the reign and the seq
+ * of its entry, so it needs no index. The disk store and the memory store both use these functions, so they
+ * agree on which ids are generated.
  */
 import { isGeneratedId, parseGeneratedId } from '#protocol/entry';
 import type { LogOutline } from '#protocol/log/outline';
@@ -9,8 +10,8 @@ import type { LogRecord } from '#protocol/record';
 import { FrameKind } from './disk/format/frame';
 
 /**
- * Appends the records to the outline and returns the `FrameKind` of each. Throws when a record does
- * not follow; the outline is unchanged then.
+ * Appends the records to the outline, and returns the `FrameKind` of each. If a record does not follow its
+ * predecessor, this throws and leaves the outline unchanged.
  */
 export function takeRecords(outline: LogOutline, records: readonly LogRecord[]): number[] {
   const before = outline.lastIndex;
@@ -33,18 +34,17 @@ export function takeRecords(outline: LogOutline, records: readonly LogRecord[]):
   return kinds;
 }
 
-/** @param reign the reign of the epoch that wrote the record */
+/** Returns the `FrameKind` of a record. `reign` belongs to the epoch that wrote the record. */
 export function kindOf({ id, seq }: LogRecord, reign: string): number {
   if (id === null) return FrameKind.control;
-  // The reign of an epoch without its control record is not known: all ids of its entries are
-  // indexed.
+  // An epoch without its control record has no known reign, so all ids of its entries are indexed.
   return reign !== '' && isGeneratedId(id, reign, seq) ? FrameKind.entry : FrameKind.namedEntry;
 }
 
 /**
- * Seq of the entry at `index`, which the id index gives for an id; null when the log has forgotten the
- * ids of such old entries. That is decided by the committed trims, so all nodes decide alike, whatever
- * their indexes still have.
+ * Returns the seq of the entry at `index`, which the id index has found. Returns null if the trims up to
+ * `committed` have expired the entry's id. All nodes thus give the same answer, even if some indexes still
+ * hold the id.
  */
 export function seqOfNamed(outline: LogOutline, index: number, committed: number): number | null {
   const seq = outline.seqAt(index);
@@ -52,8 +52,8 @@ export function seqOfNamed(outline: LogOutline, index: number, committed: number
 }
 
 /**
- * The seq in a generated id, when the epoch of its reign wrote the entry at that seq; null when the id has to
- * be looked up in the index.
+ * Returns the seq in a generated id, if the reign in that id wrote the entry at that seq. Otherwise returns
+ * null, and the id has to be looked up in the index.
  */
 export function seqOfGeneratedId(outline: LogOutline, id: string): number | null {
   const parsed = parseGeneratedId(id);

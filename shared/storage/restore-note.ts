@@ -1,8 +1,10 @@
 /**
- * Reads and writes `restore.json` in a data folder, which `rlog restore` makes. While a restore is
- * under way the file says so, and no node opens the folder; so a restore that was killed leaves
- * nothing that could be taken for a log. Afterwards it has the id of the log, by which a launcher
- * knows that this folder is meant, whatever log its nodes had before.
+ * Reads and writes `restore.json`, the note that `rlog restore` leaves in a data folder.
+ *
+ * A restore first writes the note without a log id, and no node opens a folder with such a note. A killed
+ * restore therefore leaves nothing that a node could take for a complete log. When the store is complete, the
+ * restore writes the log's id into the note. The launcher then adopts that id, whichever log its nodes had
+ * before.
  */
 import type { FileSystem } from './disk/io/file-system';
 import { readSmallFile, replaceSmallFile } from './disk/io/small-file';
@@ -15,19 +17,20 @@ interface StoreLocation {
   readonly directory: string;
 }
 
-/** `log`: id of the log that the folder was restored with; null: the restore has not finished. */
 interface RestoreNote {
+  /** The id of the restored log, or null if the restore has not finished. */
   readonly log: string | null;
 }
 
-/** Durable when it resolves. Rejects with a `StorageError`. */
+/** Writes the note durably. Rejects with a `StorageError`. */
 export function writeRestoreNote({ fileSystem, directory }: StoreLocation, note: RestoreNote): Promise<void> {
   return replaceSmallFile(fileSystem, { directory, name: RESTORE_NOTE }, note);
 }
 
 /**
- * Null when the folder was not restored, or the file is damaged: it is written as a whole, so a
- * damaged one is old. Rejects with the system error when the file cannot be read.
+ * Reads the note. Resolves with null if there is none, or if it is damaged. The note is replaced atomically,
+ * so a killed restore cannot be the cause of the damage. Rejects with the system error if the file cannot be
+ * read.
  */
 export async function readRestoreNote({ fileSystem, directory }: StoreLocation): Promise<RestoreNote | null> {
   try {

@@ -1,11 +1,12 @@
 /**
- * Classifies failed file operations. A full disk is temporary, and so is a process or machine that
- * has no file descriptor left: the write is undone, and writes succeed again later. Any other
- * failed write, and every failed sync, is fatal: after a failed fsync the kernel may have dropped
- * the dirty pages and report success for the next fsync, so the process cannot know the state of
- * the file any more ("Can Applications Recover from fsync Failures?", USENIX ATC 2020).
+ * Creates and classifies the errors of a store, which the code also calls *faults*.
  *
- * `what` is in each function the operation or finding that the error's message begins with.
+ * A lack of disk space or of file descriptors is transient: the write is undone, and later writes can
+ * succeed. Any other failed write is fatal, and so is every failed sync. After a failed fsync the kernel may
+ * drop the dirty pages and let the next fsync succeed, so the process no longer knows the state of the file
+ * ("Can Applications Recover from fsync Failures?", USENIX ATC 2020).
+ *
+ * The parameter `what` names the operation or finding, and begins the error's message.
  */
 import { errorCode } from './disk/io/file-system';
 import { type Shortage, StorageError } from './log-store';
@@ -14,7 +15,7 @@ const OUT_OF_DESCRIPTORS = new Set(['EMFILE', 'ENFILE']);
 const OUT_OF_SPACE = new Set(['ENOSPC', 'EDQUOT']);
 const OUT_OF_RESOURCES = new Set([...OUT_OF_SPACE, ...OUT_OF_DESCRIPTORS]);
 
-/** Whether a file operation failed because the disk, the quota or the descriptors are used up. */
+/** Returns whether a file operation failed for lack of disk space, quota or file descriptors. */
 export function isOutOfResources(error: unknown): boolean {
   return OUT_OF_RESOURCES.has(errorCode(error));
 }
@@ -23,23 +24,27 @@ export function isOutOfDescriptors(error: unknown): boolean {
   return OUT_OF_DESCRIPTORS.has(errorCode(error));
 }
 
-/** Whether the fault is `full` because the disk or the quota has refused a write. */
+/**
+ * Returns whether `fault` is a `StorageError` for a write that was refused for lack of disk space or quota.
+ */
 export function isOutOfSpace(fault: unknown): boolean {
   return isTransient(fault) && OUT_OF_SPACE.has(errorCode(fault.cause));
 }
 
-/** A fatal `StorageError` `failed`; `cause` itself when it is fatal already. */
+/** Returns a fatal `StorageError` `failed`, or `cause` itself if that is already a fatal `StorageError`. */
 export function fatalFault(what: string, cause: unknown): StorageError {
   if (cause instanceof StorageError && cause.fatal) return cause;
   return new StorageError(`${what}: ${messageOf(cause)}`, { cause, code: 'failed', fatal: true });
 }
 
-/** A `StorageError` `full`: nothing was written, and later writes may succeed. */
+/** Returns a `StorageError` `full` for a system error. Nothing was written, and later writes may succeed. */
 export function fullFault(what: string, cause: unknown): StorageError {
   return new StorageError(`${what}: ${whyFull(errorCode(cause))}`, { cause, code: 'full', fatal: false });
 }
 
-/** A `StorageError` `full`: nothing was written, for the disk has less free than it is to keep. */
+/**
+ * Returns a `StorageError` `full` for a write that the store did not attempt, because of a shortage of space.
+ */
 export function tooLittleSpace(what: string, { freeBytes, freeBytesMin }: Shortage): StorageError {
   const why =
     freeBytesMin === 0
@@ -48,27 +53,26 @@ export function tooLittleSpace(what: string, { freeBytes, freeBytesMin }: Shorta
   return new StorageError(`${what}: ${why}`, { code: 'full', fatal: false });
 }
 
-/** A fatal `StorageError` `damaged`: the disk does not hold what was written. */
+/** Returns a fatal `StorageError` `damaged`, which means that the disk does not hold what was written. */
 export function damagedFault(what: string, cause?: unknown): StorageError {
   return new StorageError(what, { cause, code: 'damaged', fatal: true });
 }
 
-/** A fatal `StorageError` `closed`. */
 export function closedFault(): StorageError {
   return new StorageError('the log store is closed', { code: 'closed', fatal: true });
 }
 
-/** Whether the store still works after this fault. */
+/** Returns whether the store still works after this fault. That holds for `full`, `repairing` and `lost`. */
 export function isTransient(fault: unknown): fault is StorageError {
   return fault instanceof StorageError && !fault.fatal;
 }
 
-/** Whether the fault is corruption, which reopening the store repairs. */
+/** Returns whether the fault is corruption that a reopen of the store repairs. */
 export function isDamage(fault: unknown): boolean {
   return fault instanceof StorageError && fault.code === 'damaged';
 }
 
-/** Null instead of a `StorageError` `damaged`. */
+/** Resolves with null if `reading` rejects with a `StorageError` `damaged`. */
 export function unlessDamaged<T>(reading: Promise<T>): Promise<T | null> {
   return reading.catch((error: unknown) => {
     if (isDamage(error)) return null;
@@ -76,12 +80,12 @@ export function unlessDamaged<T>(reading: Promise<T>): Promise<T | null> {
   });
 }
 
-/** A `StorageError` `lost`: corruption has destroyed what the answer depends on, and no repair brings it back. */
+/** Returns a `StorageError` `lost`: the answer depends on corrupt data that no repair can restore. */
 export function lostFault(what: string): StorageError {
   return new StorageError(what, { code: 'lost', fatal: false });
 }
 
-/** A `StorageError` `repairing`: the operation can succeed after a repair, or on another node. */
+/** Returns a `StorageError` `repairing`: the operation can succeed after a repair, or on another node. */
 export function repairingFault(what: string): StorageError {
   return new StorageError(`${what}; this node waits for an intact copy (see /health)`, {
     code: 'repairing',
@@ -97,12 +101,19 @@ export function isLost(fault: unknown): fault is StorageError {
   return fault instanceof StorageError && fault.code === 'lost';
 }
 
-/** A sync may fail with ENOSPC too, and is never retried. */
+/**
+ * Returns whether a system error comes from a sync. A sync can fail with ENOSPC like a write, but must never
+ * be retried.
+ */
 export function isFailedSync(cause: unknown): boolean {
   return (cause as NodeJS.ErrnoException | undefined)?.syscall?.endsWith('sync') === true;
 }
 
-/** Any thrown value as a `StorageError`: `full` for a full disk, otherwise `failed`. */
+/**
+ * Converts a thrown value to a `StorageError`, unless it is one already. The code is `full` for a lack of
+ * disk space or file descriptors, and otherwise `failed`. If `cause` may come from a sync, check
+ * `isFailedSync` too.
+ */
 export function storageFault(what: string, cause: unknown): StorageError {
   if (cause instanceof StorageError) return cause;
   return isOutOfResources(cause) ? fullFault(what, cause) : fatalFault(what, cause);
@@ -118,7 +129,10 @@ function messageOf(error: unknown): string {
   return String(hasMessage ? error.message : error);
 }
 
-/** A fatal `StorageError` `unknown-format`: only a later version can read the store, which stays as it is. */
+/**
+ * Returns a fatal `StorageError` `unknown-format`. Only a later version can read the store, which is left
+ * unchanged.
+ */
 export function laterVersionFault(what: string, cause?: unknown): StorageError {
   const remedy = 'A later version wrote it: start that version, or give the node an empty folder';
   return new StorageError(`${what}. ${remedy}`, { cause, code: 'unknown-format', fatal: true });

@@ -1,14 +1,15 @@
 /**
- * Determines the identity of the log that a store holds, and guards it: it is read from the
- * records, compared with the settings, and only ever extended, never exchanged for another.
+ * Guards the identity of the log that a store holds. An open reads the identity from the records, and
+ * compares it with the node's settings. A force may extend the identity, but nothing may replace it with that
+ * of another log.
  */
 import { EXIT } from '#process/exit-codes';
 import { type Identity, isPrefixOf } from '#protocol/identity';
 import type { LogOutline } from '#protocol/log/outline';
 
 /**
- * The identity according to the records; null when there are none, or when the first one is not the
- * control record of its epoch.
+ * Returns the identity according to the records. Returns null if there are no records, or if the first record
+ * is not the control record of its epoch.
  */
 export function identityOfRecords(outline: LogOutline): Identity | null {
   return outline.identity === '' ? null : outline.identity;
@@ -22,8 +23,7 @@ export function checkExtends(known: Identity | null, next: Identity | null): voi
 }
 
 /**
- * The folder holds another log than the one that the node is configured for. Nothing in it was
- * changed.
+ * The folder holds a different log than the node's settings name. The store in the folder was not changed.
  */
 export class ForeignStoreError extends Error {
   readonly exitCode = EXIT.config;
@@ -31,9 +31,9 @@ export class ForeignStoreError extends Error {
   constructor(facts: {
     readonly directory: string;
     readonly setting: 'LOG_NAME' | 'LOG_ID';
-    /** Value in the store. */
+    /** The value that the store has saved. */
     readonly found: string;
-    /** Value of the setting. */
+    /** The value in the node's settings. */
     readonly configured: string;
   }) {
     const { directory, setting, found, configured } = facts;

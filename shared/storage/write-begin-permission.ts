@@ -1,6 +1,6 @@
 /**
- * Writes the permission to bootstrap a log into a node's folder: what an operator does before the first start
- * of a node that is to bootstrap a log.
+ * Writes the permission to bootstrap a log (begin-permission.ts) into a node's folder, unless the folder may
+ * hold a log already. `rlog begin` and the launcher call this before the node's first start.
  */
 import { createBeginPermission } from './begin-permission';
 import { nodeFileSystem } from './disk/io/file-system';
@@ -16,9 +16,9 @@ class PermissionRefused extends Error {
 }
 
 /**
- * Permits the node with this folder to bootstrap one log. The folder is made when it does not exist; an
- * existing permission stays. Rejects with a `PermissionRefused` or a `StorageError`. A node that is running
- * sees the permission at its next start.
+ * Permits the node with this folder to bootstrap one log. Creates the folder if it does not exist, and
+ * succeeds also if the permission exists already. A running node sees the permission at its next start.
+ * Rejects with a `PermissionRefused`, a `StorageError` or a system error.
  */
 export async function writeBeginPermission(directory: string): Promise<void> {
   const found = await inspectStore(nodeFileSystem, directory);
