@@ -1,36 +1,52 @@
-/** Finds out how a restored log differs from the log at the point of the restore. */
+/**
+ * Determines how the result of a point-in-time restore differs from the log as it was at that point, so that
+ * `rlog restore --until` can warn the operator. For example, a trim between the point and the backup may have
+ * removed entries.
+ */
 import type { Control, TrimControl } from '#protocol/record';
 import type { BackupFile } from './file';
 import { RestoreRefused } from './filling';
 import type { RestorePoint } from './restore-point';
 
-/** What the backups could not give. Without members, the result is exactly the state at the point. */
+/**
+ * The differences between the restored log and the log at the point. An empty object means that there are
+ * none.
+ */
 export interface Deviations {
-  /** Entries that the backup lacks, though no trim record before the point covers them. */
+  /** The seqs of the entries that the backup lacks, although no trim record before the point covers them. */
   readonly missing?: { readonly first: number; readonly last: number };
-  /** A later trim has expired the ids of the entries below this seq. */
+  /** A trim after the point has expired the ids of the entries below this seq. */
   readonly idsFrom?: number;
-  /** The result has entries below this seq, which a later trim has purged. */
+  /**
+   * A trim after the point has purged the entries below this seq, but the restored log has some of them
+   * again.
+   */
   readonly undonePurge?: number;
-  /** Kinds of control records that were left out, and may precede the time of the point. */
+  /**
+   * The kinds of control records that were left out, although they may precede the point (restore-point.ts).
+   */
   readonly undated?: readonly Control['control'][];
-  /** The backups end before the point: their last entry, and the time of the last one. */
+  /**
+   * Set if the backups end before the point. It has the seq of their last entry, and the time of the newest
+   * backup.
+   */
   readonly backupEnd?: { readonly seq: number; readonly madeAt: string };
 }
 
-/** The log at the point, by its records. */
+/** The state of the log at the point, according to the restored records. */
 interface StateAtPoint {
-  /** Its newest trim; null: none. */
+  /** The newest trim before the point, or null if there is none. */
   readonly trim: TrimControl | null;
-  /** Seq of its last entry. */
+  /** The seq of the last restored entry. */
   readonly last: number;
-  /** Later trims apply all the same. */
+  /** True if the restore also applies the trims after the point, as an erasure does. */
   readonly keepsTrims: boolean;
 }
 
 /**
- * Call it when `point` has seen every record.
- * @throws RestoreRefused when the backups have none of the entries of that state
+ * Returns the deviations of a restore. `point` must have seen every record of the backups.
+ *
+ * @throws RestoreRefused if the backups have none of the entries that the log had at the point
  */
 export function deviationsAt(point: RestorePoint, backups: readonly BackupFile[], state: StateAtPoint): Deviations {
   const { first = 1, idsFrom = 1, purge = 1 } = state.trim ?? {};

@@ -1,6 +1,11 @@
 /**
- * Blanks or masks entries on their way from a backup into a new log. It cannot be done in place: that would have
- * to keep the running checksum, from which a short secret can be computed.
+ * Erases entries while a restore copies them from a backup into a new log. The operator selects entries by
+ * stream (`--erase-stream`), or in a *list* with one line for each entry (`--erase`). A selected entry is
+ * *blanked*, which leaves an empty message, or gets a *mask*: a replacement message and headers from its
+ * line.
+ *
+ * Entries cannot be erased in place. The log would have to keep its running checksum, from which a short
+ * secret can be computed.
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
 import { type EntryContent, ERASED_HEADER, isErased, stampedEntry } from '#protocol/entry';
@@ -9,40 +14,53 @@ import { headersFault } from '#protocol/stream';
 import { WRITER_HEADER, writerOf } from '#protocol/writer';
 import { RestoreRefused } from './filling';
 
-/** What a listed entry gets in place of its message and headers. */
+/** One line of the list, with the message and headers that replace those of its entry. */
 export interface Replacement extends Pick<EntryContent, 'message' | 'headers'> {
-  /** Of the list. Errors name only this number, because the line may hold a secret. */
+  /** The line number in the list. Errors quote only this number, because the line may hold a secret. */
   readonly line: number;
-  /** The entry must have it, so that a wrong seq or backup erases nothing else. */
+  /**
+   * The id that the entry must have. The check keeps a wrong seq or a wrong backup from erasing another
+   * entry.
+   */
   readonly id: string;
 }
 
-/** Numbers of selected entries. */
+/** Counts of the selected entries, by their outcome. */
 export interface Erased {
   readonly replaced: number;
-  /** Those among the replaced ones whose line repeats their message. */
+  /** The replaced entries whose mask repeats their original message. */
   readonly sameMessage: number;
-  /** Those that an earlier erasure had blanked, and that now have a mask. */
+  /**
+   * The replaced entries that an earlier erasure had blanked, and to which a mask has given a message again.
+   */
   readonly unblanked: number;
+  /** The entries before the first restored entry. */
   readonly trimmed: number;
-  /** They lie behind the last restored entry. */
+  /** The entries after the last restored entry. */
   readonly beyond: number;
 }
 
 const BLANK = { message: '', headers: undefined };
 
 export class Erasure {
-  /** The seqs that only their stream has selected. */
+  /** The seqs of the entries that are selected by their stream, and are not in the list. */
   private readonly unlisted: number[] = [];
-  /** The versions of those streams that precede the backup's first entry. */
+  /** The number of entries of the selected streams that precede the backup's first entry. */
   private dropped = 0;
   private readonly sameMessage: number[] = [];
   private readonly unblanked: number[] = [];
+  /** The selected streams of which no entry has been seen yet. */
   private readonly unmatched: Set<string>;
-  /** The listed seqs that are still to come, descending. A lookup for every entry would miss the CPU's cache. */
+  /**
+   * The listed seqs that are still to come, in descending order. Comparing with the last element avoids a
+   * lookup in `listed` for every entry, which would miss the CPU's cache.
+   */
   private readonly coming: number[];
 
-  /** @param listed by seq @param streams all their entries are blanked, also where the list has a mask */
+  /**
+   * @param listed the lines of the list, by seq
+   * @param streams the streams whose entries are all blanked, even those for which the list has a mask
+   */
   constructor(
     private readonly listed: ReadonlyMap<number, Replacement>,
     private readonly streams: ReadonlySet<string>,
@@ -51,7 +69,11 @@ export class Erasure {
     this.coming = [...listed.keys()].sort((a, b) => b - a);
   }
 
-  /** The record to store for the next entry. @throws RestoreRefused */
+  /**
+   * Returns the record to store in place of `record`. Entries must arrive in ascending order.
+   *
+   * @throws RestoreRefused if the entry is selected but cannot be erased
+   */
   apply(record: LogRecord): LogRecord {
     const { seq, id, stream } = record;
     while ((this.coming.at(-1) ?? seq) < seq) this.coming.pop();
@@ -77,7 +99,11 @@ export class Erasure {
     return entryRecord(record.index, stampedEntry(entry, content));
   }
 
-  /** For a restored log with these seqs. @throws RestoreRefused */
+  /**
+   * Returns the counts for a restored log with the entries `first` to `last`.
+   *
+   * @throws RestoreRefused if no entry of a selected stream was seen
+   */
   summary(first: number, last: number): Erased {
     if (this.unmatched.size > 0)
       throw new RestoreRefused(`no restored entry is in the stream ${[...this.unmatched].join(' or ')}`);

@@ -1,6 +1,7 @@
 /**
- * Reads backups from files, and verifies every byte of them: a backup of all that a log has, and the
- * increments that follow it.
+ * Reads and verifies backup files (format.ts). A chain of backups consists of a full backup and the
+ * increments that follow it. `readBackups` checks only the headers and trailers, and `scanBackup` verifies
+ * every byte between them.
  */
 
 import { LogOutline } from '#protocol/log/outline';
@@ -20,10 +21,13 @@ import {
   LINE_BYTES_MAX,
 } from './format';
 
-/** The records of a larger chunk outlive V8's young generation, which slows a restore and costs it 50 MiB. */
+/**
+ * The bytes that are read at once. The records of a larger chunk would outlive V8's young generation, which
+ * slows a restore and costs it 50 MiB.
+ */
 const CHUNK_BYTES = 1024 * 1024;
 
-/** A file is no backup, or a damaged one; or several do not follow one another. */
+/** A file is not a backup, is damaged, or does not follow the previous backup of its chain. */
 export class BackupError extends Error {
   constructor(path: string, what: string) {
     super(`${path} ${what}`);
@@ -31,18 +35,19 @@ export class BackupError extends Error {
   }
 }
 
-/** The backup in one file, whose header and end have been read. */
+/** A backup file whose header and trailer have been read. */
 export interface BackupFile extends BackupEnd {
   readonly path: string;
   readonly header: BackupHeader;
-  /** Bytes before the first frame, and up to the end of the last one. */
+  /** The offset of the first frame in the file. */
   readonly framesFrom: number;
+  /** The offset at which the last frame ends. */
   readonly framesTo: number;
 }
 
 /**
- * Reads header and end of a backup. Rejects with a `BackupError`, or with the system error of a file
- * that cannot be read.
+ * Reads the header and the trailer of a backup. Rejects with a `BackupError`, or with the system error if the
+ * file cannot be read.
  */
 export function readBackup(fileSystem: FileSystem, path: string): Promise<BackupFile> {
   return withFile(fileSystem, path, async (file) => {
@@ -64,7 +69,7 @@ export function readBackup(fileSystem: FileSystem, path: string): Promise<Backup
 }
 
 /**
- * Reads backups that are to be put together: each begins where the one before ends. Rejects like
+ * Reads a chain of backups, and checks that each begins where the previous one ends. Rejects like
  * `readBackup`.
  */
 export async function readBackups(fileSystem: FileSystem, paths: readonly string[]): Promise<readonly BackupFile[]> {
@@ -89,9 +94,9 @@ export function checkFollows({ path, header: { after } }: BackupFile, before: Ba
 }
 
 /**
- * Verifies every record of the backup. `visit` sees each one in order; `onChunk` is awaited after
- * each MiB, with the offset in the file. The frame is reused: copy what is to be kept. Rejects like
- * `readBackup`, and with what `visit` throws.
+ * Verifies the backup's snapshot and all its records, and passes each record to `visit` in order. The frame
+ * is reused, so `visit` must copy what it keeps. `onChunk` is awaited after each chunk, with the offset in
+ * the file. Rejects like `readBackup`, or with the error that a callback throws.
  */
 export function scanBackup(
   fileSystem: FileSystem,
@@ -121,8 +126,8 @@ export function scanBackup(
 }
 
 /**
- * Hands over the snapshot with which the backup of a trimmed log begins, once it is verified. Does nothing
- * for another backup. Rejects like `readBackup`, and as `use` does.
+ * Verifies the snapshot with which the backup of a trimmed log begins, and passes it to `use`. Does nothing
+ * if the backup has no snapshot. Rejects like `readBackup`, or with the error of `use`.
  */
 export function withSnapshot(
   fileSystem: FileSystem,
@@ -136,7 +141,10 @@ export function withSnapshot(
   });
 }
 
-/** The outline of a full backup's snapshot or first record. Rejects like `readBackup`. */
+/**
+ * Returns the outline of the beginning of a full backup: of its snapshot, or else of its first record.
+ * Rejects like `readBackup`.
+ */
 export function startOf(fileSystem: FileSystem, backup: BackupFile): Promise<LogOutline> {
   return withFile(fileSystem, backup.path, async (file) => {
     const [outline, base] = [new LogOutline(), await checkBase(file, backup)];
@@ -156,7 +164,9 @@ function snapshotLocationOf(file: OpenFile, { header, framesFrom }: BackupFile) 
   return size === undefined ? null : { file, from: framesFrom - size, size };
 }
 
-/** Verifies the snapshot, if there is one. */
+/**
+ * Verifies the snapshot against the header, and returns its base. Returns null if the backup has no snapshot.
+ */
 async function checkBase(file: OpenFile, backup: BackupFile): Promise<LogBase | null> {
   const location = snapshotLocationOf(file, backup);
   if (location === null) return null;

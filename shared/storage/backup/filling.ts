@@ -1,4 +1,8 @@
-/** Writes the records of backups into the store of a restore, as a new log or unchanged (restore.ts). */
+/**
+ * Writes the records of backups into the store of a restore. With `sameLog` the records stay unchanged.
+ * Otherwise they become a new log, in which each record is one epoch later and the former configurations are
+ * left out. restore.ts explains both modes.
+ */
 import { lastInputIn } from '#protocol/bookkeeping';
 import type { HardState } from '#protocol/hard-state';
 import type { Identity } from '#protocol/identity';
@@ -19,7 +23,10 @@ import { movedEntry } from './moved-entry';
 import { bootstrapRecordOf, type Origin } from './new-log';
 import type { RecordSink } from './restore-point';
 
-/** The folder is not empty, or the backups do not make a log. Nothing was changed. */
+/**
+ * The restore was refused, for example because the folder is not empty or the backups do not form a log. The
+ * restore leaves no store in the folder.
+ */
 export class RestoreRefused extends Error {}
 
 export interface FillingOptions {
@@ -27,29 +34,30 @@ export interface FillingOptions {
   readonly sameLog: boolean;
   readonly erasure?: { apply(record: LogRecord): LogRecord } | undefined;
   readonly origin: Origin;
-  /** RETENTION_AGE counts from the former log's last restore, and not from this one. */
+  /** If true, RETENTION_AGE counts from the former log's last restore instead of from this restore. */
   readonly keepsAges: boolean;
 }
 
-/** Appends the records of backups to a store, whose outline it keeps. */
+/** Appends the records of backups to a store, and keeps the outline `store.opened` up to date. */
 export class Filling implements RecordSink {
   private readonly self: Voter;
+  /** The records that were taken since the last `flush`. */
   private records: LogRecord[] = [];
-  /** The vote of the last epoch: that of its master for itself. */
+  /** The vote for the hard state. It names the master of the last epoch, which voted for itself. */
   private votedFor: string | null = null;
-  /** The newest trim that was taken, or is in the snapshot; null: none. */
+  /** The newest trim among the taken records or in the snapshot, or null if there is none. */
   trim: TrimControl | null = null;
-  /** A new log has yet to get `trim`. */
+  /** A new log gets only the newest trim record, at its end. This flag says that `end` has to append it. */
   private isTrimDue = false;
   private lastRecord: LogRecord | undefined;
   private writing: Promise<void> = Promise.resolve();
-  /** The log in the backups has reached format 3. */
+  /** The former log has reached format 3. Only an erasure uses this flag and keeps it up to date. */
   private isUpgraded: boolean;
 
   constructor(
     private readonly store: LogStore,
     private readonly options: FillingOptions,
-    /** The newest one of the log in the backups. */
+    /** The newest configuration of the former log, as far as its records have been taken. */
     private configuration: MembersControl | null,
   ) {
     const { opened } = store;
@@ -67,9 +75,9 @@ export class Filling implements RecordSink {
   }
 
   /**
-   * Bootstraps a new log, as a master does. A trimmed log already starts with its snapshot, which lacks the
-   * last epoch if that epoch had no entry yet.
-   * @param after the position in the former log after which the backup's records begin
+   * Writes the first records of a new log, as a master does when it bootstraps. A trimmed log already has
+   * those records in its snapshot (new-log.ts). The parameter is the position in the former log after which
+   * the backup's records begin.
    */
   async bootstrap({ epoch, reign }: BackupPosition): Promise<void> {
     if (this.options.sameLog) return;
@@ -81,15 +89,20 @@ export class Filling implements RecordSink {
         { control: 'members', voters: [self], members: [] },
       ]);
     else if (lastEpoch <= epoch)
+      // The new snapshot lacks the former log's last epoch, because that epoch had no entry yet.
       await this.append([
         controlRecord({ index: lastIndex + 1, epoch: epoch + 1, seq }, { control: 'epoch', reign, ...self }),
       ]);
-    // Entries from before an upgrade get a header too.
+    // An erased entry is marked with a header, which needs format 3. The new log is upgraded at its start,
+    // because entries from before the former log's upgrade may be erased too.
     if (this.options.erasure !== undefined && !this.isUpgraded)
       await this.appendControls([{ control: 'format', format: 3 }]);
   }
 
-  /** Resolves with the number of entries that it removed from the end of the log. */
+  /**
+   * Truncates an incomplete atomic append from the end of the log, and resolves with the number of removed
+   * entries.
+   */
   async truncateIncompleteUnit(): Promise<number> {
     const { store } = this;
     const { lastIndex, lastSeq } = store.opened;
@@ -106,15 +119,17 @@ export class Filling implements RecordSink {
   }
 
   /**
-   * Ends a new log. Where any node may lead, the configuration names all nodes, so that whichever
-   * leads first replicates to this one.
-   * @param idsFrom the snapshot lacks the ids below this seq, though `trim` does not say so
+   * Appends the last control records of a new log: its final configuration, if it needs one, and its trim.
+   *
+   * @param idsFrom the seq below which the snapshot lacks the ids, if `trim` does not say so
    */
   async end(idsFrom: number | undefined): Promise<void> {
     if (this.options.sameLog) return;
     if (this.options.erasure !== undefined && !this.isUpgraded)
       throw new RestoreRefused('a log of format 2 cannot mark erased entries: restore a state from after rlog upgrade');
     const { self } = this;
+    // In a log that any node may lead, `nodes` must name this node, so that whichever node leads first
+    // replicates to it.
     if (this.configuration?.nodes !== undefined)
       await this.appendControls([{ control: 'members', voters: [self], members: [], nodes: [self.node] }]);
     const { store, trim } = this;
@@ -126,8 +141,8 @@ export class Filling implements RecordSink {
   }
 
   /**
-   * Returns the hard state of a node with these records. No epoch of the node's own log is above the epoch in
-   * it.
+   * Returns the hard state for the restored records. Its epoch is that of the last record, and all records
+   * count as committed.
    */
   hardState(identity: Identity): HardState {
     const { lastEpoch: epoch, lastReign: reign, lastIndex: commit } = this.store.opened;
@@ -162,7 +177,10 @@ export class Filling implements RecordSink {
     return { index: this.store.opened.lastIndex + this.records.length + 1, epoch: epoch + 1 };
   }
 
-  /** Begins to write what was taken, once the previous write is durable. The next chunk is decoded meanwhile. */
+  /**
+   * Waits until the previous write is durable, and then starts to write the taken records. It does not wait
+   * for that write, so the next chunk is decoded meanwhile.
+   */
   async flush(): Promise<void> {
     const { records } = this;
     this.records = [];

@@ -1,18 +1,19 @@
 /**
- * Defines the backup of a log, which `GET /backup` sends and `rlog backup` keeps as a file:
+ * Defines the format of a backup, which `GET /backup` sends and `rlog backup` saves as a file:
  *
- *     {"format":"rlog-backup","version":1,…}     what it is a copy of; a checked line (checked-line.ts)
- *     snapshot                                   only if the log was trimmed (disk/snapshots)
- *     frames                                     the records as segment files have them (format/frame.ts)
- *     {"records":…,"end":{…}}                    what must have come; a checked line after a line feed
+ *     header     {"format":"rlog-backup","version":1,…}, which describes the copied log
+ *     snapshot   only in a full backup of a log that has dropped records (../disk/snapshots/snapshot.ts)
+ *     frames     the records, as they are in segment files (../disk/format/frame.ts)
+ *     trailer    a line feed and {"records":…,"end":{…}}, which the code also calls the *end*
  *
- * The running checksum goes on from frame to frame, the header and the end have their own, so every changed
- * byte is noticed. A backup that was truncated has no end, and one whose records were trimmed while they were
- * copied has {"stopped":"trimmed"} in its place.
+ * The header and the trailer each have their own checksum (../disk/io/checked-line.ts), and the frames carry
+ * the running checksum, so every changed byte is detected. A truncated backup has no trailer. If a trim
+ * dropped records before they were copied, the trailer is {"stopped":"trimmed"}.
  *
- * An increment holds the records after a *position*, the end of an earlier backup. Two logs that have a
- * record of one index, epoch and reign are equal up to it (Raft: log matching), so these three prove that
- * both backups are of one history; the checksum proves it once more when they are put together.
+ * An *increment* holds the records after the position at which an earlier backup ends. Two logs with a record
+ * of the same index, epoch and reign are equal up to that record (Raft's log matching). These three values
+ * therefore prove that both backups belong to one history. The running checksum confirms that when the
+ * backups are chained.
  */
 
 import { z } from 'zod';
@@ -21,66 +22,81 @@ import type { LogFormat } from '#protocol/record';
 import { checkedLine, parseCheckedLine } from '../disk/io/checked-line';
 
 const FORMAT = 'rlog-backup';
-/** Of a log with its first record, and of an increment; every release reads it. */
+/** The version of a backup without a snapshot. Every release reads it. */
 const WHOLE_VERSION = 1;
-/** Of a log that begins with a snapshot. */
+/** The version of a backup that begins with a snapshot. */
 const TRIMMED_VERSION = 2;
-/** Of any backup that ends in format 3. Older releases refuse it: they would lose versions and split units. */
+/**
+ * The version of any backup that ends in log format 3. Older releases refuse it, because they would lose
+ * stream versions and split atomic appends.
+ */
 const STREAMS_VERSION = 3;
 
-/** Of `GET /backup`. */
+/** The media type of the response to `GET /backup`. */
 export const BACKUP_MEDIA_TYPE = 'application/octet-stream';
-/** About how many bytes a backup has: the size of the log where it is stored. */
+/** The HTTP response header with the estimated size of the backup, in bytes. */
 export const SIZE_HEADER = 'Rlog-Size';
 
-/** Longest header and longest end, in bytes: an identity has at most 1,024 characters. */
+/**
+ * The maximum size of the header and of the trailer, in bytes. An identity takes at most 1,024 characters of
+ * that.
+ */
 export const LINE_BYTES_MAX = 8 * 1024;
 
 /** The position after a record of a log. Before the first record, every field is 0 or ''. */
 export interface BackupPosition {
   readonly index: number;
-  /** Seq of the last entry up to there. */
+  /** The seq of the last entry up to `index`. */
   readonly seq: number;
   readonly epoch: number;
   readonly reign: string;
-  /** Running CRC-32 of the records' bytes. */
+  /** The running CRC-32 of the records' bytes up to `index`. */
   readonly checksum: number;
 }
 
-/** What a backup begins with. */
 export interface BackupHeader {
-  /** Identity of the log. */
   readonly log: Identity;
   readonly logName: string;
-  /** The node that made it. */
+  /** The node that made the backup. */
   readonly node: string;
-  /** Time at which it was asked for, ISO 8601 in UTC. */
+  /** The time at which the backup was requested, in ISO 8601 and UTC. */
   readonly madeAt: string;
   /** The backup holds the records after this position. */
   readonly after: BackupPosition;
-  /** Bytes of the snapshot of the records up to `after`; left out: it has none. */
+  /**
+   * The size of the snapshot that replaces the records up to `after`. It is absent if there is no snapshot.
+   */
   readonly snapshotBytes?: number;
-  /** Seq of the first entry that the log retained, if that is more than its records say. */
+  /**
+   * The seq of the first retained entry. It is present only if retention has gone further than the trim
+   * records in the backup say.
+   */
   readonly first?: number;
-  /** With `first`: the entries between this seq and `first` were bookkeeping. */
+  /**
+   * The entries between this seq and `first` were consumers' bookkeeping. It is present only together with
+   * `first`.
+   */
   readonly lastInput?: number;
-  /** Its last record, which was the last one known to be committed. */
+  /** The position at which the backup ends. That is the node's commit index, or `after` if that is higher. */
   readonly last: Pick<BackupPosition, 'index' | 'seq' | 'epoch'>;
 }
 
-/** What a backup ends with. */
+/** The trailer of a complete backup. */
 export interface BackupEnd {
   readonly records: number;
   readonly entries: number;
   readonly end: BackupPosition;
 }
 
-/** The log was trimmed while it was copied, and the file is no backup. */
+/** The trailer of an unusable backup, whose records were dropped before they were copied. */
 interface Stopped {
   readonly stopped: 'trimmed';
 }
 
-/** The numbers that steer a scan. A checksum shows that a line is intact, not that it has them. */
+/**
+ * These schemas validate the numbers that control a scan. A valid checksum shows only that a line is intact,
+ * not that it has these fields.
+ */
 const COUNT = z.int().min(0);
 const POSITION = z.object({ index: COUNT, seq: COUNT, epoch: COUNT });
 const HEADER = z.object({
@@ -92,7 +108,7 @@ const HEADER = z.object({
 });
 const END = z.union([z.object({ records: COUNT, entries: COUNT, end: POSITION }), z.object({ stopped: z.string() })]);
 
-/** @param logFormat at the last record of the backup */
+/** @param logFormat the format of the log at the last record of the backup */
 export function encodeHeader(header: BackupHeader, logFormat: LogFormat): Buffer {
   const plainVersion = header.snapshotBytes === undefined ? WHOLE_VERSION : TRIMMED_VERSION;
   const version = logFormat === 3 ? STREAMS_VERSION : plainVersion;
@@ -104,8 +120,8 @@ export function encodeEnd(end: BackupEnd | Stopped): Buffer {
 }
 
 /**
- * Decodes the header at the start of `bytes`. Returns null when there is none, or it is damaged;
- * `version` is set instead for a version that is not known here.
+ * Decodes the header at the start of `bytes`, and returns it with its size in bytes. Returns null if the
+ * header is missing or damaged, and only `version` if this release does not know that version.
  */
 export function decodeHeader(
   bytes: Buffer,
@@ -118,7 +134,10 @@ export function decodeHeader(
   return HEADER.safeParse(header).success ? { header: header as unknown as BackupHeader, size } : null;
 }
 
-/** Decodes the end of a backup at the end of `bytes`; null when it is damaged, or truncated. */
+/**
+ * Decodes the trailer at the end of `bytes`, and returns it with its size. Returns null if it is damaged or
+ * missing.
+ */
 export function decodeEnd(bytes: Buffer): { readonly end: BackupEnd | Stopped; readonly size: number } | null {
   const lineEnd = bytes.lastIndexOf('\n', -2);
   const start = lineEnd < 1 ? -1 : bytes.lastIndexOf('\n', lineEnd - 1);
@@ -127,12 +146,12 @@ export function decodeEnd(bytes: Buffer): { readonly end: BackupEnd | Stopped; r
   return { end: read.value as BackupEnd | Stopped, size: bytes.length - start };
 }
 
-/** Encodes a position as the single word with which an increment is requested. */
+/** Encodes a position as the `since` parameter, with which a client requests an increment. */
 export function sinceText({ index, epoch, reign }: Omit<BackupPosition, 'seq' | 'checksum'>): string {
   return `${index}.${epoch}.${reign}`;
 }
 
-/** Parses such a word; null when it is none. */
+/** Parses the result of `sinceText`. Returns null for any other text. */
 export function parseSince(text: string): Pick<BackupPosition, 'index' | 'epoch' | 'reign'> | null {
   const [, index, epoch, reign] = /^([1-9][0-9]{0,14})\.([1-9][0-9]{0,14})\.(\w*)$/.exec(text) ?? [];
   return reign === undefined ? null : { index: Number(index), epoch: Number(epoch), reign };

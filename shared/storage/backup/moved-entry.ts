@@ -1,6 +1,7 @@
 /**
- * Puts entries into another epoch, without encoding them again: a line begins with its seq and epoch
- * (record.ts), and all that follows stays.
+ * Changes the epoch of an entry without encoding the entry again, for a restore into a new log. An entry's
+ * JSON line begins with its seq and epoch (shared/protocol/record.ts), so only the epoch's digits have to be
+ * replaced.
  */
 import { decodeRecord, type LogRecord } from '#protocol/record';
 
@@ -8,8 +9,8 @@ const COMMA = 0x2c;
 const EPOCH_KEY = ',"epoch":';
 
 /**
- * Returns the record of the same entry at another position, where the log has another epoch. `line`, which is
- * copied, must come from a record that has been decoded; `epoch` is what it says.
+ * Returns a record with a copy of the entry, at the index and epoch of `to`. `line` must be the valid line of
+ * an entry, and `epoch` must be the epoch in that line.
  */
 export function movedEntry(
   line: Uint8Array,
@@ -19,8 +20,10 @@ export function movedEntry(
   const digits = String(to.epoch);
   const growth = digits.length - String(epoch).length;
   const bytes = Buffer.allocUnsafe(line.length + growth);
+  // Shift the whole line, so that the part after the epoch's digits lands in its final place.
   bytes.set(growth < 0 ? line.subarray(-growth) : line, Math.max(growth, 0));
-  // For so few bytes, loops are faster than the native calls.
+  // Write the part before the digits again, and then the new digits. For so few bytes, loops are faster than
+  // native calls.
   let at = 0;
   for (; at < line.length && line[Math.max(0, at - EPOCH_KEY.length)] !== COMMA; at += 1)
     bytes[at] = line[at] as number;

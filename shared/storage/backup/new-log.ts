@@ -1,13 +1,15 @@
 /**
- * Makes of the snapshot of a trimmed log that of a new log, which begins at the same seq:
+ * Converts the snapshot in the backup of a trimmed log into the snapshot of a new log, which continues at the
+ * same seq. The new snapshot describes these records:
  *
- *     record 1     the new epoch, whose reign gives the log its id
+ *     record 1     the new epoch, whose reign is the id of the new log
  *     record 2     the configuration, with this store as the only voter
- *     then         the format record and the last trim up to there, where the former log has them
- *     then         the entries, in the epochs and reigns of the former log
+ *     then         the format record and the newest trim, if the former snapshot has them
+ *     then         the entries, in their former reigns, each one epoch later
  *
- * None of these records is there. The former reigns stay, because an id that a master made is known by its
- * reign (../record-kind.ts), and the ids of clients keep their salt.
+ * The records exist only in the snapshot's outline, and not in any segment. The former reigns are kept,
+ * because a generated id is resolved by its reign (../record-kind.ts). The salt is kept too, so the hashes of
+ * clients' ids stay valid.
  */
 import { randomBytes } from 'node:crypto';
 import { REIGN_LENGTH } from '#protocol/entry';
@@ -16,15 +18,15 @@ import type { Control, EpochControl, Voter } from '#protocol/record';
 import { type Postings, withIndexes } from '../disk/indexes/runs/postings';
 import type { Snapshot } from '../disk/snapshots/snapshot';
 
-/** What the first record of a new log says of its past. */
+/** The fields in the first record of a new log that tell where the log came from. */
 export type Origin = Pick<EpochControl, 'restoredAt' | 'formerLogs'>;
 
-/** The first record of a new log. */
+/** Returns the first record of a new log, with a random reign. */
 export function bootstrapRecordOf(self: Voter, origin: Origin): EpochControl {
   return { control: 'epoch', reign: randomBytes(REIGN_LENGTH / 2).toString('hex'), ...self, ...origin };
 }
 
-/** The snapshot for a log that begins with this record. */
+/** Converts a snapshot for the new log that begins with `bootstrapRecord`. */
 export function asNewLog(
   { base, idCount, ids, streamCount, streams }: Snapshot,
   bootstrapRecord: EpochControl,
@@ -40,9 +42,10 @@ export function asNewLog(
     bootstrapRecord,
     nodes === undefined ? configuration : { ...configuration, nodes: [node] },
     ...newest('format'),
-    // It says which ids are forgotten.
+    // The trim says which ids have expired.
     ...newest('trim'),
   ];
+  // Maps an index of the former log to the new log, in which all control records precede the entries.
   const indexOf = (index: number) => former.seqAt(index) + controls.length;
   const outline = {
     lastIndex: indexOf(former.lastIndex),

@@ -1,47 +1,58 @@
 /**
- * Decides which records of a backup precede the point of a point-in-time restore.
+ * Decides which records of a backup precede the *point* of a point-in-time restore, which is a seq or a time.
  *
- * A seq names the moment in which its entry was appended, so the control records behind that entry are
- * later. Control records have no time. They precede a time if a later entry does, or if their backup was
- * made by then. Otherwise they are *undated*, and left out: a trim can be repeated, but not undone.
+ * A seq stands for the moment at which its entry was appended, so the control records after that entry are
+ * later.
+ *
+ * Control records have no timestamp. A control record is known to precede a time if a later entry does, or if
+ * its backup was made by that time. Otherwise the record is *undated*, and the restore leaves it out. That is
+ * the safe choice, because a trim can be repeated but not undone.
  */
 import { type Control, decodeRecord, entryOf, type LogRecord } from '#protocol/record';
 import { type Frame, FrameKind } from '../disk/format/frame';
 import type { BackupFile } from './file';
 
 /**
- * The last entry that is wanted: by its seq, or the last one before the first that is later. A unit
- * that continues after it is left out.
+ * The point of a restore. The restore ends with the entry `seq`, or before the first entry that is later than
+ * `time`. An atomic append that continues past the point is left out.
  */
 export type Until = { readonly seq: number } | { readonly time: Date };
 
-/** Takes the records that precede the point. The bytes of an entry's frame are reused. */
+/** Takes the records that precede the point. The bytes of an entry's frame are reused after the call. */
 export interface RecordSink {
   takeEntry(frame: Frame): void;
   takeControl(record: LogRecord): void;
 }
 
-/** Sorts the records of a chain of backups, which it must be shown in order. */
+/**
+ * Sorts the records of a chain of backups into those before and after the point. It must see all records, in
+ * order.
+ */
 export class RestorePoint {
-  /** The control records after the last record that is known to precede the point. */
+  /** The control records that are held back, because no record so far shows that they precede the point. */
   private readonly held: LogRecord[] = [];
   /** A record after the point was seen. */
   private isOver = false;
   private hasTakenEntry = false;
-  /** The ids of entries below this seq may be missing from the snapshot, because of any trim in its backup. */
+  /**
+   * The snapshot may lack the ids of the entries below this seq, because a trim in the first backup has
+   * expired them. That trim may lie after the point.
+   */
   snapshotIdsFrom = 1;
-  /** The seq below which the newest trim in the backups purges the entries, whether it precedes the point or not. */
+  /**
+   * The seq below which the newest trim in the backups purges the entries. That trim may lie after the point.
+   */
   newestPurge = 1;
-  /** The first seq that this trim keeps. */
+  /** The first seq that the newest trim in the backups keeps. */
   newestFirst = 1;
 
   constructor(
-    /** Null: the end of the backups. */
+    /** The point, or null to restore all records. */
     private readonly until: Until | null,
     private readonly backups: readonly BackupFile[],
   ) {}
 
-  /** Whether the point is known not to lie among the records that the snapshot replaces. */
+  /** Whether the point is known to lie after the records that the snapshot replaces. */
   get followsSnapshot(): boolean {
     const { until } = this;
     const [first] = this.backups;
@@ -49,7 +60,10 @@ export class RestorePoint {
     return 'seq' in until ? until.seq > first.header.after.seq : this.hasTakenEntry || this.wasMadeBefore(first);
   }
 
-  /** Whether the point is later than the first backup, which then lacks nothing that the log had there. */
+  /**
+   * Whether the point is later than the first backup. Entries that this backup lacks were then already
+   * trimmed at the point.
+   */
   get followsFirstBackup(): boolean {
     const { until } = this;
     const [first] = this.backups;
@@ -71,7 +85,7 @@ export class RestorePoint {
     return [...new Set(kinds)].filter((kind) => kind !== 'epoch');
   }
 
-  /** Passes the record on if it precedes the point, after the undated ones before it. */
+  /** Passes the record to `sink` if it precedes the point, after any control records that were held back. */
   sort(frame: Frame, backup: BackupFile, sink: RecordSink): void {
     if (frame.kind === FrameKind.control) return this.sortControl(frame, backup, sink);
     this.isOver ||= this.isLater(frame);

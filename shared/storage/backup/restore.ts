@@ -1,17 +1,17 @@
 /**
- * Makes the data folder of a node from backups, through the store that a node uses.
+ * Creates a node's data folder from backups, for `rlog restore`. The records are written through the ordinary
+ * store. There are two modes:
  *
- * A *new log* (the default) is bootstrapped like any other, with an epoch record whose new reign gives the
- * log its id, and with a configuration in which this node with this store is the only voter. The entries
- * follow with their seqs, ids, times and messages, in the reigns of the former log, each one epoch later and
- * as if this node had been its master. So no rule needs an exception: the node elects itself, blank nodes
- * fetch the log from it, and an id that a master made is known by its reign (../record-kind.ts).
+ * - A *new log* (the default) is bootstrapped like any other log. It begins with an epoch record, whose new
+ *   reign is the log's id, and a configuration in which the restored store is the only voter. The entries
+ *   follow unchanged and in their former reigns, but each one epoch later, as if this node had been their
+ *   master. The protocol thus needs no special case: the node elects itself, blank nodes fetch the log from
+ *   it, and generated ids still resolve by their reign (../record-kind.ts).
+ * - The *same log* keeps all records as they were. Its voters are the lost nodes, so an operator has to force
+ *   the log. The store has a new id, so no node relies on it for records that the former store acknowledged.
  *
- * *The same log* has the records as they were. Its voters are the lost nodes, so an operator has to force
- * it; the store is a new one, and nobody counts on it for what the former had acknowledged.
- *
- * A log that was trimmed begins where its backup does, and knows the ids of the entries before
- * (new-log.ts). What a trim has hidden stays hidden.
+ * The restore of a trimmed log begins where its backup begins, and knows the ids of the earlier entries from
+ * the snapshot (new-log.ts). Trimmed entries stay hidden, unless `until` lies before their trim.
  */
 
 import { rm } from 'node:fs/promises';
@@ -39,34 +39,38 @@ import { RestorePoint, type Until } from './restore-point';
 export { RestoreRefused };
 
 interface RestoreOptions {
-  /** As `readBackups` gives them; the first is no increment. */
+  /** The chain of backups, from `readBackups`. The first must be a full backup. */
   readonly backups: readonly BackupFile[];
-  /** Made when it does not exist; must be empty, or hold what a killed restore has left. */
+  /**
+   * The data folder, which is created if it does not exist. It must be empty, or hold only the remains of a
+   * killed restore.
+   */
   readonly directory: string;
-  /** Id of the node that will have the folder. */
+  /** The id of the node that will use the folder. */
   readonly node: string;
-  /** LOG_NAME of the node; null: that of the log in the backups. */
+  /** The node's LOG_NAME, or null to keep the name in the backups. */
   readonly logName: string | null;
-  /** Null: all. */
+  /** The point up to which the log is restored, or null to restore all records. */
   readonly until: Until | null;
   readonly sameLog: boolean;
-  /** Only for a new log. */
+  /** The entries to erase. An erasure cannot be combined with `sameLog`. */
   readonly erasure?: Erasure | undefined;
   /** Called between chunks, with the last seq that was read. */
   readonly onProgress?: (seq: number) => void;
 }
 
-/** What the folder holds. */
+/** A summary of the restored log. */
 export interface Restored {
   /** The id of the log. */
   readonly log: string;
   readonly logName: string;
-  /** Seqs of the first entry that readers will see, and of the last one. */
+  /** The seq of the first entry that readers will see. */
   readonly first: number;
+  /** The seq of the last entry. */
   readonly last: number;
-  /** Entries after `last` that were left out because their unit is incomplete. */
+  /** The number of entries after `last` that were left out because their atomic append is incomplete. */
   readonly omitted: number;
-  /** How it differs from the log at `until`. */
+  /** The differences between the restored log and the log as it was at `until`. */
   readonly deviations: Deviations;
   /** The members of the log in the backups, apart from this node. A new log does not inherit them. */
   readonly formerMembers: readonly string[];
@@ -75,16 +79,23 @@ export interface Restored {
 
 type RestorePlan = RestoreOptions & Pick<FillingOptions, 'origin' | 'keepsAges'>;
 
-/** The outage of an erasure is shorter. Without a grace period, an older backup could expire at once. */
+/**
+ * An erasure keeps the entries' ages only if its backup is at most this old, which is longer than the outage
+ * of an erasure. With an older backup, RETENTION_AGE counts from the restore. Otherwise the entries could
+ * expire at once.
+ */
 const FRESH_MS_MAX = 24 * 3_600_000;
 
-/** Folder in the folder, with the lock of the restore: the store's own is that of its node. */
+/**
+ * The subfolder that holds the lock of the restore. The data folder's own lock belongs to whoever opens the
+ * store.
+ */
 const WORK = 'restoring';
 
 /**
- * Resolves when the folder is complete and durable. A restore that fails empties the folder again; one
- * that is killed leaves a folder that no node opens, and that the next restore empties. Rejects with a
- * `RestoreRefused`, a `BackupError`, a `StorageError` or a system error.
+ * Restores the backups, and resolves when the folder is complete and durable. A restore that fails empties
+ * the folder again. If a restore is killed with a partial store, no node opens the folder, and the next
+ * restore empties it. Rejects with a `RestoreRefused`, a `BackupError`, a `StorageError` or a system error.
  */
 export async function restoreStore(options: RestoreOptions): Promise<Restored> {
   const { directory, backups } = options;
@@ -99,6 +110,7 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
   await nodeFileSystem.makeDirectory(work);
   const lock = await takeStoreLock(work);
   try {
+    // Check again, because another restore may have filled the folder before the lock was taken.
     await checkEmpty(directory);
     await clear(directory);
     const restored = await restoreInto(directory, async () => {
@@ -114,7 +126,10 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
   }
 }
 
-/** An erasure continues the former log, so it keeps its tokens valid and does not postpone its expiry. */
+/**
+ * Decides the origin that the new log records. An erasure continues the former log, so it keeps that log's
+ * resume tokens valid, and normally does not postpone the expiry of its entries.
+ */
 async function planOf(options: RestoreOptions, first: BackupFile): Promise<RestorePlan> {
   const now = new Date().toISOString();
   if (options.erasure === undefined) return { ...options, origin: { restoredAt: now }, keepsAges: false };
@@ -126,6 +141,10 @@ async function planOf(options: RestoreOptions, first: BackupFile): Promise<Resto
   return { ...options, origin: { ...(restoredAt !== null && { restoredAt }), formerLogs }, keepsAges };
 }
 
+/**
+ * Runs `fillStore` between two writes of the restore note. A crash between those writes leaves the note
+ * without a log id, so no node opens the partial store.
+ */
 async function restoreInto(directory: string, fillStore: () => Promise<Restored>): Promise<Restored> {
   const location = { fileSystem: nodeFileSystem, directory };
   try {
@@ -134,14 +153,15 @@ async function restoreInto(directory: string, fillStore: () => Promise<Restored>
     await writeRestoreNote(location, { log: restored.log });
     return restored;
   } catch (error) {
-    // A node was started on the folder at the same moment, and what is there is its own.
+    // `locked` means that a node was started on the folder at the same moment. The files are then that node's
+    // own.
     const isTaken = error instanceof StorageError && error.code === 'locked';
     if (!isTaken) await clear(directory);
     throw error;
   }
 }
 
-/** Throws a `RestoreRefused` when there is anything but what a killed restore has left. */
+/** Throws a `RestoreRefused` unless the folder is empty, or holds only the remains of a killed restore. */
 async function checkEmpty(directory: string): Promise<void> {
   const names = await namesIn(directory);
   if (names.every((name) => name.startsWith(RESTORE_NOTE))) return;
@@ -150,7 +170,10 @@ async function checkEmpty(directory: string): Promise<void> {
   throw new RestoreRefused(`${directory} is not empty (${names[0]} …): move its contents away, or name another folder`);
 }
 
-/** The note goes last, so that no node opens what is left if this is interrupted. */
+/**
+ * Empties the folder. The note is removed last, after a sync. A crash could otherwise leave a partial store
+ * without its note, and a node would open that store.
+ */
 async function clear(directory: string): Promise<void> {
   const names = await namesIn(directory);
   const ofNote = names.filter((name) => name.startsWith(RESTORE_NOTE));
@@ -159,15 +182,19 @@ async function clear(directory: string): Promise<void> {
   for (const name of ofNote) await rm(join(directory, name));
 }
 
-/** None when there is no folder. A file system of its own has `lost+found` when it is empty. */
+/**
+ * Lists the folder, which need not exist. Leaves out `WORK`, and the `lost+found` that even an empty mount
+ * point has.
+ */
 async function namesIn(directory: string): Promise<readonly string[]> {
   const names = (await nodeFileSystem.list(directory).catch(nullIfMissing)) ?? [];
   return names.filter((name) => name !== 'lost+found' && name !== WORK).sort();
 }
 
 /**
- * Makes an empty store that begins where the backup of a trimmed log does. Does nothing for another backup.
- * @returns the configuration of the former log at that point
+ * If the backup has a snapshot, creates a store that begins with that snapshot and has no records yet.
+ *
+ * @returns the configuration of the former log at the end of the snapshot, or null without a snapshot
  */
 async function beginTrimmed(
   { directory, node, sameLog, origin }: RestorePlan,
@@ -195,6 +222,9 @@ async function beginTrimmed(
   return former.newestConfiguration().members;
 }
 
+/**
+ * Opens the store, appends the records up to `until`, saves the hard state, and drops the expired entries.
+ */
 async function fill(
   options: RestorePlan,
   logName: string,
@@ -227,14 +257,18 @@ async function fill(
     const { identity, lastIndex, lastSeq: last } = opened;
     if (identity === null) throw new RestoreRefused('the backups hold no record');
     const hardState = filling.hardState(identity);
+    // The hard state precedes the drop below, because a store drops only records up to its saved commit
+    // index.
     await store.saveHardState(hardState);
     const { first: expired = 1, lastInput } = backups.at(-1)?.header ?? {};
-    // No list can select the trimmed entries that a backup still carries, so an erasure undoes no trim.
+    // A backup may still carry trimmed entries, which the operator cannot list and so cannot select for
+    // erasure. An erasure therefore drops all trimmed entries, even if their trim lies after `until`.
     const hidden = Math.min(Math.max(expired, point.newestFirst, opened.firstSeqAt(lastIndex)), last + 1);
     if (until === null || erasure !== undefined) await dropExpired(store, erasure === undefined ? expired : hidden);
     const kept = Math.max(opened.firstSeqAt(lastIndex), opened.seqAt(store.baseIndex) + 1);
     const trimmed = trimmedRange({ first: kept, lastInput: lastInputIn({ first: expired, lastInput }, kept) });
-    // No record says that retention ended with bookkeeping, so the trim point has to.
+    // If the last expired entries were consumers' bookkeeping, no record says so. The trim point in the hard
+    // state has to keep that fact.
     if (trimmed.lastInput !== undefined)
       await store.saveHardState({ ...hardState, trimmed: { log: identity, ...trimmed } });
     return {
@@ -252,7 +286,7 @@ async function fill(
   }
 }
 
-/** Removes the bytes of the entries below `first`, which retention may have given up without a trim record. */
+/** Drops the entries below `first` from the disk. Retention may have expired them without a trim record. */
 async function dropExpired(store: LogStore, first: number): Promise<void> {
   const index = store.opened.indexOf(first - 1);
   if (index !== null && index > store.baseIndex) await store.dropUpTo(index, true);

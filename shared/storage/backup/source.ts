@@ -1,11 +1,11 @@
 /**
- * Makes backups of a node's log while it runs: the records up to the commit index of the moment in
- * which a backup is asked for. Committed records never change, so appends and other backups go on
- * beside it. In memory is one chunk at a time.
+ * Streams backups (format.ts) from a running node, for `GET /backup`. A backup has the records up to the
+ * commit index at the time of the request. Committed records never change, so appends and other backups
+ * continue meanwhile. Each backup holds one chunk in memory at a time.
  *
- * A log that has lost its beginning is copied from its base on, behind a snapshot of the records before.
- * The node keeps trimmed records for a while as long as a backup reads the store. When they are dropped
- * before they are copied, the backup ends, and says so in its end.
+ * If the store has dropped the beginning of its log, a full backup starts with a snapshot of the dropped
+ * records. While a backup reads the store, the node postpones further drops for a limited time. If records
+ * are dropped before they are copied, the backup stops and says so in its trailer.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { trimmedRange } from '#protocol/bookkeeping';
@@ -14,24 +14,28 @@ import { type FrameBytes, type LogStore, type SnapshotPiece, StorageError, Trimm
 import { repairingFault } from '../storage-fault';
 import { type BackupPosition, encodeEnd, encodeHeader } from './format';
 
-/** Bytes of records in a chunk, and the number at which it is closed. */
+/** A chunk ends when its records exceed this many bytes, or when it has `CHUNK_RECORDS` records. */
 export const CHUNK_BYTES = 256 * 1024;
 const CHUNK_RECORDS = 16_384;
 /**
- * While the log grows, a backup takes a twentieth of the time that it could: after each chunk it waits, so
- * that appends go first. The bound is for a client that is slow by itself.
+ * While the log grows, a backup yields to appends: after each chunk, it pauses for this multiple of the time
+ * that the chunk took.
  */
 const PAUSE_SHARE = 19;
+/**
+ * The longest pause. The time of a chunk includes the wait for the client, so a slow client would otherwise
+ * be slowed much further.
+ */
 const PAUSE_MS_MAX = 50;
 
 interface SourceParts {
   readonly store: LogStore;
-  /** Read when a backup begins. */
+  /** The node's current view of its log. */
   readonly view: {
     readonly outline: OutlineView;
-    /** Index up to which records are known to be committed, and are durable here. */
+    /** The index up to which the records are known to be committed, and are durable on this node. */
     readonly commitIndex: number;
-    /** Seq of the first entry that readers see. Left out: the records say it. */
+    /** The seq of the first entry that readers see. If it is absent, the trim records alone decide that. */
     readonly firstVisible?: number;
     readonly lastInput?: number;
   };
@@ -42,35 +46,37 @@ interface SourceParts {
   readonly pause?: (ms: number) => Promise<unknown>;
 }
 
-/** Where an increment begins, as who asks for it knows it. */
+/** The position after which an increment begins, as the client names it. */
 type Since = Pick<BackupPosition, 'index' | 'epoch' | 'reign'>;
 
 /**
- * `nothing`: no record is known to be committed here yet. `behind`: this log ends before the position at
- * which an increment starts. `parted`: it has another record there, so the backup before is of another
- * history. `trimmed`: the records after that position were dropped.
+ * The reason why a backup cannot begin:
+ *
+ * - `nothing`: This node does not know of any committed record yet.
+ * - `behind`: This log ends before the position after which the increment begins.
+ * - `parted`: This log has another record at that position, so the previous backup is of another history.
+ * - `trimmed`: Records after that position were dropped.
  */
 export type Refusal = { readonly refused: 'nothing' | 'behind' | 'parted' | 'trimmed' };
 
 /** A backup that has begun. */
 interface Begun {
   readonly chunks: AsyncGenerator<Buffer>;
-  /** About how many bytes will come. */
+  /** The estimated size of the backup. */
   readonly bytes: number;
 }
 
 interface ChunkParts {
   readonly header: Buffer;
-  /** The first piece; null: the backup has no snapshot. */
+  /** The first piece of the snapshot, or null if the backup has no snapshot. */
   readonly snapshot: SnapshotPiece | null;
   readonly after: BackupPosition;
-  /** Index of the last record. */
+  /** The index of the backup's last record. */
   readonly last: number;
 }
 
-/** The log of one node, for backups. */
 export class BackupSource {
-  /** Backups whose bytes are being taken. */
+  /** The number of backups whose chunks are being read. */
   private reading = 0;
 
   private readonly pause: (ms: number) => Promise<unknown>;
@@ -79,15 +85,15 @@ export class BackupSource {
     this.pause = parts.pause ?? pause;
   }
 
-  /** Does any backup still have to read the store? */
+  /** Whether any backup still has to read the store. */
   get isReading(): boolean {
     return this.reading > 0;
   }
 
   /**
-   * Begins a backup. If `asked` is null, the backup has all records. If it is `commit`, the backup has none
-   * and serves only for its header. Resolves with the backup's bytes, which reject with a `StorageError`, or
-   * with an `Error` when the log was truncated meanwhile.
+   * Begins a backup. `asked` is a position for an increment, or null for a full backup. With `commit`, the
+   * backup has no records and serves only for its header. Reading the chunks rejects with a `StorageError`,
+   * or with a plain `Error` if the log was truncated meanwhile.
    */
   async begin(asked: Since | 'commit' | null, now: Date): Promise<Refusal | Begun> {
     const { store } = this.parts;
@@ -106,6 +112,7 @@ export class BackupSource {
       throw repairingFault(store.losses.join('; '));
     const { index, seq, epoch } = this.positionAt(last, 0);
     const first = Math.min(firstVisible, seq + 1);
+    // Retention can hide entries without a trim record. The header then has to name the trim point.
     const unrecorded = first > outline.firstSeqAt(last) && trimmedRange({ first, lastInput });
     const about = { log, logName, node, madeAt: now.toISOString(), ...unrecorded };
     try {
@@ -117,7 +124,7 @@ export class BackupSource {
       const header = encodeHeader({ ...about, ...positions }, outline.formatAt(last));
       return { chunks: this.chunks({ header, snapshot, after, last }), bytes };
     } catch (error) {
-      // The log has another base now.
+      // A drop has moved the base meanwhile, so start again from the new base.
       if (error instanceof TrimmedError) return this.begin(asked, now);
       throw error;
     }
@@ -154,13 +161,13 @@ export class BackupSource {
       if (durableIndex === this.parts.store.durableIndex) continue;
       await this.pause(Math.min(PAUSE_SHARE * (performance.now() - startedAt), PAUSE_MS_MAX));
     }
-    // The records that were read may have been replaced since.
+    // A truncation may have replaced the records since they were read.
     if (checksum !== (await this.parts.store.checksumAt(last))) throw new Error(`the log changed below record ${last}`);
     const end = this.positionAt(last, checksum);
     yield encodeEnd({ records: last - after.index, entries: end.seq - after.seq, end });
   }
 
-  /** Rejects with a `TrimmedError` when the log has another base by now. */
+  /** Reads a piece of the snapshot. Rejects with a `TrimmedError` if a drop has moved the base meanwhile. */
   private async snapshotPiece(baseIndex: number, offset: number): Promise<SnapshotPiece> {
     const { store } = this.parts;
     const piece = await store.readSnapshot(baseIndex, offset);

@@ -1,7 +1,14 @@
 /**
- * Opens the store of a folder in any state. It continues an interrupted repair or installation, and
- * repairs a store that is damaged, rolled back or to be renewed (repair/). A store that holds another
- * log than the node is configured for is refused before anything is changed.
+ * Opens the disk store in a folder, whatever state a crash or corruption has left it in. There are three
+ * steps:
+ *
+ * 1. Refuse a failing disk, or a store with another log than the settings name, before anything is changed.
+ * 2. Resume the operations that a crash has interrupted, in the order that store.ts lists.
+ * 3. Open the store (open.ts). If it is damaged, rolled back or due for a new id, repair it (repair/) and
+ *    retry.
+ *
+ * A *salvage* is the installation of a snapshot in place of the log, or a repair that an old release has
+ * begun (repair/salvage.ts).
  */
 import { join } from 'node:path';
 import { type Identity, logIdOf } from '#protocol/identity';
@@ -25,44 +32,50 @@ import { finishRewrite } from './segments/rewrite';
 import { finishSplit } from './segments/split';
 import { removeSnapshots } from './snapshots/snapshot';
 
-/** One that keeps the store id if it can, and one that does not. Beyond that the disk is failing. */
+/**
+ * The maximum number of new repairs in one open. The first keeps the store id if it can, and the second never
+ * does. If the store still does not open, the disk is failing.
+ */
 const REPAIRS_MAX = 2;
 
 /** Why the store was repaired or replaced, and how much of its log it still holds. */
 export interface Replaced {
   readonly why: SalvageReason;
-  /** For damage: which record is damaged, where, and how. */
+  /** A sentence for the operator. For damage, it says which record is damaged, where, and how. */
   readonly what: string;
-  /** Last record that was kept, and the seq of the last entry up to it. */
+  /** The index of the last record that was kept. */
   readonly keptIndex: number;
+  /** The seq of the last entry up to `keptIndex`. */
   readonly keptSeq: number;
-  /** Path of the folder with what was not kept. */
+  /** The path of the set-aside folder with the data that was not kept. */
   readonly setAsideIn: string;
 }
 
 interface OpenedOrSalvaged {
   readonly opened: OpenedDiskStore;
-  /** Null when the store needed no repair, or the folder was empty. */
+  /** The repair or snapshot installation that this open has carried out, or null if there was none. */
   readonly replaced: Replaced | null;
 }
 
 type Change = Pick<Salvage, 'why' | 'what' | 'folder'>;
 
-/** Options of `openOrSalvage`. */
+/** The options of `openOrSalvage`. */
 export interface BelongingOptions extends DiskOptions {
-  /** Log id that the node is configured for; null for any. */
+  /** The log id in the node's settings, or null to accept any log. */
   readonly logId: string | null;
-  /** Milliseconds since 1970; part of the name of the set-aside folder. */
+  /** The current time in milliseconds since 1970. It becomes part of the name of a set-aside folder. */
   readonly now: number;
 }
 
 /**
- * Opens the store and says whether it was repaired. Rejects with a `StorageError`, or with a
- * `ForeignStoreError` when the folder holds another log; nothing has been changed then.
+ * Opens the store, and reports whether it was repaired. Rejects with a `StorageError`. If the folder holds
+ * another log, it changes nothing and rejects with a `ForeignStoreError`.
  */
 export async function openOrSalvage(given: BelongingOptions): Promise<OpenedOrSalvaged> {
   await refuseFailingDisk(given);
   const options = { ...given, fileSystem: toleratingBadSectors(given.fileSystem) };
+  // An interrupted installation or repair may have left the folder without store.json, but its note names the
+  // log.
   const known = (await readSalvage(options))?.kept ?? (await readRepair(options))?.manifest;
   await checkBelongs(options, known ?? (await unlessDamaged(readManifest(options))));
   const report = options.onRepair ?? (() => undefined);
@@ -85,12 +98,17 @@ export async function openOrSalvage(given: BelongingOptions): Promise<OpenedOrSa
   }
 }
 
-/** Finishes what an earlier open or an installation has begun; null when there is nothing. */
+/**
+ * Finishes a pending snapshot installation or an interrupted repair. Resolves with null if there is neither.
+ */
 async function resume(options: BelongingOptions): Promise<Change | null> {
   const salvage = await readSalvage(options);
   let plan = await readRepair(options);
   const isInstalled = salvage !== null && plan === null && (await install(options, salvage));
   if (salvage !== null && plan === null && !isInstalled) {
+    // The salvage has no intact snapshot to install, so an ordinary repair takes its place. The plan is saved
+    // before salvage.json is removed. A crash in between leaves both files, and the next open follows the
+    // plan.
     await undo(options, salvage);
     const { why, what, kept } = salvage;
     const reason =
@@ -99,16 +117,23 @@ async function resume(options: BelongingOptions): Promise<Change | null> {
         : { why, what };
     plan = await planRepair(options, { ...reason, kept, mustRenew: true });
   }
+  // The note is removed before the snapshot. In the other order, a crash would leave a note without its
+  // snapshot, and the next open would undo the finished installation.
   if (salvage !== null) await endSalvage(options);
   await removeSnapshots(options);
   if (plan !== null) return repair(options, plan);
+  // A crash at the very end of a repair leaves repair.json behind.
   await endRepair(options);
   return salvage;
 }
 
 /**
- * A repair may have set the trim record aside, and a force ends the trim point. So a store that has lost
- * records drops what is trimmed before its node can be forced. On a full disk the node's own drop follows.
+ * Drops the trimmed records of a store that has lost records to a repair, so that trimmed entries cannot
+ * reappear.
+ *
+ * The repair may have set the trim record aside. Only the trim point in the hard state then hides the
+ * entries, and a force invalidates that trim point. So the drop happens here, before the node can be forced.
+ * If the disk is full, the drop is left to the running node.
  */
 async function keepTrimmed({ store }: OpenedDiskStore): Promise<void> {
   const index = trimmedIndexOf(store.opened, store.hardState);
@@ -124,7 +149,7 @@ async function repair(location: StoreLocation, plan: RepairPlan): Promise<Change
   return { why: plan.why, what: plan.note.what, folder: plan.folder };
 }
 
-/** The open store, or the reason for a repair. */
+/** Tries to open the store. Resolves with the open store, or with the reason why it needs a repair. */
 async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | Finding> {
   if (await isRenewalAsked(options)) {
     const { damage, keptIndex } = await readRenewal(options);
@@ -140,7 +165,10 @@ async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | 
   }
 }
 
-/** If the disk refuses a write, `work` is repeated with the space of the ballast. */
+/**
+ * Runs `work`. If the disk refuses a write for lack of space, this frees the ballast (io/ballast.ts) and runs
+ * `work` again. A failed sync is fatal and is not retried.
+ */
 function withBallast<T>({ space }: DiskOptions, work: () => Promise<T>): Promise<T> {
   const classified = (cause: unknown): never => {
     const fault = storageFault('the store could not be repaired', cause);
@@ -155,6 +183,7 @@ function replacedBy({ why, what, folder }: Change, { directory }: StoreLocation,
   return { why, what, keptIndex, keptSeq, setAsideIn: join(directory, folder) };
 }
 
+/** Throws a `ForeignStoreError` if the store's log has another name or id than the node's settings. */
 async function checkBelongs(
   { fileSystem, directory, logName, logId }: BelongingOptions,
   known: { readonly logName: string | null; readonly log: Identity | null } | null,
@@ -171,7 +200,7 @@ async function checkBelongs(
 }
 
 /**
- * Reign of record 1, which is the log id; null when there is no such record or it cannot be read.
+ * Returns the reign of record 1, which is the log id. Returns null if that record is missing or unreadable.
  */
 async function firstReignIn(location: StoreLocation): Promise<Identity | null> {
   const base = (await unlessDamaged(readBase(location))) ?? NO_BASE;

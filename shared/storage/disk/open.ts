@@ -1,9 +1,10 @@
 /**
- * Opens a disk store, or makes a new one, and verifies all of it that no checkpoint covers before
- * anything is written.
+ * Opens a disk store, or creates one in an empty folder. The open scans and verifies the records that no
+ * checkpoint covers, truncates a torn tail, and assembles a `DiskLogStore`. If the store needs more repair
+ * than that, the open rejects, and its caller open-or-salvage.ts takes over.
  *
- * A folder holds a store when it holds `store.json`: that file is written last when a store is
- * made, so after a crash on the way the folder is made anew.
+ * A folder holds a store if it has `store.json`. That file is written last when a store is created, so after
+ * a crash during the creation the next open starts again.
  */
 
 import { join } from 'node:path';
@@ -42,41 +43,53 @@ import { DiskLogStore, type DiskLogStoreParts } from './store';
 export interface DiskOptions {
   readonly fileSystem: FileSystem;
   readonly directory: string;
-  /** LOG_NAME of the node; taken by a new store, and by one that does not record its own yet. */
+  /** The node's LOG_NAME. It is saved in a new store, and in a store that has no name yet. */
   readonly logName: string;
-  /** NODE_ID of the node. Left out: if the log has one voter, it is this node. */
+  /** The node's NODE_ID. Without it, the only voter of a log is taken to be this node. */
   readonly nodeId?: string | undefined;
-  /** Of a store that is to be made; left out: a random one. */
+  /** The id for a store that has to be created. The default is a random id. */
   readonly storeId?: string;
   /** A segment of this size or more takes no further group. */
   readonly segmentBytes: number;
-  /** By how much the log's file is extended ahead of small groups; 0 for never. */
+  /**
+   * The number of zero bytes by which a segment is extended ahead of small groups. 0 turns the extension off.
+   */
   readonly aheadBytes: number;
-  /** Bound of the records in memory. */
+  /** The size of the cache of the newest records. */
   readonly cacheBytes: number;
-  /** Growth of the log after which a new checkpoint is written. */
+  /** The growth of the log after which a new checkpoint is written. */
   readonly checkpointBytes: number;
-  /** How long reads wait for the repair of a hole, from the first one on. Left out: not at all. */
+  /**
+   * The time for which reads wait for the repair of a hole, counted from the first read that waits. The
+   * default is 0.
+   */
   readonly repairWaitMs?: number;
-  /** Ids that make a run of the id index; for tests. */
+  /** The number of postings at which an index writes a run, for tests. */
   readonly runIds?: number;
-  /** Bytes of a piece of a snapshot; for tests. */
+  /** The size of a piece of a snapshot, for tests. */
   readonly pieceBytes?: number;
-  /** Bytes that one step of a split copies; for tests. */
+  /** The bytes that one step of a segment split copies, for tests. */
   readonly splitBytes?: number;
   /** Called between chunks of some MiB while the log is verified. */
   readonly onProgress: (progress: ScanProgress) => void;
-  /** Called when work that no reader waits for, or a snapshot, meets corruption. */
+  /**
+   * Called when background work, or the reading of a snapshot or checksum, finds corruption that needs a
+   * reopen.
+   */
   readonly onDamage?: ((error: unknown) => void) | undefined;
   /** Called when damaged records are found, and when something was repaired in place. */
   readonly onRepair?: RepairReport | undefined;
-  /** Free space of the disk; closed by the store's `close`. */
+  /** The watcher of the disk's free space. The store's `close` closes it. */
   readonly space: DiskSpace;
-  /** The folder's lock; checked before each write, and released last by the store's `close`. */
+  /** The folder's lock. The store checks it before each write, and releases it at the very end of `close`. */
   readonly lock: Pick<StoreLock, 'check' | 'release'>;
 }
 
-/** A release up to 0.5.0 has set aside only the end of an atomic append. An election would delete its beginning. */
+/**
+ * The log ends inside an atomic append, because a repair by a release up to 0.5.0 has set aside only the end
+ * of that append. An election would delete the beginning. This error makes a new repair set aside the records
+ * after `keptIndex` too.
+ */
 export class TornUnit extends StorageError {
   constructor(readonly keptIndex: number) {
     super('an earlier repair has set aside the rest of their atomic append', { code: 'damaged', fatal: true });
@@ -87,15 +100,15 @@ export class TornUnit extends StorageError {
 export interface OpenedDiskStore {
   readonly store: DiskLogStore;
   readonly segments: number;
-  /** Bytes that a checkpoint covers: `store.verify` reads them. */
+  /** The bytes that the open has skipped because a checkpoint covers them. The scrub verifies them later. */
   readonly unreadBytes: number;
-  /** Bytes of a torn write that were truncated from the end of the log; 0 for none. */
+  /** The bytes of a torn write that were truncated from the end of the log, or 0 if there was none. */
   readonly tornBytes: number;
 }
 
 /**
- * Opens the store in the folder. Rejects with a `StorageError`: `damaged`, `unknown-format`, or
- * `rolled-back` when the log ends below its own commit index. No file is left open then.
+ * Opens the store in the folder. Rejects with a `StorageError` `damaged`, `unknown-format`, or `rolled-back`
+ * if the log ends below its own commit index. No file stays open after such a rejection.
  */
 export async function openDiskLogStore(given: DiskOptions): Promise<OpenedDiskStore> {
   const { directory } = given;
@@ -114,6 +127,8 @@ export async function openDiskLogStore(given: DiskOptions): Promise<OpenedDiskSt
   try {
     const base = await readBase(options);
     const outline = new LogOutline();
+    // The indexes salt their keys with the log id, unless the base brings a salt. The id is known only once
+    // record 1 has been read.
     const salt = () => (base === NO_BASE ? outline.reignAt(1) : base.salt);
     const gatherer = new Gatherer();
     const hasPeers = () => hasOtherNode(outline, { nodeId: options.nodeId, storeId });
@@ -132,6 +147,9 @@ export async function openDiskLogStore(given: DiskOptions): Promise<OpenedDiskSt
   }
 }
 
+/**
+ * Recovers the log and the indexes from the checkpoint and the later records, and assembles the open store.
+ */
 async function recoverStore(
   options: DiskOptions & { readonly syncs: SyncCount },
   parts: Pick<DiskLogStoreParts, 'files' | 'outline' | 'indexes' | 'gatherer' | 'openSegments' | 'hasPeers'> & {
@@ -185,7 +203,8 @@ async function recoverStore(
     [...segments],
   );
   const setAside = await SetAsideKeeper.open(options, () => ({ outline, commit: files.hardState.commit }));
-  // A commit index lies between units.
+  // If the log ends with a hole, its last record cannot be read. But holes have only committed records, so
+  // the log then ends at its commit index, which always lies between units.
   const part = holes.at(-1)?.after.index === outline.lastIndex ? undefined : await lastPartOf(log, outline);
   const wholeIndex = wholeIndexAt({ index: outline.lastIndex, part });
   if (wholeIndex < outline.lastIndex && setAside.endsAtTruncation) throw new TornUnit(wholeIndex);
@@ -214,7 +233,10 @@ async function recoverStore(
   return { store, segments: segments.length, tornBytes, unreadBytes: log.unreadBytes };
 }
 
-/** `part` of the last record. It is read, because recovery skips what a checkpoint covers. */
+/**
+ * Reads the `part` of the last record. Recovery may not have seen that record, because it skips what a
+ * checkpoint covers.
+ */
 async function lastPartOf(log: SegmentedLog, outline: LogOutline): Promise<Part | undefined> {
   const { lastIndex } = outline;
   if (outline.formatAt(lastIndex) === 2 || lastIndex === log.base.index) return undefined;
@@ -222,9 +244,7 @@ async function lastPartOf(log: SegmentedLog, outline: LogOutline): Promise<Part 
   return last?.part;
 }
 
-/**
- * Throws unless the recovered log is the one of store.json and reaches the commit index of the hard state.
- */
+/** Throws unless the recovered log is the log that store.json names, and reaches the saved commit index. */
 function checkLog(
   { directory }: DiskOptions,
   found: { readonly outline: LogOutline; readonly manifest: Manifest; readonly commit: number },
@@ -243,7 +263,10 @@ function checkLog(
   }
 }
 
-/** The name counts as well as the id, because a sole voter may have been renewed. */
+/**
+ * Returns whether the newest configuration has a node besides this one. A sole voter is this node if either
+ * its node id or its store id matches, because a renewal changes the store id.
+ */
 function hasOtherNode(
   outline: LogOutline,
   self: { readonly nodeId: string | undefined; readonly storeId: string },
@@ -256,8 +279,8 @@ function hasOtherNode(
 }
 
 /**
- * Writes the marker after recovery, when the whole log is synced; also when the marker had been
- * lost.
+ * Sets the synced marker to the end of the log, all of which is synced after recovery. This also replaces a
+ * marker that was lost.
  */
 async function markEnd(marker: SyncMarker, last: Segment | undefined, base: LogPoint): Promise<void> {
   await marker.lower({

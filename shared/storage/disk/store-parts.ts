@@ -1,4 +1,4 @@
-/** Names the components of an open store that its reads, drops, repairs and snapshots work with. */
+/** Lists the components of an open store that its reads, appends, drops, repairs and snapshots share. */
 import type { LogOutline } from '#protocol/log/outline';
 import type { StoreFiles, StoreLocation } from './format/files';
 import type { CheckpointKeeper } from './indexes/checkpoint';
@@ -11,7 +11,7 @@ import type { SetAsideKeeper } from './set-aside/keeper';
 export interface StoreParts {
   readonly location: StoreLocation;
   readonly files: StoreFiles;
-  /** Of what was appended. */
+  /** The outline of all appended records, including those that are not durable yet. */
   readonly outline: LogOutline;
   readonly log: SegmentedLog;
   readonly openSegments: OpenSegments;

@@ -1,37 +1,42 @@
 /**
- * Implements the log store on disk: connects the parts of an open store, and passes each call to one of
- * operations/. docs/internals/storage.md lists its files and layers.
+ * Implements `LogStore` on disk. The class connects the parts of an open store, and delegates most calls to
+ * operations/. docs/internals/storage.md describes the store's files and layers. A store has these states:
  *
  *     closed ──open-or-salvage.ts──▶ open ──a write or sync fails──▶ failed ──close──▶ closed
  *                                    │  ▲
  *               damage is found ─────┤  └── patched, or dropped ── open with holes (repair/holes.ts)
- *                                    └──▶ if it is no hole: the node closes the store, and the open repairs it
+ *                                    └──▶ not a hole: the node closes the store, and the next open repairs it
  *
- * An open store may also be short of space (io/disk-space.ts), or have a lossy index (indexes/key-index.ts).
+ * An open store may also be short of space (io/disk-space.ts), or have an index that has lost postings
+ * (indexes/key-index.ts).
  *
  * Invariants:
- * 1. The *appended* view (outline, tail cache, indexes) changes within the call, except for the indexes
- *    of a large unit (indexes/index-backlog.ts). The *durable* view (segments) follows through the writer's
- *    queue. When the disk refuses a group, the appended view goes back to the durable one.
- * 2. The cache holds every record that is not durable.
- * 3. base ≤ saved commit index ≤ durable index. Nothing up to the commit index is ever truncated, and
- *    only such records are dropped, moved by a split, or patched.
- * 4. The runs reach the base, and hold no posting from the first gap on (indexes/indexes.ts).
+ * 1. The *appended* view (outline, tail cache, indexes) changes within the call. Only the indexing of a large
+ *    unit is deferred (indexes/index-backlog.ts). The *durable* view (segments) follows through the writer's
+ *    queue. If the disk refuses a group, the appended view is rolled back to the durable view.
+ * 2. The tail cache holds every record that is not durable.
+ * 3. base ≤ saved commit index ≤ durable index. Committed records are never truncated, and only committed
+ *    records are dropped or patched. A segment is split only to drop committed records, but the split may
+ *    move uncommitted records to another file.
+ * 4. The runs of the indexes cover all records up to the base. They hold no posting from the first gap on,
+ *    which is a hole whose records were never indexed (indexes/indexes.ts).
  *
- * These operations span several files. Each leaves a note, from which the next open resumes it, in this order:
+ * The following operations change several files, so a crash can leave them half done. Each first writes a
+ * *note* file, from which the next open resumes it. The open handles the notes in this order:
  *
- * | Note | Operation | Can be there beside |
+ * | Note | Operation | Can coexist with |
  * | --- | --- | --- |
- * | 1 `restore.json` | A restore. No node opens the folder, and nothing is resumed. | 3, if the restore trims |
+ * | 1 `restore.json` | A restore. Until it has finished, no node opens the folder or resumes anything. | 3, if the restore trims |
  * | 2 `patch.json` | Bytes of a segment are overwritten (segments/patch.ts). | 4, 6, 7 |
  * | 3 `split.json` | A segment is split (segments/split.ts). | 4, 6, 7 |
  * | 4 `salvage.json` | A snapshot replaces the log (repair/salvage.ts). | 2, 3, 5, 6, 7 |
- * | 5 `repair.json` | The end of the log is set aside (repair/plan.ts). It wins over 4, which it follows. | 4, 6, 7 |
- * | 6 `snapshot-indexes` | A snapshot replaces the indexes (repair/adopt-indexes.ts); discarded if 4 or 5 has outdated it. | 2 to 5, 7 |
- * | 7 `renew` | The store gets a new id, by 5. | 2 to 6 |
+ * | 5 `repair.json` | The end of the log is set aside (repair/plan.ts). If 4 exists too, 5 is newer and wins. | 4, 6, 7 |
+ * | 6 `snapshot-indexes` | A snapshot replaces the indexes (repair/adopt-indexes.ts), unless 4 or 5 has outdated it. | 2 to 5, 7 |
+ * | 7 `renew` | The store gets a new id, through a repair (5). | 2 to 6 |
  *
- * Before 2, the open completes the copy `<segment>.new` of an unreadable segment (segments/rewrite.ts).
- * A patch and a split exclude each other, because both take a turn of the writer and of the drops.
+ * Before 2, the open completes or discards `<segment>.new`, the copy of a segment with unreadable sectors
+ * (segments/rewrite.ts). Notes 2 and 3 never coexist, because a patch and a split both run in the writer's
+ * queue and in the queue of drops.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -86,25 +91,28 @@ export interface DiskLogStoreParts extends StoreParts {
   readonly syncs: SyncCount;
   /** The node has the permission to bootstrap a log, and the store holds no log. */
   readonly mayBootstrap: boolean;
-  /** A copy of the outline, for the store's owner. */
+  /** A copy of the outline, which the store's owner keeps up to date. */
   readonly opened: LogOutline;
   readonly openedPart: LogRecord['part'];
   readonly gatherer: Gatherer;
   readonly onDamage: (error: unknown) => void;
-  /** By the open: the holes, and the count of controls.json. */
+  /** The findings of the open: the holes in the log, and the count of control records in controls.json. */
   readonly found: { readonly holes: readonly DamagedRange[]; readonly controlCount: number };
-  /** Whether the log has another node. */
+  /** Returns whether the log has another node, which could supply a copy of damaged data. */
   readonly hasPeers: () => boolean;
   readonly repairWaitMs: number;
   readonly cacheBytes: number;
   readonly pieceBytes: number | undefined;
   readonly splitBytes: number | undefined;
   readonly space: DiskSpace;
-  /** Checked before each write; released last. */
+  /** The folder's lock. The store checks it before each write, and releases it at the very end of `close`. */
   readonly lock: Pick<StoreLock, 'check' | 'release'>;
 }
 
-/** The `LogStore` of kind `disk`; made by `openDiskLogStore`. Errors as the port says. */
+/**
+ * The `LogStore` of kind `disk`, which `openDiskLogStore` creates. The interface documents the methods and
+ * their errors.
+ */
 export class DiskLogStore implements LogStore {
   readonly kind = 'disk';
   readonly storeId: string;
@@ -128,7 +136,7 @@ export class DiskLogStore implements LogStore {
   /** Aborts when `close` is called. */
   readonly closed = this.ending.signal;
   private closing: Promise<void> | null = null;
-  /** Everything that was asked for before `close` is done. */
+  /** True once `close` has finished all earlier changes. Lookups keep working until then. */
   private isClosed = false;
 
   constructor(private readonly parts: DiskLogStoreParts) {
@@ -137,7 +145,8 @@ export class DiskLogStore implements LogStore {
     this.mayBootstrap = parts.mayBootstrap;
     this.outline = parts.outline;
     this.consumers = parts.indexes.consumers;
-    // A checkpoint saves the next start that reading, as it does for appended bytes.
+    // The bytes of a search for names count towards the next checkpoint, like appended bytes. The checkpoint
+    // spares the next start that search.
     this.consumers.onSearched = (bytes) => parts.checkpoints.note(bytes);
     const cache = new TailCache(parts.cacheBytes, parts.outline.lastIndex);
     const isClosing = (): boolean => this.closing !== null;
@@ -187,7 +196,7 @@ export class DiskLogStore implements LogStore {
     return this.parts.openedPart;
   }
 
-  /** The fault that stopped all writes; null while the store works. */
+  /** The fault that stopped all writes, or null while the store works. */
   get failure(): Error | null {
     return this.writer.failure;
   }
@@ -204,7 +213,7 @@ export class DiskLogStore implements LogStore {
     return [...this.holes.losses, ...this.dropping.losses, ...this.parts.indexes.losses, ...this.parts.setAside.losses];
   }
 
-  /** A repair has set aside records that this store does not hold again. */
+  /** Whether a repair has set aside records that this store has not regained. */
   get hasSetAsideLoss(): boolean {
     return this.parts.setAside.losses.length > 0;
   }
@@ -247,7 +256,7 @@ export class DiskLogStore implements LogStore {
     return this.parts.syncs.count + this.appending.backlog.sliceCount;
   }
 
-  /** Of all that was appended. */
+  /** The outline of all appended records, as plain data. */
   get facts(): OutlineFacts {
     return this.outline.factsUpTo(this.outline.lastIndex);
   }
@@ -265,6 +274,7 @@ export class DiskLogStore implements LogStore {
 
   async saveHardState(hardState: HardState): Promise<void> {
     const check = () => checkExtends(this.hardState.identity, hardState.identity);
+    // A save that only commits further entries can wait for free space, so it must not spend the ballast.
     const isEssential = () => !differsInEntriesOnly(this.hardState, hardState, this.outline);
     const save = async (files: StoreFiles): Promise<void> => {
       await files.save(hardState, this.outline.controlCountAt(hardState.commit));
@@ -287,10 +297,15 @@ export class DiskLogStore implements LogStore {
     return this.repairing.reread();
   }
 
+  /**
+   * Rewrites the damaged headers of these segments. After a transient fault, a header is left to the next
+   * scrub.
+   */
   repairHeaders(segments: readonly Segment[]): Promise<void> {
     return this.repairing.repairHeaders(segments);
   }
 
+  /** Resolves when this node has done what it can on its own for the holes found so far. Never rejects. */
   repaired(): Promise<void> {
     return this.repairing.repaired();
   }
@@ -313,14 +328,16 @@ export class DiskLogStore implements LogStore {
       throw new Error(`record ${index} is to be dropped, and only ${commit} are known to be committed`);
     const what = 'the beginning of the log could not be removed';
     const drop = () => this.changes.orFault(what, () => this.dropping.dropUpTo(index, isExact));
-    // The ballast is for drops that free something.
+    // Any drop may spend the ballast part by part. Only an exact drop that will free records gets all of it
+    // at once.
     await this.parts.space.spend(drop, isExact && index > this.baseIndex);
   }
 
-  /** An exact drop that is not repeated after a transient fault. */
+  /** Tries an exact drop, and ignores a transient fault. */
   async tryDrop(index: number): Promise<void> {
     await this.dropUpTo(index, true).catch((error: unknown) => {
       if (!isTransient(error)) throw error;
+      // The caller does not retry, so the drop must not be reported as blocked in `losses`.
       this.dropping.blocked = null;
     });
   }
@@ -383,9 +400,9 @@ export class DiskLogStore implements LogStore {
   }
 
   /**
-   * Scrubs the store once. `pause` is awaited after each chunk, with its bytes. Resolves with false when the
-   * store closes or fails before the end. Rejects with a `StorageError`: `damaged`, which the next open repairs;
-   * `failed`, or `full` when no descriptor is free.
+   * Scrubs the store once. `pause` is awaited after each chunk, with the chunk's size. Resolves with false if
+   * the store closes or fails before the end. Rejects with a `StorageError`: `damaged` for corruption that
+   * the next open repairs, `full` if no file descriptor is free, or `failed`.
    */
   async verify(pause: (bytes: number) => Promise<void>): Promise<boolean> {
     const source = await this.repairing.scrub(pause);
@@ -463,7 +480,10 @@ export class DiskLogStore implements LogStore {
   }
 }
 
-/** Whether the hard state only says that further entries are committed, which can wait for free space. */
+/**
+ * Returns whether `next` differs from `saved` only in its commit index, and commits no further control
+ * record.
+ */
 function differsInEntriesOnly(saved: HardState, next: HardState, outline: LogOutline): boolean {
   const withControls = ({ commit, ...rest }: HardState) => ({ ...rest, controls: commit - outline.seqAt(commit) });
   return isDeepStrictEqual(withControls(saved), withControls(next));
