@@ -109,10 +109,11 @@ export class ConsumerNames {
     if (!this.known.has(name) && !this.makeRoom(seq)) return;
     const [, newest, old] = this.known.get(name) ?? [name, 0, UNKNOWN];
     const input = said.input ?? old.input;
-    const isNews = said.since > 0 && seq >= newest && (input !== old.input || said.isRetired !== old.isRetired);
+    const isCurrent = said.since > 0 && seq >= newest;
+    const hasChanged = isCurrent && (input !== old.input || said.isRetired !== old.isRetired);
     this.forget(name);
     const fits = this.inputsLength + (input?.length ?? 0) <= INPUTS_LENGTH_MAX;
-    const facts = isNews ? { ...said, input: fits ? input : null } : old;
+    const facts = hasChanged ? { ...said, input: fits ? input : null } : old;
     this.inputsLength += facts.input?.length ?? 0;
     this.oldest = Math.min(this.oldest, seq);
     this.known.set(name, [name, Math.max(newest, seq), facts]);

@@ -11,7 +11,7 @@ export async function giveToFolderOwner(directory: string): Promise<void> {
   const { uid, gid } = await lstat(directory);
   for (const name of await readdir(directory, { recursive: true })) {
     const path = join(directory, name);
-    const has = await lstat(path);
-    if (has.uid !== uid || has.gid !== gid) await lchown(path, uid, gid);
+    const stats = await lstat(path);
+    if (stats.uid !== uid || stats.gid !== gid) await lchown(path, uid, gid);
   }
 }

@@ -80,15 +80,15 @@ async function handOver(sources: readonly Source[], unreached: Unreached, take: 
    * The indexes of the records that were passed on. They are split by epoch and block, because the size of a
    * `Set` is limited.
    */
-  const given = new Map<string, Set<number>>();
+  const passedOn = new Map<string, Set<number>>();
   const lines: Buffer[] = [];
   for await (const { log, kind, index, epoch, seq, bytes } of inLogOrder(sources)) {
     if (kind === FrameKind.control || seq < (firsts.get(log) ?? 1)) continue;
     const key = `${epoch}.${Math.floor(index / BLOCK_RECORDS)}`;
-    const indexes = given.get(key) ?? new Set();
+    const indexes = passedOn.get(key) ?? new Set();
     // Skip a record that the scan has already read, or that another source has supplied.
     if (unreached.own.outline.epochAt(index) === epoch || indexes.has(index)) continue;
-    given.set(key, indexes.add(index));
+    passedOn.set(key, indexes.add(index));
     if (lines.push(bytes) === LINES_MAX) await take(lines.splice(0));
   }
   if (lines.length > 0) await take(lines);

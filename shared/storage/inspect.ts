@@ -148,7 +148,10 @@ export async function inspectStore(
       return undefined;
     });
     if (scan === null) return null;
-    if (scan === undefined || (scan.found.damages.length > 0 && !isFinal(JSON.stringify(scan.found.damages)))) continue;
+    // A file has vanished during the scan.
+    if (scan === undefined) continue;
+    const { damages } = scan.found;
+    if (damages.length > 0 && !isFinal(JSON.stringify(damages))) continue;
     return { ...scan.found, losses: await inspectUnreached(location, { ...scan.reached, takeEntries }) };
   }
 }
@@ -158,7 +161,8 @@ function withoutRepeats(take: TakeEntries): TakeEntries {
   let lastSeq = 0;
   const isNew = (line: Buffer): boolean => entryOf(line).seq > lastSeq;
   return async (lines) => {
-    const [from, last] = [lines.findIndex(isNew), lines.at(-1)];
+    const from = lines.findIndex(isNew);
+    const last = lines.at(-1);
     if (from < 0 || last === undefined) return;
     lastSeq = entryOf(last).seq;
     await take(lines.slice(from));
@@ -186,7 +190,8 @@ class Inspector {
     // A crash during a drop can leave segments below the base. They are ignored, because the next open
     // removes them.
     const segments = names.filter((name) => (firstIndexOf(name) ?? 0) > baseIndex).sort();
-    const salvage = (await this.unlessDamaged(readSalvage(this.location), 'salvage.json')) ?? (await this.repair());
+    const salvage =
+      (await this.unlessDamaged(readSalvage(this.location), 'salvage.json')) ?? (await this.pendingRepair());
     const manifest = await this.unlessDamaged(readManifest(this.location), MANIFEST);
     if ((await readRestoreNote(this.location))?.log === null)
       this.damage({ file: directory, what: 'a restore into it has not finished' });
@@ -256,7 +261,7 @@ class Inspector {
   }
 
   /** Returns the unfinished repair of repair.json in the shape of a `Salvage`, or null if there is none. */
-  private async repair(): Promise<Salvage | null> {
+  private async pendingRepair(): Promise<Salvage | null> {
     const plan = await readRepair(this.location);
     if (plan === null) return null;
     const { why, note, folder, manifest, promised: hardState } = plan;

@@ -77,7 +77,8 @@ export async function walkLog(
 ): Promise<Walked> {
   const { fileSystem, directory } = location;
   const { split } = options;
-  const [files, sizes] = [new Map<string, OpenFile>(), new Map<string, number>()];
+  const files = new Map<string, OpenFile>();
+  const sizes = new Map<string, number>();
   // The scan borrows the files that are opened below, and must not close them.
   const open = async (path: string): Promise<OpenFile> =>
     Object.assign(Object.create(files.get(path) as OpenFile), { close: async () => undefined });
@@ -122,7 +123,8 @@ async function walkFiles(location: StoreLocation, sizes: ScanParams['sizes'], op
   const [storeId = null] = storeIds;
   const nodeOf = (store: string): string | null =>
     storesIn(outline).findLast((each) => each.store === store)?.node ?? null;
-  const [epochs, configuration] = [epochsOf(outline), configurationOf(outline)];
+  const epochs = epochsOf(outline);
+  const configuration = configurationOf(outline);
   return { outline, epochs, configuration, bytes: bytesTotal, tornBytes, lastPart, storeId, nodeOf };
 }
 

@@ -263,7 +263,8 @@ type ScrubOptions = {
 async function keepScrubbing(store: DiskLogStore, bytesPerSecond: number, options: ScrubOptions): Promise<void> {
   await idle(options.verifyAfterMs ?? SCRUB_AFTER_MS, store.closed);
   for (;;) {
-    const [start, isFirst] = [performance.now(), store.scrubbedAt === null];
+    const start = performance.now();
+    const isFirst = store.scrubbedAt === null;
     let bytes = 0;
     const pause = (more: number): Promise<void> => {
       bytes += more;

@@ -57,13 +57,13 @@ export function deviationsAt(point: RestorePoint, backups: readonly BackupFile[]
       `the backup no longer has the entries up to ${dropped}, and so cannot give the log at --until: it begins with entry ${dropped + 1}. Use an earlier backup`,
     );
   const { undated, snapshotIdsFrom, newestPurge } = point;
-  const hasPurged = !state.keepsTrims && state.last > dropped && newestPurge > Math.max(purge, dropped + 1);
+  const undoesPurge = !state.keepsTrims && state.last > dropped && newestPurge > Math.max(purge, dropped + 1);
   const newest = backups.at(-1);
   const backupEnd = newest && { seq: newest.end.seq, madeAt: newest.header.madeAt };
   return {
     ...(isMissing && { missing: { first, last: dropped } }),
     ...(snapshotIdsFrom > idsFrom && { idsFrom: snapshotIdsFrom }),
-    ...(hasPurged && { undonePurge: newestPurge }),
+    ...(undoesPurge && { undonePurge: newestPurge }),
     ...(undated.length > 0 && { undated }),
     ...(point.isBeyondBackups && backupEnd && { backupEnd }),
   };

@@ -77,18 +77,18 @@ export class Erasure {
   apply(record: LogRecord): LogRecord {
     const { seq, id, stream } = record;
     while ((this.coming.at(-1) ?? seq) < seq) this.coming.pop();
-    const given = this.coming.at(-1) === seq ? this.listed.get(seq) : undefined;
+    const replacement = this.coming.at(-1) === seq ? this.listed.get(seq) : undefined;
     const isOfStream = stream !== undefined && this.streams.has(stream);
-    if (given === undefined && !isOfStream) return record;
+    if (replacement === undefined && !isOfStream) return record;
     const entry = entryOf(record.bytes);
-    const source = given === undefined ? `the stream ${stream}` : `line ${given.line} of the list`;
-    if (given !== undefined && given.id !== id)
+    const source = replacement === undefined ? `the stream ${stream}` : `line ${replacement.line} of the list`;
+    if (replacement !== undefined && replacement.id !== id)
       throw new RestoreRefused(`${source} has another id than entry ${seq}: is the list of this log?`);
     if (isBookkeeping(entry))
       throw new RestoreRefused(`${source} has entry ${seq}, a consumer's position or fence, which cannot be erased`);
-    if (given === undefined) this.unlisted.push(seq);
+    if (replacement === undefined) this.unlisted.push(seq);
     if (isOfStream && this.unmatched.delete(stream)) this.dropped += (entry.version ?? 1) - 1;
-    const { message, headers } = isOfStream || given === undefined ? BLANK : given;
+    const { message, headers } = isOfStream || replacement === undefined ? BLANK : replacement;
     if (message !== '' && message === entry.message && !isErased(entry)) this.sameMessage.push(seq);
     if (message !== '' && entry.message === '' && isErased(entry)) this.unblanked.push(seq);
     const writer = writerOf(entry);
@@ -116,7 +116,11 @@ export class Erasure {
       beyond: 0,
     };
     for (const seqs of [this.listed.keys(), this.unlisted])
-      for (const seq of seqs) counts[seq > last ? 'beyond' : seq < first ? 'trimmed' : 'replaced'] += 1;
+      for (const seq of seqs) {
+        if (seq > last) counts.beyond += 1;
+        else if (seq < first) counts.trimmed += 1;
+        else counts.replaced += 1;
+      }
     return counts;
   }
 }

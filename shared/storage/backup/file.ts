@@ -147,7 +147,8 @@ export function withSnapshot(
  */
 export function startOf(fileSystem: FileSystem, backup: BackupFile): Promise<LogOutline> {
   return withFile(fileSystem, backup.path, async (file) => {
-    const [outline, base] = [new LogOutline(), await checkBase(file, backup)];
+    const outline = new LogOutline();
+    const base = await checkBase(file, backup);
     const takeFirst = ({ bytes }: Frame): boolean => {
       outline.append(decodeRecord(1, bytes));
       return false;

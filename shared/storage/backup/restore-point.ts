@@ -99,9 +99,12 @@ export class RestorePoint {
     const { until } = this;
     const record = decodeRecord(index, Buffer.from(bytes));
     const { control, seq } = record;
-    if (control?.control === 'trim') [this.newestFirst, this.newestPurge] = [control.first, control.purge ?? 1];
-    if (control?.control === 'trim' && backup === this.backups[0])
-      this.snapshotIdsFrom = Math.min(control.idsFrom ?? 1, backup.header.after.seq + 1);
+    if (control?.control === 'trim') {
+      this.newestFirst = control.first;
+      this.newestPurge = control.purge ?? 1;
+      if (backup === this.backups[0])
+        this.snapshotIdsFrom = Math.min(control.idsFrom ?? 1, backup.header.after.seq + 1);
+    }
     this.isOver ||= until !== null && 'seq' in until && seq >= until.seq;
     if (this.isOver) return;
     this.held.push(record);

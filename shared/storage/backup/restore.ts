@@ -260,13 +260,20 @@ async function fill(
     // The hard state precedes the drop below, because a store drops only records up to its saved commit
     // index.
     await store.saveHardState(hardState);
-    const { first: expired = 1, lastInput } = backups.at(-1)?.header ?? {};
+    const { first: firstUnexpired = 1, lastInput } = backups.at(-1)?.header ?? {};
     // A backup may still carry trimmed entries, which the operator cannot list and so cannot select for
     // erasure. An erasure therefore drops all trimmed entries, even if their trim lies after `until`.
-    const hidden = Math.min(Math.max(expired, point.newestFirst, opened.firstSeqAt(lastIndex)), last + 1);
-    if (until === null || erasure !== undefined) await dropExpired(store, erasure === undefined ? expired : hidden);
-    const kept = Math.max(opened.firstSeqAt(lastIndex), opened.seqAt(store.baseIndex) + 1);
-    const trimmed = trimmedRange({ first: kept, lastInput: lastInputIn({ first: expired, lastInput }, kept) });
+    const firstUntrimmed = Math.min(
+      Math.max(firstUnexpired, point.newestFirst, opened.firstSeqAt(lastIndex)),
+      last + 1,
+    );
+    if (until === null || erasure !== undefined)
+      await dropExpired(store, erasure === undefined ? firstUnexpired : firstUntrimmed);
+    const firstKept = Math.max(opened.firstSeqAt(lastIndex), opened.seqAt(store.baseIndex) + 1);
+    const trimmed = trimmedRange({
+      first: firstKept,
+      lastInput: lastInputIn({ first: firstUnexpired, lastInput }, firstKept),
+    });
     // If the last expired entries were consumers' bookkeeping, no record says so. The trim point in the hard
     // state has to keep that fact.
     if (trimmed.lastInput !== undefined)
@@ -274,12 +281,12 @@ async function fill(
     return {
       log: logIdOf(identity),
       logName,
-      first: kept,
+      first: firstKept,
       last,
       omitted,
       deviations,
       formerMembers: filling.formerMembers,
-      ...(erasure && { erased: erasure.summary(kept, last) }),
+      ...(erasure && { erased: erasure.summary(firstKept, last) }),
     };
   } finally {
     await store.close();

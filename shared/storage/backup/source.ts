@@ -21,7 +21,7 @@ const CHUNK_RECORDS = 16_384;
  * While the log grows, a backup yields to appends: after each chunk, it pauses for this multiple of the time
  * that the chunk took.
  */
-const PAUSE_SHARE = 19;
+const PAUSE_FACTOR = 19;
 /**
  * The longest pause. The time of a chunk includes the wait for the client, so a slow client would otherwise
  * be slowed much further.
@@ -150,16 +150,17 @@ export class BackupSource {
       const next = offset + bytes.length;
       piece = next < size ? await this.snapshotPiece(baseIndex, next) : null;
     }
-    let [{ index }, { checksum }] = [after, after];
+    let { index, checksum } = after;
     while (index < last) {
-      const [startedAt, { durableIndex }] = [performance.now(), this.parts.store];
+      const startedAt = performance.now();
+      const { durableIndex } = this.parts.store;
       const frames = await this.frames(index + 1, last);
       if (frames.runningBefore !== checksum) throw new Error(`the log changed below record ${index + 1}`);
       index = frames.lastIndex;
       checksum = frames.running;
       yield Buffer.from(frames.bytes.buffer, frames.bytes.byteOffset, frames.bytes.length);
       if (durableIndex === this.parts.store.durableIndex) continue;
-      await this.pause(Math.min(PAUSE_SHARE * (performance.now() - startedAt), PAUSE_MS_MAX));
+      await this.pause(Math.min(PAUSE_FACTOR * (performance.now() - startedAt), PAUSE_MS_MAX));
     }
     // A truncation may have replaced the records since they were read.
     if (checksum !== (await this.parts.store.checksumAt(last))) throw new Error(`the log changed below record ${last}`);

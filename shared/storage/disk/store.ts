@@ -485,6 +485,6 @@ export class DiskLogStore implements LogStore {
  * record.
  */
 function differsInEntriesOnly(saved: HardState, next: HardState, outline: LogOutline): boolean {
-  const withControls = ({ commit, ...rest }: HardState) => ({ ...rest, controls: commit - outline.seqAt(commit) });
-  return isDeepStrictEqual(withControls(saved), withControls(next));
+  const withControlCount = ({ commit, ...rest }: HardState) => ({ ...rest, controls: commit - outline.seqAt(commit) });
+  return isDeepStrictEqual(withControlCount(saved), withControlCount(next));
 }
