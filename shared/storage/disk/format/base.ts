@@ -1,14 +1,17 @@
 /**
- * Keeps the base of a log that has lost its beginning: the last record that was dropped, and what
- * the store still has to know of the records up to it. These are the epochs, the control records
- * and the running checksum, so a log with a base tells an epoch, a seq, the newest configuration
- * and where two logs part as if it were whole.
+ * Reads and writes `base.json`, which summarizes the records that a store has dropped from the start of its
+ * log.
  *
- * A base is the end of a segment. It is durable before the files of the segments up to it are removed; what a
- * crash leaves of them is removed by the next open (segments/recovery.ts). The records up to a base are
- * committed, and the hard state says so before the base is written. So no truncation can reach it.
+ * The *base* is the last dropped record, like Raft's last included index. The file keeps the epochs, the
+ * control records and the running checksum up to that record. With these, a trimmed log can look up an epoch,
+ * a seq, the newest configuration, and the point where two logs diverge, as if it were whole.
  *
- * No record can be understood without the base, so a spare copy lies beside it.
+ * A base lies at the end of a segment, and is durable before the segments up to it are removed. A crash in
+ * between leaves those segment files, which the next open removes (segments/recovery.ts). The records up to a
+ * base are committed, and the hard state says so before the base is written, so no truncation can reach the
+ * base.
+ *
+ * The remaining records cannot be interpreted without the base, so the store keeps a spare copy of the file.
  */
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -19,48 +22,52 @@ import { readSmallFile, replaceSmallFile } from '../io/small-file';
 import { BASE, type StoreLocation } from './files';
 import { firstIndexOf, segmentName } from './segment';
 
-/** File name of the copy. Older releases neither read nor update it. */
+/** The file name of the spare copy. Older releases neither read nor update the spare. */
 export const SPARE_BASE = 'base.spare.json';
-/** About a millisecond of encoding. */
+/**
+ * The number of epochs or control records that are encoded in one turn of the event loop: about a millisecond
+ * of work.
+ */
 const SLICE_ELEMENTS = 2_048;
 
 /** A point between two records. */
 export interface LogPoint {
-  /** The record before it; 0 for the beginning of the log. */
+  /** The index of the record before the point, or 0 at the beginning of the log. */
   readonly index: number;
-  /** Running CRC-32 of the records' bytes up to `index`. */
+  /** The running CRC-32 of the records' bytes up to `index`. */
   readonly running: number;
 }
 
 /** The content of base.json. */
 export interface LogBase {
+  /** The running CRC-32 of the dropped records. */
   readonly running: number;
-  /** Of the records that were dropped. */
+  /** The epochs and control records among the dropped records. `lastIndex` is the index of the base. */
   readonly outline: OutlineFacts;
   /**
-   * Of the hashes of ids, in all runs of the store (runs/hash.ts): the log id, or that of the log from
-   * which this one was restored.
+   * The salt of the key hashes in both indexes (indexes/runs/hash.ts). It is the log id or, in a restored
+   * log, the salt of the original log.
    */
   readonly salt: string;
 }
 
-/** The base of a log that has its first record. */
+/** The base of a log from which no record has been dropped. */
 export const NO_BASE: LogBase = { running: 0, outline: { lastIndex: 0, epochs: [], controls: [] }, salt: '' };
 
-/** Where the log begins: behind the last record that was dropped. */
+/** Returns the point at which the log begins, directly after the last dropped record. */
 export function pointOf({ running, outline }: LogBase): LogPoint {
   return { index: outline.lastIndex, running };
 }
 
 /**
- * The base of the log in the folder. Rejects with a `StorageError` `damaged` when it does not match
- * its checksum: the records after it cannot be understood then.
+ * Reads base.json, and resolves with `NO_BASE` if there is none. Rejects with a `StorageError` `damaged` if
+ * the file does not match its checksum.
  */
 export async function readBase({ fileSystem, directory }: StoreLocation): Promise<LogBase> {
   return ((await readSmallFile(fileSystem, { directory, name: BASE })) as LogBase | null) ?? NO_BASE;
 }
 
-/** Whether base.json is there and matches its checksum. It is not parsed. */
+/** Checks that base.json exists and matches its checksum, without parsing the JSON. */
 export async function isBaseIntact({ fileSystem, directory }: StoreLocation): Promise<boolean> {
   return isChecked(await fileSystem.readAll(join(directory, BASE)));
 }
@@ -69,12 +76,15 @@ function isChecked(content: Buffer | null): content is Buffer {
   return content?.equals(withCheck(content.subarray(0, content.indexOf('\n')))) === true;
 }
 
-/** The base of a log that would begin at this point. */
+/** Returns the base that the log would have if it began at this point. */
 export function baseAt({ index, running }: LogPoint, outline: OutlineView, salt: string): LogBase {
   return { running, outline: withoutSupersededTrims(outline.factsUpTo(index)), salt };
 }
 
-/** The base as JSON. That of an old log is encoded over several turns of the event loop. */
+/**
+ * Encodes the base as JSON. An old log has many control records, so the work is spread over turns of the
+ * event loop.
+ */
 export async function encodeBase({ running, outline, salt }: LogBase): Promise<Buffer> {
   const parts = [Buffer.from(`{"running":${running},"outline":{"lastIndex":${outline.lastIndex}`)];
   for (const name of ['epochs', 'controls'] as const) {
@@ -90,9 +100,10 @@ export async function encodeBase({ running, outline, salt }: LogBase): Promise<B
 }
 
 /**
- * Makes the base durable. On a full disk the base takes the space of the spare, which is about as large.
- * Rejects with a `StorageError`, as `replaceSmallFile`.
- * @param base or the result of `encodeBase`
+ * Replaces base.json durably. If the disk is full, it deletes the spare, which is about as large, and tries
+ * again. A crash in between leaves the old base without a spare, which the next open writes again. Rejects
+ * with a `StorageError` `full` or `failed`.
+ * @param base the base, or the result of `encodeBase`
  */
 export async function writeBase({ fileSystem, directory }: StoreLocation, base: LogBase | Buffer): Promise<void> {
   const content = withCheck(Buffer.isBuffer(base) ? base : await encodeBase(base));
@@ -107,8 +118,8 @@ export async function writeBase({ fileSystem, directory }: StoreLocation, base: 
 }
 
 /**
- * Makes the spare equal to the base, which was just read or written, if the disk has space for it. Rejects
- * like `writeBase` otherwise.
+ * Copies base.json to the spare, unless the spare is current or base.json is missing or damaged. A lack of
+ * free space or file descriptors is ignored. Any other failure rejects.
  */
 export async function keepSpare({ fileSystem, directory }: StoreLocation): Promise<void> {
   try {
@@ -121,8 +132,8 @@ export async function keepSpare({ fileSystem, directory }: StoreLocation): Promi
 }
 
 /**
- * The base of a store that is being repaired. One that is damaged or missing is restored from the spare,
- * if a segment begins there. Null when it is lost.
+ * Reads the base for a repair. If base.json is damaged, or is missing although the first segment is gone, it
+ * is restored from the spare. Resolves with null if the base is lost.
  */
 export async function recoverBase(location: StoreLocation): Promise<LogBase | null> {
   const base = await unlessDamaged(readBase(location));
@@ -130,8 +141,9 @@ export async function recoverBase(location: StoreLocation): Promise<LogBase | nu
   const segments = (await location.fileSystem.list(location.directory)).filter((name) => firstIndexOf(name) !== null);
   if (base !== null && segments.includes(segmentName(1))) return base;
   const spare = await readSpare(location);
+  // The spare may be older than the lost base. It is usable only if a segment still begins directly after it.
   if (spare === null || !segments.includes(segmentName(spare.outline.lastIndex + 1))) return null;
-  // Not `writeBase`, which deletes the spare on a full disk.
+  // `writeBase` would delete the spare on a full disk, and the spare is the only copy left.
   await replaceSmallFile(location.fileSystem, { directory: location.directory, name: BASE }, spare);
   return spare;
 }

@@ -1,8 +1,10 @@
 /**
- * Computes the CRC-32 (the polynomial of zlib, gzip and PNG) of a part of a buffer, continuing from
- * an earlier CRC. For a header or a short record JavaScript is done before the call into zlib's
- * binding has begun, and it needs no view of the part; measured, 100 bytes take half the time. Long
- * parts go to zlib. Eight bytes a step with eight tables ("slicing-by-8", Kounavis and Berry).
+ * Computes the CRC-32 (the polynomial of zlib, gzip and PNG) of a part of a buffer, continuing from an
+ * earlier CRC.
+ *
+ * For a header or a short record, JavaScript is faster than the call into zlib's binding, and needs no view
+ * of the part: 100 bytes were measured to take half the time. Long parts go to zlib. The JavaScript loop
+ * processes eight bytes per step with eight tables ("slicing-by-8", Kounavis and Berry).
  */
 import { crc32 } from 'node:zlib';
 
@@ -11,7 +13,10 @@ const LONG_BYTES = 512;
 
 const TABLES = makeTables();
 
-/** CRC of `bytes[start]` … `bytes[end − 1]`, continued from the CRC `before` (0 for nothing). */
+/**
+ * Returns the CRC of `bytes[start]` … `bytes[end − 1]`, continued from the CRC `before` (0 if nothing
+ * precedes).
+ */
 export function crcOf(bytes: Uint8Array, start: number, end: number, before = 0): number {
   if (end - start >= LONG_BYTES) return crc32(bytes.subarray(start, end), before);
   let crc = ~before;
@@ -31,7 +36,10 @@ export function crcOf(bytes: Uint8Array, start: number, end: number, before = 0)
   return ~crc >>> 0;
 }
 
-/** CRC of the `words` × 4 bytes at `at`. For a header, which has a view, it takes half the time. */
+/**
+ * Returns the CRC of the `words` × 4 bytes at `at`. For a frame header, which already has a `DataView`, this
+ * takes half the time of `crcOf`.
+ */
 export function crcOfWords(view: DataView, at: number, words: number): number {
   let crc = ~0;
   for (const end = at + 4 * words; at < end; at += 4) {

@@ -1,6 +1,7 @@
 /**
- * Keeps the consumers of dropped records in `consumers.json`. The checkpoint has them too, but it is derived from
- * the log, and is deleted whenever it is in doubt.
+ * Reads and writes `consumers.json`, which keeps the names and inputs of the consumers that have dropped
+ * records. The checkpoint has them too, but the store deletes a checkpoint whenever it is in doubt, and could
+ * not derive these consumers from the remaining log again.
  */
 import { join } from 'node:path';
 import type { ConsumerNames, SavedConsumer } from '#storage/consumer-names';
@@ -11,7 +12,7 @@ import type { StoreLocation } from './files';
 
 const name = 'consumers.json';
 
-/** None if the file is damaged. */
+/** Resolves with an empty list if the file is missing or damaged. */
 export async function readDroppedConsumers({
   fileSystem,
   directory,
@@ -20,8 +21,9 @@ export async function readDroppedConsumers({
 }
 
 /**
- * Writes the file, unless it is current. A full disk must not block the drop that frees it, so the file is then
- * removed, with any purged name in it. Rejects like `removeSmallFile`.
+ * Saves the consumers as of the seq `baseSeq`, unless the file is current. A full disk must not block the
+ * drop that frees space, so the file is then removed instead: the old file may hold a purged name. Any other
+ * failure rejects.
  */
 export async function keepDroppedConsumers(
   { fileSystem, directory }: StoreLocation,

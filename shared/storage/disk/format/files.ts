@@ -1,17 +1,20 @@
 /**
- * Reads and writes the small files of a disk store, which hold its identity and its hard state:
+ * Names the files of a disk store, and reads and writes the small ones that hold its identity and its hard
+ * state:
  *
- *     store.json     {format, storeId, logName, log}; written last when a store is made. `log` is
- *                    the identity of its log
- *     base.json      where the log begins, if it has lost its first records (base.ts)
- *     promise.json   the hard state, without the identity, and `controlCount`
+ *     store.json     the manifest: {format, storeId, logName, log}, where `log` is the identity of the log
+ *     base.json      where the log begins, if its first records were dropped (base.ts)
+ *     promise.json   the hard state without the identity, and `controlCount`
  *     begin          the one-time permission to bootstrap a log (../../begin-permission.ts)
- *     renew          the next open gives this store a new id (repair/)
+ *     renew          a request that the next open give this store a new id (repair/)
  *
- * store.json is the authority on the identity: records can be truncated, an identity cannot. When a new hard
- * state brings a longer identity, store.json is written first, so that no crash leaves a hard state for a log
- * that the store does not know. A store without its promise.json is treated as damaged: a node that forgot
- * its vote could elect two masters in one epoch.
+ * store.json is the authority on the identity, because records can be truncated and an identity cannot. A
+ * force makes the identity longer. store.json is then written before promise.json, so a crash in between
+ * leaves the new identity with the old hard state, and never a hard state for a log that the store does not
+ * know.
+ *
+ * A store without its promise.json counts as damaged: a node that forgot its vote could elect two masters in
+ * one epoch.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -27,25 +30,22 @@ import { readSmallFile, replaceSmallFile } from '../io/small-file';
 import { firstIndexOf } from './segment';
 import { SyncMarker } from './sync-marker';
 
-/** Of a store that has its first record; every release opens it. */
+/** The format of a store whose log was never trimmed or upgraded. Every release opens it. */
 const WHOLE_FORMAT = 1;
-/** Of a store whose log has a trim, or begins with a base (base.ts). Release 0.1 refuses it. */
+/** The format of a store whose log has a trim record or a base (base.ts). Release 0.1 refuses it. */
 export const TRIMMED_FORMAT = 2;
-/** Of a store whose log has or had the format record. Releases without streams refuse it. */
+/** The format of a store whose log has or had the format record. Releases without streams refuse it. */
 export const STREAMS_FORMAT = 3;
 
-/** File name of the manifest, `Manifest`. */
 export const MANIFEST = 'store.json';
-/** File name of the base. */
 export const BASE = 'base.json';
 export const HARD_STATE_FILE = 'promise.json';
-/** File name of the synced marker (sync-marker.ts). */
+/** The file name of the synced marker (sync-marker.ts). */
 export const MARKER = 'synced';
-/** File name of the request for a new store id. */
+/** The file name of the request for a new store id. */
 export const RENEW = 'renew';
-/** File name of the checkpoint. */
 export const CHECKPOINT = 'checkpoint.json';
-/** The folders of the indexes, in that of their store. */
+/** The subfolders of the id index and the stream index. */
 export const IDS = 'ids';
 export const STREAMS = 'streams';
 
@@ -60,11 +60,11 @@ export interface Manifest {
   readonly format: typeof WHOLE_FORMAT | typeof TRIMMED_FORMAT | typeof STREAMS_FORMAT;
   readonly storeId: string;
   /**
-   * LOG_NAME of the node that first opened the store; null for a store of release 0.1.0, which did
-   * not write it.
+   * The LOG_NAME of the node that first opened the store. Null for a store of release 0.1.0, which did not
+   * write it.
    */
   readonly logName: string | null;
-  /** Null when it is not known yet, or was not written by release 0.1.0. */
+  /** The identity of the log. Null if it is not known yet, or if release 0.1.0 wrote the file without it. */
   readonly log: Identity | null;
 }
 
@@ -91,8 +91,8 @@ export async function readManifest({ fileSystem, directory }: StoreLocation): Pr
 }
 
 /**
- * Reads promise.json. `identity` is null in the result: the manifest holds it. Rejects with a
- * `StorageError` `damaged` when the file is missing or does not match its checksum.
+ * Reads promise.json. `identity` is null in the result, because the manifest holds it. Rejects with a
+ * `StorageError` `damaged` if the file is missing or does not match its checksum.
  */
 export async function readHardState({ fileSystem, directory }: StoreLocation): Promise<HardState> {
   const value = await readSmallFile(fileSystem, { directory, name: HARD_STATE_FILE });
@@ -102,32 +102,40 @@ export async function readHardState({ fileSystem, directory }: StoreLocation): P
   return { epoch, reign, votedFor, log, identity: null, commit, ...(trimmed && { trimmed }) };
 }
 
-/** Resolves with whether a renewal was asked for with `StoreFiles.askRenewal`. */
+/** Resolves with true if `StoreFiles.askRenewal` has requested a new store id. */
 export function isRenewalAsked({ fileSystem, directory }: StoreLocation): Promise<boolean> {
   return fileSystem.readAll(join(directory, RENEW)).then((bytes) => bytes !== null);
 }
 
-/** The decision for which the renewal was asked; empty: it has another reason. Release 0.5.0 wrote no `keptIndex`. */
+/**
+ * Reads the decision to set records aside that led to the renewal request. The result has neither `damage`
+ * nor `keptIndex` if the request had another reason or its file is damaged. Release 0.5.0 wrote no
+ * `keptIndex`.
+ */
 export async function readRenewal({ fileSystem, directory }: StoreLocation): Promise<Partial<Abandonment>> {
   return (await unlessDamaged(readSmallFile(fileSystem, { directory, name: RENEW }))) ?? {};
 }
 
-/** Number of the control records up to the saved commit index. Releases up to 0.5.0 do not save it. */
+/**
+ * Reads the number of control records up to the saved commit index. Resolves with undefined if promise.json
+ * is damaged or lacks the number, which releases up to 0.5.0 do not save.
+ */
 export async function readControlCount({ fileSystem, directory }: StoreLocation): Promise<number | undefined> {
   const saved = await unlessDamaged(readSmallFile(fileSystem, { directory, name: HARD_STATE_FILE }));
   return (saved as { readonly controlCount?: number } | null)?.controlCount;
 }
 
-/** A random store id. */
 export function newStoreId(): string {
   return randomBytes(8).toString('hex');
 }
 
 /**
- * Makes an empty store and resolves with its manifest. Its log begins with the base in the folder, if there
- * is one. A crash on the way leaves a folder without a store. Rejects with a `StorageError` `damaged` when
- * the folder holds segments or a hard state with an epoch above 0, but no store.json, or with `full` or
- * `failed`.
+ * Creates an empty store and resolves with its manifest. If the folder has a base.json, the log begins after
+ * that base. store.json is written last, so a crash leaves a folder without a store, and the next open starts
+ * over.
+ *
+ * Rejects with a `StorageError` `damaged` if the folder holds segments or a hard state with an epoch above 0,
+ * because it has then lost its store.json. A failed write rejects with `full` or `failed`.
  */
 export async function createStore(
   { fileSystem, directory }: StoreLocation,
@@ -154,12 +162,15 @@ interface Outlined {
   readonly outline: OutlineFacts;
 }
 
-/** Whether the records up to a base include the upgrade to format 3, so that they may have had streams. */
+/**
+ * Whether the records up to a base include the upgrade to format 3, so that dropped entries may belong to
+ * streams.
+ */
 export function isUpgraded({ outline }: Outlined): boolean {
   return outline.controls.some(({ control }) => control.control === 'format');
 }
 
-/** The format of a store that holds this log from this base on. */
+/** Returns the lowest format that a store needs for this log and base. */
 export function formatOfRecords(log: OutlineView, base: Outlined): Manifest['format'] {
   if (log.formatIndex !== null) return STREAMS_FORMAT;
   const hasTrim = log.factsUpTo(log.lastIndex).controls.some(({ control }) => control.control === 'trim');
@@ -172,8 +183,8 @@ function formatFor(base: Outlined | null): Manifest['format'] {
 }
 
 /**
- * The small files of an open store. Calls must not overlap. Writes reject with a `StorageError`
- * (`full`, `failed`).
+ * Writes the small files of an open store. Calls must not overlap. Writes reject with a `StorageError` `full`
+ * or `failed`.
  */
 export class StoreFiles {
   /** The hard state as it is on disk, with the identity of store.json. */
@@ -192,7 +203,8 @@ export class StoreFiles {
   }
 
   /**
-   * Adds to store.json what the open has found: `logName` if it has none, `log` if it is longer.
+   * Completes store.json with what the open has found: `logName` if the file has none, and `log` if that
+   * identity extends the saved one.
    */
   async complete({ logName, log }: { readonly logName: string; readonly log: Identity | null }): Promise<void> {
     const isLonger = extendsLog(log, this.manifest.log);
@@ -212,7 +224,10 @@ export class StoreFiles {
     this.hardState = hardState;
   }
 
-  /** Writes a damaged store.json or promise.json again. Resolves with the names of those. */
+  /**
+   * Rewrites store.json and promise.json from memory if they are damaged or missing. Resolves with the names
+   * of the rewritten files.
+   */
   async rewriteDamaged(location: StoreLocation, outline: OutlineView): Promise<string[]> {
     const names: string[] = [];
     if ((await unlessDamaged(readManifest(location))) === null) names.push(MANIFEST);
@@ -223,7 +238,10 @@ export class StoreFiles {
     return names;
   }
 
-  /** Has to be durable before anything that needs the format is: an older release would misread the log. */
+  /**
+   * Raises the format in store.json. Callers must await this before they write anything that needs the new
+   * format. Otherwise a crash could leave a store that an older release would open and misread.
+   */
   async raiseFormat(format: Manifest['format']): Promise<void> {
     if (this.manifest.format < format) await this.replaceManifest({ ...this.manifest, format });
   }

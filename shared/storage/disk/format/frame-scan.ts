@@ -1,9 +1,9 @@
 /**
- * Scans the frames of a segment file and verifies each one: header, position in the log, running CRC. The
- * scan at open, reads and truncation all use it, so that they agree on what a good frame is.
+ * Scans the frames (frame.ts) of a segment file, and verifies the header, the index and the running CRC of
+ * each. Recovery at open, reads and truncation all use this scan, so they agree on what a good frame is.
  *
- * The scan does not judge what a bad frame means; it says where and why it ended (tail-verdict.ts
- * judges).
+ * The scan only reports where and why it ended. Its caller decides what a bad frame means (see
+ * tail-verdict.ts).
  */
 import { StorageError } from '#storage/log-store';
 import { endsInFiller, hasFiller, isUnreadableHeader } from '../io/bad-sectors';
@@ -11,8 +11,8 @@ import type { OpenFile } from '../io/file-system';
 import { FRAME_HEADER_BYTES, Frame, readFrameHeader } from './frame';
 
 /**
- * A position of a scan: after the frame of `index`, which ends at byte `offset` of the file.
- * `running` is the CRC-32 up to and including that record.
+ * A position between two frames: directly after the record `index`, whose frame ends at byte `offset` of the
+ * file. `running` is the CRC-32 up to and including that record.
  */
 export interface ScanPosition {
   readonly offset: number;
@@ -21,23 +21,27 @@ export interface ScanPosition {
 }
 
 /**
- * Why a scan ended. `end`: at the end of its input. `short`: the input ends within a frame or its header.
- * `bad`: there is no good frame at this position. `enough`: the visitor returned false.
+ * The reason why a scan ended:
+ *
+ * - `end`: the input ends after a whole frame.
+ * - `short`: the input ends within a frame or its header.
+ * - `bad`: there is no good frame at this position.
+ * - `enough`: the visitor returned false.
  */
 type ScanStop = 'end' | 'short' | 'bad' | 'enough';
 
-/** The end of a scan: position and reason. */
+/** The position after the last good frame of a scan, and the reason why the scan ended there. */
 export interface ScanEnd extends ScanPosition {
   readonly stop: ScanStop;
-  /** For `bad`: what is wrong, as the end of a sentence that begins with "record 5:". */
+  /** If `stop` is `bad`, the fault as the end of a sentence that begins with "record 5:". Otherwise empty. */
   readonly fault: string;
-  /** For `short` with a good header: bytes of the whole frame; otherwise 0. */
+  /** If `stop` is `short` and the header is good, the size of the whole frame in bytes. Otherwise 0. */
   readonly frameSize: number;
 }
 
 /**
- * Receives each good frame; returns false to end the scan after it. The frame object, and later its
- * buffer, are reused: copy what is to be kept.
+ * Receives each good frame, and returns false to end the scan after it. The scan reuses the frame object and
+ * its buffer, so a visitor must copy whatever it keeps.
  */
 export type FrameVisitor = (frame: Frame) => boolean;
 
@@ -46,19 +50,21 @@ export function scanBuffer(buffer: Buffer, from: ScanPosition, visit: FrameVisit
   return scanFrames(buffer, from, visit, true);
 }
 
-/** Like `scanBuffer`, but the records' bytes are not verified: the caller does that. */
+/**
+ * Scans the frames in `buffer`, but verifies only their headers. The caller must verify the records' bytes.
+ */
 export function scanHeaders(buffer: Buffer, from: ScanPosition, visit: FrameVisitor): ScanEnd {
   return scanFrames(buffer, from, visit, false);
 }
 
-/** The fault of a frame whose record has these damaged bytes, for `ScanEnd.fault`. */
+/** Describes the damage to a record's bytes, for `ScanEnd.fault`. */
 export function bytesFault(bytes: Buffer): string {
   return hasFiller(bytes) || endsInFiller(bytes)
     ? 'its bytes give a read error'
     : 'its bytes do not match their checksum';
 }
 
-/** The fault of a frame or segment whose header, at this offset of the file, cannot be decoded. */
+/** Describes the damage to a frame header or segment header that lies at this offset of the file. */
 export function headerFault(header: Buffer, offset: number): string {
   return isUnreadableHeader(header, offset) ? 'its header gives a read error' : 'its header is damaged';
 }
@@ -91,8 +97,8 @@ function scanFrames(buffer: Buffer, from: ScanPosition, visit: FrameVisitor, ver
 const CHUNK_BYTES = 4 * 1024 * 1024;
 
 /**
- * Scans the frames of a file from `from` up to byte `size`, with `chunkBytes` in memory at a time,
- * or one frame. `onChunk` is awaited after each chunk. Rejects with the system error of a read.
+ * Scans the frames of a file from `from` up to byte `size`. It reads `chunkBytes` at a time, or more if a
+ * frame is larger. `onChunk` is awaited after each chunk. Rejects with the system error of a read.
  */
 export async function scanFile(
   file: OpenFile,
@@ -110,12 +116,13 @@ export async function scanFile(
     const end = scanBuffer(buffer.subarray(0, count), position, visit);
     await onChunk(end.offset);
     if (end.stop === 'bad' || end.stop === 'enough' || position.offset + count >= size || count < wanted) return end;
+    // The next frame does not fit into the buffer.
     if (end.offset === position.offset) buffer = Buffer.allocUnsafe(Math.max(end.frameSize, 2 * buffer.length));
     position = end;
   }
 }
 
-/** A frame is damaged. */
+/** The error for a damaged frame. Its message names the file, the offset and the record. */
 export class DamagedFrame extends StorageError {
   /** @param end the end of the scan that met the frame. A bare position means that the cause is unknown. */
   constructor(

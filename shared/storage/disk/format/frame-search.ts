@@ -1,31 +1,45 @@
 /**
- * Finds frames in a segment file without scanning it from its beginning. No record contains the magic of a
- * frame, and each header has its own CRC, its index and the running CRC. So any intact header gives the
- * position behind its frame, unless its sector is misplaced (segments/damaged-ranges.ts).
+ * Finds a record's frame in a segment file without scanning the file from its beginning. Reads need this
+ * after a start, when most segments have no read points (read-points.ts) yet.
+ *
+ * No record contains the magic of a frame, and each header has its own CRC, its index and the running CRC. So
+ * a read at any offset can recognize a header, and learns from it the position after that frame. The position
+ * is wrong only if the disk has written the sector to the wrong place (segments/damaged-ranges.ts).
  */
 import type { OpenFile } from '../io/file-system';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, readFrameHeader } from './frame';
 import type { ScanPosition } from './frame-scan';
 import type { Segment, Span } from './segment';
 
-/** An intact header. Used as a position, it points behind its frame. */
+/** The facts of an intact header. As a `ScanPosition`, it is the position after its frame. */
 export interface FoundFrame extends ScanPosition, Pick<Frame, 'size' | 'epoch' | 'seq' | 'kind' | 'hasStream'> {}
 
-/** Holds the headers of some small records. */
+/** The size of the first read in a search for a header. It covers several small records. */
 const WINDOW_BYTES = 2 * 1024;
 const WINDOW_BYTES_MAX = 256 * 1024;
-/** A probe after a miss. It has a header if it lies among small records. */
+/**
+ * The size of a probe after a miss or among large records. It is enough to find a header among small records.
+ */
 const RETRY_BYTES = 384;
-/** Among records up to this size, a probe reads on until it has a header. */
+/**
+ * Up to this average record size, a probe is larger than an average record, so that it is likely to find a
+ * header.
+ */
 const PROBE_BYTES_MAX = 16 * 1024;
-/** Interpolation needs no more on records of similar sizes. After these, every other probe bisects. */
+/**
+ * Interpolation finds a record within this many successful probes if the records have similar sizes. After
+ * that, every other probe bisects the span.
+ */
 const INTERPOLATIONS = 3;
-/** Its multiples spread evenly over a span. */
+/**
+ * The fractional parts of this number's multiples are evenly distributed, which spreads repeated probes over
+ * a range.
+ */
 const GOLDEN_RATIO = 0.618_034;
 
 /**
- * The frames of the span in the first window from `offset` on that has a header; none if there is no
- * header within `bytesMax`.
+ * Reads ever larger windows from `offset` on, and returns the span's frames in the first window that has a
+ * header. The result is empty if there is no header within `bytesMax`.
  */
 export async function framesFrom(file: OpenFile, span: Span, offset: number, bytesMax: number): Promise<FoundFrame[]> {
   const end = Math.min(span.end, offset + bytesMax);
@@ -34,6 +48,7 @@ export async function framesFrom(file: OpenFile, span: Span, offset: number, byt
     const count = await file.read(buffer, at);
     const frames = framesIn(buffer.subarray(0, count), at, span);
     if (frames.length > 0 || count < bytes) return frames;
+    // The windows overlap, because a header may cross the end of a window.
     at += count - FRAME_HEADER_BYTES + 1;
   }
 }
@@ -49,7 +64,7 @@ function framesIn(buffer: Buffer, start: number, span: Span): FoundFrame[] {
   return frames;
 }
 
-/** Null unless the span can have this frame at the offset `start`. */
+/** Returns the frame's facts, or null if its index and its offset `start` are impossible within the span. */
 export function foundIn({ position, end, lastIndex }: Span, frame: Frame, start: number): FoundFrame | null {
   const { index, running, size, epoch, seq, kind, hasStream } = frame;
   const offset = start + size;
@@ -59,10 +74,15 @@ export function foundIn({ position, end, lastIndex }: Span, frame: Frame, start:
 }
 
 /**
- * Adds read points until the record is near one. A *probe* reads where the record should be. A *hop* reads
- * the next header, which is cheaper among large records: a probe that misses every header is followed by hops
- * of the same cost. Resolves with the position behind which the header is damaged or unreadable, or with
- * null.
+ * Adds read points to the segment until one is near the record `index`. Each step is one of two kinds:
+ *
+ * - A *probe* reads where the record is estimated to be. It is a *hit* if it finds a header, and otherwise a
+ *   *miss*.
+ * - A *hop* reads only the next header after a read point, which is cheaper among large records. A miss is
+ *   followed by hops that read as many bytes as a repeated probe.
+ *
+ * Resolves with null on success. If a hop finds a damaged or unreadable header, it resolves with the position
+ * before that header.
  */
 export async function searchPoint(file: OpenFile, segment: Segment, index: number): Promise<ScanPosition | null> {
   let [hits, misses, hopBytesLeft] = [0, 0, 0];
@@ -78,6 +98,7 @@ export async function searchPoint(file: OpenFile, segment: Segment, index: numbe
     const probeBytes = misses > 0 || average > PROBE_BYTES_MAX ? RETRY_BYTES : Math.max(WINDOW_BYTES, 1.5 * average);
     const bytes = Math.ceil(isHop ? FRAME_HEADER_BYTES : probeBytes);
     const frames = await framesFrom(file, span, isHop ? position.offset : aimAt(span, index, { hits, misses }), bytes);
+    // The segment was truncated or has discarded its read points during the read, so the result may be stale.
     if (segment.truncations !== truncations) continue;
     if (isHop && frames[0]?.index !== position.index + 1) return position;
     if (isHop) hopBytesLeft -= FRAME_HEADER_BYTES;
@@ -89,7 +110,10 @@ export async function searchPoint(file: OpenFile, segment: Segment, index: numbe
   return null;
 }
 
-/** The offset of the next probe. Each miss in a row scatters it further, within the span. */
+/**
+ * Returns the offset of the next probe. Each consecutive miss doubles the range around the estimate, within
+ * the span.
+ */
 function aimAt({ position, end, lastIndex }: Span, index: number, tries: { hits: number; misses: number }): number {
   const { hits, misses } = tries;
   const bytes = end - position.offset;

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes frames: a record in a segment file, as a header of 40 bytes followed by the
- * record's bytes. All numbers are little-endian.
+ * Encodes and decodes *frames*. A frame is a record as it is stored in a segment file: a header of 40 bytes,
+ * followed by the record's bytes. All numbers are little-endian.
  *
  *      0  u32  magic, FF 52 4C FE: FF and FE never occur in UTF-8, so no text can look like a frame
  *      4  u32  length of the record's bytes
@@ -9,35 +9,34 @@
  *     32  u32  running CRC-32 of all records' bytes up to and including this one
  *     36  u32  CRC-32 of the 36 bytes before
  *
- * The running CRC also checks this record's bytes: it must follow from the running CRC of the frame
- * before. A second CRC of the bytes alone would cost as much again and detect nothing more. The
- * header has a CRC of its own, so that a damaged length is not taken for a file that ends too
- * early.
+ * The running CRC also verifies this record: continuing the previous frame's running CRC over the record's
+ * bytes must yield it. A second CRC of the record alone would double the cost and detect nothing more. The
+ * header has a CRC of its own, so that a damaged length is not mistaken for a file that ends too early.
  */
 import type { LogRecord } from '#protocol/record';
 import { crcOf, crcOfWords } from './crc';
 
-/** Bytes of a frame's header. */
 export const FRAME_HEADER_BYTES = 40;
-/** Offset of the running CRC, in the header of a frame and in that of a segment. */
+/** The offset of the running CRC, both in a frame header and in a segment header. */
 export const RUNNING_AT = 32;
 /** The first four bytes of every frame. */
 export const FRAME_MAGIC = Buffer.from([0xff, 0x52, 0x4c, 0xfe]);
 
-/** The kind of a record, by which the scan at open can avoid parsing it. */
+/** The kind of a record. The header has it so that the scan at open need not parse most records. */
 export const FrameKind = {
   /** An entry whose id is computed from its reign and seq. */
   entry: 1,
-  /** An entry whose id was chosen by the client: the id index holds it. */
+  /** An entry whose id was chosen by the client. Only these entries are in the id index. */
   namedEntry: 2,
   control: 3,
 } as const;
 
 /**
- * A frame that was read: its header, and where it lies. One object is reused for many frames, so
- * that a scan allocates nothing.
+ * The decoded header of a frame, and the frame's location. A scan reuses one object for all frames, to avoid
+ * an allocation per record.
  */
 export class Frame {
+  /** The size of the record in bytes, without the header. */
   length = 0;
   index = 0;
   epoch = 0;
@@ -50,13 +49,14 @@ export class Frame {
   buffer: Buffer = FRAME_MAGIC;
   /** A view of the whole `buffer`. */
   view = viewOf(FRAME_MAGIC);
-  /** Offset of the frame in `buffer`. */
+  /** The offset of the frame in `buffer`. */
   at = 0;
-  /** Offset of the frame in the file; set by a scan, like `runningBefore`. */
+  /** The offset of the frame in the file. The scan sets it, not `readFrameHeader`. */
   offset = 0;
+  /** The running CRC before this record. The scan sets it, not `readFrameHeader`. */
   runningBefore = 0;
 
-  /** Bytes of the whole frame, header included. */
+  /** The size of the whole frame in bytes, including the header. */
   get size(): number {
     return FRAME_HEADER_BYTES + this.length;
   }
@@ -66,7 +66,7 @@ export class Frame {
     return this.buffer.subarray(this.at + FRAME_HEADER_BYTES, this.at + this.size);
   }
 
-  /** Whether the record's bytes lead from `runningBefore` to `running`. */
+  /** Whether continuing `runningBefore` over the record's bytes yields `running`. */
   get isIntact(): boolean {
     return crcOf(this.buffer, this.at + FRAME_HEADER_BYTES, this.at + this.size, this.runningBefore) === this.running;
   }
@@ -78,8 +78,8 @@ const CHECKED_BYTES = 36;
 const CHECKED_WORDS = CHECKED_BYTES / 4;
 
 /**
- * Reads the header at `at` into `into`; 40 bytes must be there. Returns false when it is not an
- * intact header.
+ * Decodes the header at offset `at` into `into`, and returns false if it is not intact. The buffer must have
+ * `FRAME_HEADER_BYTES` bytes there.
  */
 export function readFrameHeader(buffer: Buffer, at: number, into: Frame): boolean {
   if (into.buffer !== buffer) {
@@ -104,10 +104,10 @@ export function readFrameHeader(buffer: Buffer, at: number, into: Frame): boolea
 /** A frame from which a reader can start. */
 export interface FramePoint {
   readonly index: number;
-  /** Bytes from the start of its group or file. */
+  /** The offset of the frame from the start of its group or file, in bytes. */
   readonly offset: number;
   readonly runningBefore: number;
-  /** Bytes of the whole frame. */
+  /** The size of the whole frame, in bytes. */
   readonly size: number;
 }
 
@@ -117,22 +117,25 @@ export interface EncodedGroup {
   readonly firstIndex: number;
   readonly lastIndex: number;
   readonly runningBefore: number;
-  /** Running CRC after the last record. */
+  /** The running CRC after the last record. */
   readonly running: number;
-  /** The first frame, one after every `POINT_SPACING_BYTES`, and those of that size. */
+  /**
+   * The candidates for read points: the first frame, a frame after every `POINT_SPACING_BYTES`, and every
+   * frame of at least that size.
+   */
   readonly points: readonly FramePoint[];
 }
 
-/** Distance of the points from which a read starts, unless the log is long (read-points.ts). */
+/** The distance between read points. A long log uses a larger distance (read-points.ts). */
 export const POINT_SPACING_BYTES = 2 * 1024;
 
-/** Records, and the `FrameKind` of each at the same position. */
+/** Records and their kinds: `kinds[n]` is the `FrameKind` of `records[n]`. */
 export interface KindedRecords {
   readonly records: readonly LogRecord[];
   readonly kinds: readonly number[];
 }
 
-/** Encodes the records of several appends, in order, as one group; null when they hold none. */
+/** Encodes the records of several appends, in order, as one group. Returns null if there are no records. */
 export function encodeGroup(appends: readonly KindedRecords[], runningBefore: number): EncodedGroup | null {
   const firstIndex = appends.find(({ records }) => records.length > 0)?.records[0]?.index;
   if (firstIndex === undefined) return null;

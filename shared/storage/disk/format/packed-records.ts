@@ -1,8 +1,10 @@
 /**
- * Reads the records of consecutive frames out of a buffer: moves them together over the headers, and
- * verifies all of them with one CRC, which must be the running CRC of the last frame. Each header is
- * verified by its own CRC before. zlib takes 4 bytes a nanosecond, but a call of it for each record
- * would cost more than the record.
+ * Extracts and verifies the records of consecutive frames, in place, for the reads in segments/reading/.
+ *
+ * zlib checksums 4 bytes per nanosecond, but a call for each record would cost more than the record's bytes
+ * do. So the records are *packed*: moved together to the start of the buffer, over the headers. One CRC then
+ * verifies all of them, and must equal the running CRC of the last frame. Each header is verified by its own
+ * CRC before it is overwritten.
  */
 import { crcOf } from './crc';
 import { FRAME_HEADER_BYTES, type Frame } from './frame';
@@ -10,17 +12,21 @@ import { bytesFault, type FrameVisitor, type ScanEnd, type ScanPosition, scanHea
 
 /** Consecutive records, one directly after the other. */
 export interface PackedRecords {
-  /** The buffer with the frames, overwritten from its beginning by the records. */
+  /** The buffer that held the frames. It now begins with the packed records. */
   readonly buffer: Buffer;
-  /** Offset in the buffer where each record ends. */
+  /** The offset in the buffer at which each record ends. */
   readonly ends: readonly number[];
-  /** Where the scan ended; `bad` also when a record does not match its checksum. */
+  /**
+   * The end of the scan. If a record does not match its checksum, this is the position before it, and `stop`
+   * is `bad`.
+   */
   readonly end: ScanEnd;
 }
 
 /**
- * Packs the frames in `buffer`, whose first byte lies at `from.offset` of the file, until `visit`
- * returns false. What `visit` sees of the records is not verified yet.
+ * Packs the frames in `buffer`, whose first byte lies at `from.offset` of the file, until `visit` returns
+ * false. `visit` may rely only on the header's fields: the record's bytes have already moved, and are not
+ * verified yet.
  */
 export function packRecords(buffer: Buffer, from: ScanPosition, visit: FrameVisitor): PackedRecords {
   const ends: number[] = [];
@@ -38,6 +44,7 @@ export function packRecords(buffer: Buffer, from: ScanPosition, visit: FrameVisi
   return { buffer, ends, end: firstDamaged(buffer, from, ends, runnings) };
 }
 
+/** Verifies the packed records one by one, and returns the position before the first damaged record. */
 function firstDamaged(
   buffer: Buffer,
   from: ScanPosition,
@@ -62,9 +69,11 @@ function firstDamaged(
 }
 
 /**
- * The records that are kept, in order, each with `separator` behind it. `isKept` is about the last of the
- * packed records; those before are not kept. The result overwrites them from the last to the first, since
- * each moves to a position behind its own; the headers leave space for separators.
+ * Returns the kept records in order, each followed by `separator`. `isKept` describes the last
+ * `isKept.length` packed records, and the records before those are left out.
+ *
+ * The result overwrites the packed records. Each record moves toward the end of the buffer, so the last one
+ * moves first. The removed headers have left enough space for the separators.
  */
 export function separated(
   { buffer, ends }: PackedRecords,

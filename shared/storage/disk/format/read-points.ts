@@ -1,33 +1,45 @@
 /**
- * Holds the read points of one segment: the frames at which a read can start, each with its offset and
- * the running CRC before it. They are derived from the frames, live in memory only, and take 12 bytes each.
+ * Holds the *read points* of one segment: a sparse index of the frames at which a read can start. Each point
+ * has the frame's offset, and the index and running CRC of the record before it. The points are derived from
+ * the frames, exist only in memory, and take 12 bytes each.
  *
- * A point every 2 KiB locates a record as well as a table of all offsets would, because the system reads
- * whole pages. Unlike such a table it needs no file that a crash, a split, a purge or an older release could
- * leave outdated. In a long log the points are further apart, which bounds their memory. After a start, reads
- * search for the points that they need (frame-search.ts), until the scrub has added all.
+ * A point every 2 KiB locates a record as cheaply as a table of all offsets would, because the kernel reads
+ * whole pages. Unlike such a table, the points need no file that a crash, a split, a purge or an older
+ * release could leave outdated. In a long log the points are further apart, which limits their memory. After
+ * a start, reads search for the points that they need (frame-search.ts), until the scrub has added all of
+ * them.
  */
 import { POINT_SPACING_BYTES } from './frame';
 import type { ScanPosition } from './frame-scan';
 
 export const SPACING_BYTES_MAX = 64 * 1024;
-/** 12 MiB. A log of more than 64 GiB exceeds it, by 0.2 MiB for each GiB. */
+/**
+ * The target for the number of points in the whole log, which take 12 MiB. Beyond 64 GiB of log the spacing
+ * is at its maximum, and the points take another 0.2 MiB per GiB.
+ */
 const LOG_POINTS_MAX = 2 ** 20;
 
+/** The number of 32-bit words in a point. The constants below are their positions. */
 const WORDS = 3;
 const [INDEX, OFFSET, RUNNING] = [0, 1, 2];
 
-/** The distance of the points in a log of this size. */
+/** Returns the distance between read points for a log of this size, in bytes. */
 export function spacingFor(logBytes: number): number {
   const fitting = 2 ** Math.ceil(Math.log2(logBytes / LOG_POINTS_MAX));
   return Math.min(Math.max(fitting, POINT_SPACING_BYTES), SPACING_BYTES_MAX);
 }
 
-/** Ascending, and never empty. Each is the `ScanPosition` before its frame. */
+/**
+ * An ascending list of points that is never empty. Each point is the `ScanPosition` before its frame. The
+ * parameter `at` is a point's number in the list.
+ */
 export class ReadPoints {
   count = 0;
-  /** Indexes count from that of the first point, so that they fit into 32 bits. */
   private words = new Uint32Array(16 * WORDS);
+  /**
+   * The record index of the first point. `words` stores indexes relative to it, so that they fit into 32
+   * bits.
+   */
   private readonly origin: number;
 
   constructor(first: ScanPosition) {
@@ -39,7 +51,7 @@ export class ReadPoints {
     return { index: this.indexAt(at), offset: this.offsetAt(at), running: this.words[at * WORDS + RUNNING] as number };
   }
 
-  /** Of the record before the point. */
+  /** Returns the index of the record before the point. */
   indexAt(at: number): number {
     return this.origin + (this.words[at * WORDS + INDEX] as number);
   }
@@ -48,7 +60,7 @@ export class ReadPoints {
     return this.words[at * WORDS + OFFSET] as number;
   }
 
-  /** Number of points at or before the frame of `index`. */
+  /** Returns the number of points at or before the frame of `index`. */
   countUpTo(index: number): number {
     const { words } = this;
     const own = index - this.origin;
@@ -71,12 +83,15 @@ export class ReadPoints {
     this.count += 1;
   }
 
-  /** Removes the points after the frame of `index`, except the first. */
+  /** Removes the points after the frame of `index`. The first point always stays. */
   truncateAfter(index: number): void {
     this.count = Math.max(1, this.countUpTo(index));
   }
 
-  /** Removes the points that are nearer than `spacing` to the one before, and frees unused memory. */
+  /**
+   * Removes the points that are less than `spacing` bytes after the previous kept point, and frees unused
+   * memory.
+   */
   thin(spacing: number): void {
     let kept = 1;
     for (let at = 1; at < this.count; at += 1) {

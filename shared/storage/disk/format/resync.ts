@@ -1,6 +1,9 @@
 /**
- * Finds the frames among damaged or missing bytes, in a segment and in a set-aside folder alike. After damage
- * it resumes at the next intact header; no record can contain a frame's magic.
+ * Finds the frames in a segment that has damaged or missing bytes, whether it is part of the log or was set
+ * aside. Unlike frame-scan.ts, this scan continues after damage, at the next intact header. It can search for
+ * that header because no record contains the magic of a frame.
+ *
+ * A frame is *misplaced* if the disk has written its sector to the wrong place. Its header is still intact.
  */
 import { crcOf } from './crc';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, RUNNING_AT, readFrameHeader } from './frame';
@@ -9,14 +12,18 @@ import type { ScanPosition } from './frame-scan';
 type Start = Omit<ScanPosition, 'index'>;
 
 /**
- * The frames with an intact header, in order, and whether each record matches its checksum. `offset` and
- * `runningBefore` are set, and one object is reused. A frame may reach beyond the end of `bytes`.
- * @param start where `bytes` begin in their file
+ * Yields each frame that has an intact header, in file order, and whether its record matches the checksum.
+ * `offset` and `runningBefore` are set, and one `Frame` object is reused. A frame may reach beyond the end of
+ * `bytes`.
+ * @param start the file offset at which `bytes` begins, and the running CRC there
  */
 export function* framesIn(bytes: Buffer, start: Start): Generator<readonly [frame: Frame, isIntact: boolean]> {
   const frame = new Frame();
   let previous = start;
-  /** By its end: the running CRC of each damaged frame, inside which misplaced ones may lie. */
+  /**
+   * The running CRC of each damaged frame, by the offset in `bytes` at which the frame ends. `previous` is
+   * not enough, because misplaced frames may be found inside a damaged frame.
+   */
   const damaged = new Map<number, number>();
   for (let at = 0; at >= 0 && at + FRAME_HEADER_BYTES <= bytes.length; ) {
     if (!readFrameHeader(bytes, at, frame)) {
@@ -32,16 +39,19 @@ export function* framesIn(bytes: Buffer, start: Start): Generator<readonly [fram
     previous = { offset: frame.offset + frame.size, running: frame.running };
     if (isIntact) damaged.delete(at + frame.size);
     else damaged.set(at + frame.size, frame.running);
-    // The length in a misplaced header may reach over intact frames.
+    // The length in a misplaced header may reach over intact frames, so only an intact frame is skipped as a
+    // whole.
     at += isIntact ? frame.size : 1;
     yield [frame, isIntact];
   }
 }
 
 /**
- * A record is verified with the checksum before it. One damaged frame may still tell that, by its header or
- * its record. Undefined if it does not.
- * @param bytes the damaged frame, which follows the checksum `before`, and the `next` one
+ * Recovers the running CRC after one damaged frame, which is needed to verify the next record. There are two
+ * candidates: the CRC field in the damaged frame's header, and the CRC computed over its record. Returns the
+ * candidate with which the `next` record matches its checksum, or undefined if neither does.
+ * @param bytes the damaged frame, followed by the `next` frame
+ * @param before the running CRC before the damaged frame
  */
 export function runningAcross(
   bytes: Buffer,

@@ -1,11 +1,14 @@
 /**
- * Describes one segment file of the log: a header, then frames. The file is named after its first
- * index, so that the order of names is the order of segments.
+ * Defines the name and the header of a segment file, and tracks where the frames of a segment lie.
+ *
+ * A segment file is a header followed by frames (frame.ts). It is named after its first index, so the names
+ * sort in log order. The header is:
  *
  *      0  "RLOGSEG1"     8  store id, 16 characters     24  u48 first index     30  u16 0
  *     32  u32 running CRC before the first record     36  u32 CRC-32 of the 36 bytes before
  *
- * In memory a segment is its end and the points from which a read can start (read-points.ts).
+ * In memory, a `Segment` holds the position of its end, and the points at which a read can start
+ * (read-points.ts).
  */
 import { crc32 } from 'node:zlib';
 import { partitionPoint } from '#protocol/partition-point';
@@ -13,20 +16,19 @@ import { type EncodedGroup, FRAME_HEADER_BYTES, type FramePoint, POINT_SPACING_B
 import type { ScanPosition } from './frame-scan';
 import { ReadPoints } from './read-points';
 
-/** Bytes of a segment's header. */
 export const SEGMENT_HEADER_BYTES = 40;
 const MAGIC = 'RLOGSEG1';
 const CRC_AT = 36;
-/** A read takes a span of this size whole, instead of searching it. */
+/** A span of up to this size is read as a whole, instead of being searched for a nearer read point. */
 const NEAR_BYTES = 16 * 1024;
 const NAME = /^([0-9]{16})\.log$/;
 
-/** File name of the segment that begins with this index. */
+/** Returns the file name of the segment that begins with this index. */
 export function segmentName(firstIndex: number): string {
   return `${String(firstIndex).padStart(16, '0')}.log`;
 }
 
-/** First index of the segment with this file name; null when the name is not that of a segment. */
+/** Returns the first index of the segment with this file name, or null if the name is not a segment's. */
 export function firstIndexOf(name: string): number | null {
   const digits = NAME.exec(name)?.[1];
   return digits === undefined ? null : Number(digits);
@@ -35,7 +37,7 @@ export function firstIndexOf(name: string): number | null {
 interface SegmentStart {
   readonly storeId: string;
   readonly firstIndex: number;
-  /** Running CRC-32 of all records before the segment. */
+  /** The running CRC-32 of all records before the segment. */
   readonly running: number;
 }
 
@@ -50,7 +52,7 @@ export function encodeSegmentHeader({ storeId, firstIndex, running }: SegmentSta
   return header;
 }
 
-/** Decodes a header; null when it is not one, or is damaged. */
+/** Returns null if the bytes are not an intact segment header. */
 export function decodeSegmentHeader(header: Buffer): SegmentStart | null {
   if (header.length < SEGMENT_HEADER_BYTES || header.toString('latin1', 0, 8) !== MAGIC) return null;
   if (crc32(header.subarray(0, CRC_AT)) !== header.readUInt32LE(CRC_AT)) return null;
@@ -62,8 +64,8 @@ export function decodeSegmentHeader(header: Buffer): SegmentStart | null {
 }
 
 /**
- * Why a segment does not follow the log before it, as the end of a sentence that begins with its
- * path; null when it does.
+ * Checks that a segment continues the log `before` it. Returns null if it does, and otherwise the fault as
+ * the end of a sentence that begins with the segment's path.
  */
 export function startFault(
   start: SegmentStart,
@@ -76,8 +78,8 @@ export function startFault(
 }
 
 /**
- * Consecutive frames of a segment: those behind `position`, up to the record `lastIndex` and the offset
- * `end`.
+ * Consecutive frames of a segment. They begin at `position`, and end with the record `lastIndex` at the
+ * offset `end`.
  */
 export interface Span {
   readonly position: ScanPosition;
@@ -89,25 +91,29 @@ export interface Span {
 export class Segment {
   readonly firstIndex: number;
   readonly name: string;
-  /** Last record that is synced; below `firstIndex` when there is none. */
+  /** The index of the last synced record, or `firstIndex − 1` if the segment is empty. */
   lastIndex: number;
-  /** Offset where the frame of `lastIndex` ends, in bytes. */
+  /** The offset at which the frame of `lastIndex` ends, in bytes. */
   end = SEGMENT_HEADER_BYTES;
-  /** Running CRC up to `lastIndex`. */
+  /** The running CRC up to `lastIndex`. */
   running: number;
   /**
-   * The open has not read the frames up to here, which a checkpoint covers; null when it has, or
-   * when they were verified since. Read points may be far apart there.
+   * The end of the part in which read points may be far apart. Either the open has skipped that part because
+   * a checkpoint covers it, or `forgetPoints` has discarded its points. Null if the open or the scrub has
+   * read all frames.
    */
   unread: ScanPosition | null = null;
-  /** Number of truncations and of `forgetPoints`. While it is the same, each frame keeps its position. */
+  /**
+   * The number of calls of `endAt` and `forgetPoints`. A reader compares it before and after an `await`: if
+   * it is unchanged, the positions that the reader has found are still valid.
+   */
   truncations = 0;
-  /** The open has found its header damaged or torn. */
+  /** True if the open has found the segment's header damaged or torn. */
   lacksHeader = false;
 
   private readonly points: ReadPoints;
 
-  /** @param spacing least distance of the read points, in bytes */
+  /** @param spacing the minimum distance between read points, in bytes */
   constructor(
     { firstIndex, running }: Omit<SegmentStart, 'storeId'>,
     private spacing = POINT_SPACING_BYTES,
@@ -132,8 +138,9 @@ export class Segment {
   }
 
   /**
-   * Notes where a frame starts, `shift` bytes further on than it says. It becomes a read point if the
-   * one before is far enough away, or if it is large: a read of its neighbours then leaves it out.
+   * Offers a frame as a read point. The frame is taken if the previous point is far enough away. A large
+   * frame is taken at any distance, so that a read of the records before it need not include it.
+   * @param shift the file offset from which the frame's `offset` counts
    */
   noteFrame({ index, offset, runningBefore, size }: FramePoint, shift = 0): void {
     const spacing = size < this.spacing ? this.spacing : 1;
@@ -148,33 +155,42 @@ export class Segment {
     return lastIndex - position.index > 1 && end - position.offset > Math.max(NEAR_BYTES, this.spacing);
   }
 
-  /** Returns the position behind this record if it is a read point or the end, and null otherwise. */
+  /**
+   * Returns the position after this record if it is a read point or the end of the segment, and null
+   * otherwise.
+   */
   knownPositionBehind(index: number): ScanPosition | null {
     if (index === this.lastIndex) return this.endPosition;
     const position = this.positionBefore(index + 1);
     return position.index === index ? position : null;
   }
 
-  /** Makes a read point of a position before the end, however near the previous point is. */
+  /**
+   * Adds a read point at this position, however near the previous point is. The end of the segment is
+   * ignored.
+   */
   addPoint(position: ScanPosition): void {
     const at = position.offset === this.end ? null : this.slotFor(position.index + 1, position.offset, 1);
     if (at !== null) this.points.insert(at, position);
   }
 
-  /** Damage was found, so a search may have taken read points from a misplaced sector. */
+  /**
+   * Discards all read points but the first. This is needed when damage is found, because a search may have
+   * taken points from a sector that the disk has written to the wrong place.
+   */
   forgetPoints(): void {
     this.truncations += 1;
     this.points.truncateAfter(0);
     this.unread = this.endPosition;
   }
 
-  /** Keeps the read points at least this far apart from now on. */
+  /** Sets the minimum distance between read points, and thins out the existing points if it has grown. */
   space(spacing: number): void {
     if (spacing > this.spacing) this.points.thin(spacing);
     this.spacing = spacing;
   }
 
-  /** Records that the group is on disk after what was there. */
+  /** Extends the segment by a group that has been written at its end. */
   take(group: EncodedGroup): void {
     for (const point of group.points) this.noteFrame(point, this.end);
     this.end += group.bytes.length;
@@ -182,7 +198,7 @@ export class Segment {
     this.running = group.running;
   }
 
-  /** Makes the segment end here. */
+  /** Moves the end of the segment to this position, and discards the read points after it. */
   endAt(position: ScanPosition): void {
     const { index, offset, running } = position;
     this.truncations += 1;
@@ -193,7 +209,10 @@ export class Segment {
     this.points.truncateAfter(index);
   }
 
-  /** The frames from the nearest read point at or before that of `index` to the next point. */
+  /**
+   * Returns the span that contains the record `index`: from the nearest read point before the record to the
+   * next point, or to the end of the segment.
+   */
   spanOf(index: number): Span {
     const { points } = this;
     const next = Math.max(points.countUpTo(index), 1);
@@ -202,31 +221,41 @@ export class Segment {
     return { position, end: points.offsetAt(next), lastIndex: points.indexAt(next) };
   }
 
-  /** The nearest point at or before the frame of `index`. */
+  /** Returns the nearest read point at or before the frame of `index`. */
   positionBefore(index: number): ScanPosition {
     return this.spanOf(index).position;
   }
 
-  /** An offset, near if possible, that is not before the end of the frame of `index`. */
+  /**
+   * Returns the offset of the first read point after the frame of `index`, or the end of the segment if there
+   * is none.
+   */
   offsetBehind(index: number): number {
     return this.spanOf(index).end;
   }
 
-  /** The first read point with at most `bytes` behind it, or else the last one. */
+  /**
+   * Returns the first read point that is at most `bytes` before the end, or the last point if none is that
+   * near.
+   */
   positionNearEnd(bytes: number): ScanPosition {
     const { points } = this;
     return points.positionAt(partitionPoint(0, points.count - 1, (at) => this.end - points.offsetAt(at) > bytes));
   }
 
-  /** The last read point with at least `bytes` behind it, or else the first one. */
+  /**
+   * Returns the last read point that is at least `bytes` before the end, or the first point if none is that
+   * far.
+   */
   positionKeeping(bytes: number): ScanPosition {
     const { points } = this;
     return points.positionAt(partitionPoint(1, points.count, (at) => this.end - points.offsetAt(at) >= bytes) - 1);
   }
 
   /**
-   * The last offset at a read point, or at the end, up to which the records behind `position` have at most
-   * `maxBytes`.
+   * Returns how far a read from the given position can go if its records, without their headers, may have at
+   * most `maxBytes`. The result is the offset of a read point or of the end, or the position's own offset if
+   * no span fits.
    */
   offsetWithin({ offset, index }: ScanPosition, maxBytes: number): number {
     const { points } = this;
@@ -238,7 +267,10 @@ export class Segment {
     return beyond === first ? offset : offsetAt(beyond - 1);
   }
 
-  /** Where the frame's point belongs; null when the one before it is nearer than `spacing`. */
+  /**
+   * Returns where the frame's point belongs in the list, or null if the previous point is nearer than
+   * `spacing`.
+   */
   private slotFor(index: number, offset: number, spacing: number): number | null {
     const { points } = this;
     const at = offset > points.offsetAt(points.count - 1) ? points.count : points.countUpTo(index);

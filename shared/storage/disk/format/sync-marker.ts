@@ -1,30 +1,32 @@
 /**
- * Keeps the synced marker: a file that says up to where the log is known to be synced. It tells a
- * damaged last record from a torn one (tail-verdict.ts). It is never above the truth, often exact,
- * and may lag:
+ * Keeps the *synced marker*: a file that says how far the log is known to be synced. Recovery uses it to tell
+ * a damaged last record from a torn write (tail-verdict.ts). The marker may lag behind the log, but must
+ * never be ahead of it:
  *
- * - `advance` after each synced group overwrites one of two slots without a sync, and no caller
- *   waits for it. After a kill it is exact, because the kernel still has it; a power loss may bring
- *   back an older one.
- * - `lower`, before a truncation, syncs both slots one after the other, so that no older and higher
- *   value can come back.
+ * - `advance` is called after each synced group. It overwrites one of two slots without a sync, and no append
+ *   waits for it. A completed write survives a kill of the process, because the kernel has it. A power loss
+ *   may bring back an older value.
+ * - `lower` is called before a truncation. It writes and syncs both slots in turn, so that no older and
+ *   higher value can come back. A crash between `lower` and the truncation leaves a marker that lags, which
+ *   is safe. The opposite order would leave a log that seems to have lost synced records.
  *
- * A slot is 32 bytes at the start of a sector: u48 counter, index, first index of the segment,
- * offset in it; u32 running CRC, CRC-32. The good slot with the higher counter is valid. When
- * neither slot is good the marker is lost, and nothing is known to be synced.
+ * A slot is 32 bytes at the start of a sector. It has four u48 (a counter, the index, the first index of the
+ * segment, and the offset in that segment), the u32 running CRC, and a u32 CRC-32 of the slot. The intact
+ * slot with the higher counter is valid. If neither slot is intact, the marker is *lost*, and nothing is
+ * known to be synced.
  */
 import { crc32 } from 'node:zlib';
 import type { FileSystem, OpenFile } from '../io/file-system';
 
 /** A position up to which the log is synced. */
 export interface SyncedUpTo {
-  /** Last synced record; 0 for none. */
+  /** The index of the last synced record, or 0 if there is none. */
   readonly index: number;
-  /** First index of the segment that holds it; 0 for none. */
+  /** The first index of the segment that holds the record, or 0 if there is no segment. */
   readonly segment: number;
-  /** Offset where its frame ends in that segment, in bytes. */
+  /** The offset at which the record's frame ends in that segment, in bytes. */
   readonly offset: number;
-  /** Running CRC-32 up to it. */
+  /** The running CRC-32 up to and including the record. */
   readonly running: number;
 }
 
@@ -41,14 +43,14 @@ export class SyncMarker {
   private next: SyncedUpTo | null = null;
   private writing: Promise<void> | null = null;
   /**
-   * The error of the last `advance` that failed. It costs only certainty about a torn tail, so it
-   * stops nothing.
+   * The error of the last failed `advance`, or null if none has failed. Such a failure does not stop the
+   * store: the marker only lags, which makes the verdict on a torn tail less certain.
    */
   fault: unknown = null;
 
   private constructor(
     private readonly file: OpenFile,
-    /** The value at open; null when the marker was lost or is new. */
+    /** The marker's value when the file was opened, or null if the marker was lost or is new. */
     readonly found: SyncedUpTo | null,
     counter: number,
   ) {
@@ -56,8 +58,8 @@ export class SyncMarker {
   }
 
   /**
-   * Opens the marker at `path`, or makes a new one that says that nothing is synced; the caller
-   * syncs the folder. Rejects with the system error of a file operation.
+   * Opens the marker at `path`, or creates one that says that nothing is synced. The caller must sync the
+   * folder. Rejects with the system error of a file operation.
    */
   static async open(fileSystem: FileSystem, path: string): Promise<SyncMarker> {
     const bytes = await fileSystem.readAll(path);
@@ -71,7 +73,8 @@ export class SyncMarker {
   }
 
   /**
-   * Records that the log is synced up to here. A newer value replaces one that waits to be written.
+   * Records in the background that the log is synced up to `value`. A newer value replaces one that still
+   * waits to be written.
    */
   advance(value: SyncedUpTo): void {
     this.next = value;
@@ -79,7 +82,7 @@ export class SyncMarker {
   }
 
   /**
-   * Records that the log is going to end here. Resolves when no power loss can bring back a higher
+   * Records that the log is going to end at `value`. Resolves when no power loss can bring back a higher
    * marker.
    */
   async lower(value: SyncedUpTo): Promise<void> {
@@ -120,8 +123,8 @@ export class SyncMarker {
 }
 
 /**
- * Reads the marker at `path` without opening it for writing; resolves with null when it is lost or
- * was never made.
+ * Reads the marker at `path` without opening it for writing. Resolves with null if the marker is lost or
+ * missing.
  */
 export async function readSynced(fileSystem: FileSystem, path: string): Promise<SyncedUpTo | null> {
   const bytes = await fileSystem.readAll(path);
@@ -133,7 +136,7 @@ interface Slot {
   readonly value: SyncedUpTo;
 }
 
-/** The good slot with the higher counter; null when no slot is good. */
+/** Returns the intact slot with the higher counter, or null if neither slot is intact. */
 function newestSlot(bytes: Buffer): Slot | null {
   const slots = SLOT_OFFSETS.map((at) => decodeSlot(bytes.subarray(at, at + SLOT_BYTES)));
   return slots.reduce((best, slot) => ((slot?.counter ?? -1) > (best?.counter ?? -1) ? slot : best), null);

@@ -1,45 +1,45 @@
 /**
- * Judges the bytes after the last good frame of the log: space that was extended ahead and not used yet, a
- * torn write, which is truncated, or damage, which is refused. A torn write was never acked, so truncating it
- * loses nothing; truncating a synced record with a flipped bit would silently lose an acked one.
+ * Decides what the bytes after the last good frame of the log are, when a store is opened: unused space by
+ * which the file was extended in advance, a torn write, or damage. A torn write was never acked, so
+ * truncating it loses nothing. Truncating a synced record with a flipped bit would silently lose an acked
+ * record.
  *
- * Only the last group can be torn, because a group is written when the sync of the one before has
- * returned. Five rules, in this order. No frame ends with zeros, so for all rules but the first the
- * zeros at the end of the file do not count:
+ * Only the last group can be torn, because a group is written only after the sync of the previous group has
+ * returned. The first of these rules that applies decides. No frame ends with zeros, so rules 2 to 5 ignore
+ * the zeros at the end of the file.
  *
- * 1. The frame is at or below the synced marker (sync-marker.ts): damage. The marker is written
- *   after each sync and synced itself now and then, so it is exact after a kill and may lag after a
- *   power loss.
- * 2. Nothing is there: unused.
- * 3. A good header of a *later* group follows: damage, because the bad frame's group was synced.
- * 4. The file ends inside the frame, or a disk sector from there on is all zeros: torn. A write
- *   that did not finish leaves a short file, or sectors that were never written; no frame has a
- *   whole sector of zeros. The length counts only when the CRC of its header holds.
- * 5. Everything is there, and something is wrong with it: damage.
+ * 1. The bad frame is at or below the synced marker (sync-marker.ts): damage. The marker is written after
+ *    each sync, but that write is not synced. So the marker may lag, above all after a power loss.
+ * 2. No bytes are left: unused.
+ * 3. An intact header of a *later* group follows: damage, because the bad frame's group was synced.
+ * 4. The file ends inside the frame, or a disk sector from there on is all zeros: torn. An unfinished write
+ *    leaves a short file or unwritten sectors, and no frame has a whole sector of zeros. The frame's length
+ *    counts only if its header matches its CRC.
+ * 5. All bytes are there, but they are wrong: damage.
  *
- * The remaining risk: a power loss that loses the marker *and* a bit that flips in exactly the last
- * group so that a sector looks unwritten. After "Protocol-Aware Recovery for Consensus-Based
- * Storage" (FAST 2018, §3.3.3) and the torn-entry test of etcd's WAL.
+ * One risk remains: a power loss sets the marker back, *and* corruption in exactly the last group makes a
+ * sector look unwritten. The rules follow "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018,
+ * §3.3.3) and the torn-entry test of etcd's WAL.
  */
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, readFrameHeader } from './frame';
 
-/** The unit in which disks write; a page of the kernel is a multiple of it. */
+/** The unit in which disks write. The kernel's page size is a multiple of it. */
 const SECTOR_BYTES = 512;
 
 type TailVerdict = 'unused' | 'torn' | 'damaged';
 
 interface BadTail {
-  /** From the bad frame to the end of the file. */
+  /** The bytes from the bad frame to the end of the file. */
   readonly bytes: Buffer;
-  /** Where the bad frame lies in the file. */
+  /** The offset of the bad frame in the file. */
   readonly offset: number;
-  /** Index that the bad frame should have. */
+  /** The index that the bad frame should have. */
   readonly index: number;
-  /** Last index that is synced according to the marker; 0 when the marker is lost. */
+  /** The last index that is synced according to the marker, or 0 if the marker is lost. */
   readonly syncedIndex: number;
 }
 
-/** Applies the rules at the top of this file. `unused` and `torn` may be truncated. */
+/** Applies the rules at the top of this file. The caller may truncate a tail that is `unused` or `torn`. */
 export function judgeTail({ bytes, offset, index, syncedIndex }: BadTail): TailVerdict {
   if (index <= syncedIndex) return 'damaged';
   const written = withoutZeros(bytes);
@@ -70,8 +70,8 @@ function endsInside(bytes: Buffer): boolean {
 }
 
 /**
- * Whether a sector of the file, or the part of it from `offset` on, holds only zeros. `bytes`
- * begins at `offset` of the file.
+ * Whether `bytes`, which begins at `offset` of the file, has only zeros within some sector. The partial
+ * sectors at its two ends count too.
  */
 export function hasUnwrittenSector(bytes: Buffer, offset: number): boolean {
   let start = 0;
