@@ -1,16 +1,19 @@
 /**
- * Keeps the checkpoint: a file with all that an open derives from the log up to some durable record,
- * so that a start reads what came after it. The scrub verifies the rest.
+ * Reads, writes and removes the *checkpoint*: a file with everything that an open derives from the log up to
+ * some durable record. With it, a start reads only the later records, and the scrub verifies the rest
+ * afterwards.
  *
- * - It is written while the log grows, at intervals of `everyBytes`, and by `close`. No append waits
- *   for it. A write that fails costs the next start some time, and stops nothing.
- * - It is believed only for the store that wrote it and for the files that it describes
- *   (segments/covered-log.ts). Otherwise the open reads the whole log, as without it.
- * - It is removed durably before records that it covers are truncated, and when damage is found
- *   that cannot be patched: the next open then reads the whole log and repairs the store.
+ * - The checkpoint is written whenever the log has grown by `everyBytes`, and when the store closes. No
+ *   append waits for it. A failed write only makes the next start slower.
+ * - It is used only by the store that wrote it, and only if the segment files match its description
+ *   (segments/covered-log.ts). Otherwise the open reads the whole log.
+ * - It is removed durably before records that it covers are truncated. A crash in between leaves the whole
+ *   log without a checkpoint, rather than a checkpoint of records that are gone.
+ * - It is also removed when damage is found that cannot be patched. The next open then reads the whole log,
+ *   and repairs the store.
  *
- * The content is JSON and not a binary format, because it is small: a few numbers for each segment of 64 MiB,
- * the control records, the postings that are not in a run yet, and the consumers' names.
+ * The content is JSON rather than a binary format, because it is small: a few numbers for each segment, the
+ * control records, the postings in the memtables of the indexes, and the consumers' names.
  */
 import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
 import { isDamage, unlessDamaged } from '#storage/storage-fault';
@@ -19,16 +22,23 @@ import { readSmallFile, removeSmallFile, replaceSmallFile } from '../io/small-fi
 import type { CoveredLog } from '../segments/covered-log';
 import type { SavedIndexes } from './indexes';
 
-/** A release that does not know the version ignores the file, and reads the whole log once. */
+/**
+ * The version of a checkpoint with the whole outline. A release that does not know a version ignores the
+ * file, and reads the whole log once.
+ */
 const FORMAT_VERSION = 3;
-/** Leaves out what the base has. It is written only where that is much, so that a rollback mostly starts quickly. */
+/**
+ * The version of a checkpoint whose outline omits the part that base.json has. It is written only if the base
+ * has more than `BASE_CONTROLS_MAX` control records, so that an older release can use most checkpoints after
+ * a rollback.
+ */
 const PARTIAL_VERSION = 4;
 const BASE_CONTROLS_MAX = 1_024;
 const READABLE_VERSIONS: readonly unknown[] = [2, FORMAT_VERSION, PARTIAL_VERSION];
 
 /**
- * A log of less than this fraction of the interval is read faster than a checkpoint is worth: none
- * is written when the store is closed.
+ * A close writes a checkpoint only if the log has grown by at least `everyBytes / LAST_SHARE` since the
+ * previous one. Fewer bytes are read so quickly that a checkpoint is not worth writing.
  */
 const LAST_SHARE = 32;
 
@@ -36,13 +46,13 @@ const LAST_SHARE = 32;
 export interface Checkpoint extends SavedIndexes {
   readonly storeId: string;
   readonly log: CoveredLog;
-  /** Of the records that `log` covers. */
+  /** The outline of the records that `log` covers. */
   readonly outline: OutlineFacts;
-  /** `outline` leaves out the records up to this index; absent: none. */
+  /** `outline` omits the records up to this index. If this field is absent, the outline is complete. */
   readonly after?: number;
 }
 
-/** The outline of a checkpoint that covers the records up to `index`. */
+/** Returns the outline for a checkpoint that covers the records up to `index`. */
 export function outlineToSave(
   log: OutlineView,
   index: number,
@@ -52,7 +62,7 @@ export function outlineToSave(
   return { outline: log.factsUpTo(index, baseIndex), after: baseIndex };
 }
 
-/** The checkpoint of this store; null when there is none that this version can use. */
+/** Resolves with null if the checkpoint is missing, damaged, of an unknown version, or from another store. */
 export async function readCheckpoint(
   { fileSystem, directory }: StoreLocation,
   storeId: string,
@@ -71,23 +81,32 @@ export class CheckpointKeeper {
   constructor(
     private readonly location: StoreLocation,
     private readonly everyBytes: number,
-    /** Bytes of the log after the checkpoint. */
+    /** The number of bytes in the log after the checkpoint. */
     private bytes: number,
-    /** Upper bound of the index that the file covers. A file that was not used may cover any. */
+    /**
+     * An upper bound of the last index that the file covers. It is infinite if the open has not used a
+     * checkpoint, because an unused file may cover any index.
+     */
     private index = Number.POSITIVE_INFINITY,
   ) {}
 
-  /** The log has grown by so many durable bytes. */
+  /** Notes that the log has grown by this many durable bytes. */
   note(bytes: number): void {
     this.bytes += bytes;
   }
 
-  /** Starts to write the checkpoint when it is time. `make` returns null when it cannot be made now. */
+  /**
+   * Starts to write a checkpoint if the log has grown enough. `make` returns null if no checkpoint is
+   * possible now.
+   */
   saveIfDue(make: () => Checkpoint | null): void {
     if (this.bytes >= this.everyBytes && !this.isWriting) this.save(make());
   }
 
-  /** Writes the last checkpoint, if it is worth it. Never rejects. */
+  /**
+   * Writes a checkpoint when the store closes, if the log has grown enough (see `LAST_SHARE`). A failed write
+   * is ignored.
+   */
   async saveLast(make: () => Checkpoint | null): Promise<void> {
     await this.writing;
     if (this.bytes >= this.everyBytes / LAST_SHARE) this.save(make());
@@ -95,8 +114,8 @@ export class CheckpointKeeper {
   }
 
   /**
-   * Removes durably a checkpoint that may cover records after `index`. Rejects with a
-   * `StorageError` `full` when no descriptor is free, otherwise with the system error.
+   * Removes the checkpoint durably if it may cover records after `index`; −1 removes any checkpoint. Rejects
+   * with a `StorageError` `full` if no file descriptor is free, and otherwise with the system error.
    */
   async dropAbove(index: number): Promise<void> {
     await this.writing;
@@ -107,8 +126,8 @@ export class CheckpointKeeper {
   }
 
   /**
-   * Reads the log. Before a rejection with `damaged`, the checkpoint is removed,
-   * and none is written any more.
+   * Runs a read of the log. If the read finds damage, this method removes the checkpoint and stops writing
+   * new ones before it rejects, so that the next open reads the whole log.
    */
   async watch<T>(read: () => Promise<T>): Promise<T> {
     try {
@@ -121,7 +140,7 @@ export class CheckpointKeeper {
 
   private async forbid(): Promise<void> {
     this.isForbidden = true;
-    // If it stays, the damage is found again after the next open.
+    // If the removal fails, a read or the scrub finds the damage again after the next open.
     await this.dropAbove(-1).catch(() => undefined);
   }
 

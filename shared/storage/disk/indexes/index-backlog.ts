@@ -1,7 +1,9 @@
 /**
- * Indexes a large unit one slice per turn of the event loop: hashing 100,000 ids takes some hundred
- * milliseconds. Its write waits for the last slice, so every durable record is in the indexes. Until
- * then the master answers lookups from its own pending ids.
+ * Adds appended records to the indexes, and spreads a large unit (an atomic append) over several turns of the
+ * event loop. Hashing 100,000 ids at once would block the loop for some hundred milliseconds.
+ *
+ * The write of the unit waits for the last slice, so the indexes have a record before it is durable. Until
+ * then, the master answers lookups from its own pending ids.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BATCH_RECORDS_MAX } from '#protocol/limits';
@@ -10,14 +12,19 @@ import type { StoreIndexes } from './indexes';
 
 const SLICE_RECORDS = 1_024;
 
-/** The records of one append. */
+/** An append whose records are not all indexed yet. */
 interface Waiting {
-  /** The last index that no truncation has removed. */
+  /**
+   * The records after this index were truncated while the append waited. Infinite if there was no truncation.
+   */
   lastIndex: number;
 }
 
 export class IndexBacklog {
-  /** Slices so far. A write that waits for them is making progress, though the disk syncs nothing. */
+  /**
+   * The number of slices indexed so far. The store counts them as progress of a write, although the disk
+   * syncs nothing meanwhile.
+   */
   sliceCount = 0;
   private readonly waiting = new Set<Waiting>();
   /** Resolves when the last waiting append is indexed. */
@@ -26,8 +33,9 @@ export class IndexBacklog {
   constructor(private readonly indexes: Pick<StoreIndexes, 'add'>) {}
 
   /**
-   * Indexes appended records, after all earlier ones. `kinds` has the `FrameKind` of each.
-   * @returns null when that was done within the call, as it is for any group without a large unit
+   * Indexes appended records, after all earlier ones. `kinds` has the `FrameKind` of each record.
+   * @returns null if the records were indexed within the call, which is the case unless they are a large unit
+   * or one is still waiting. Otherwise a promise that resolves when they are indexed.
    */
   add(records: readonly LogRecord[], kinds: readonly number[]): Promise<void> | null {
     if (this.waiting.size === 0 && records.length <= BATCH_RECORDS_MAX) {
@@ -45,13 +53,13 @@ export class IndexBacklog {
         this.sliceCount += 1;
       }
       this.waiting.delete(waiting);
-      // The write encodes the whole unit.
+      // The write that follows encodes the whole unit at once, so it gets a turn of its own.
       await nextTurn();
     });
     return this.last;
   }
 
-  /** The waiting records after `index` are not indexed any more. */
+  /** Ensures that the waiting records after `index` are not added to the indexes. */
   truncateAfter(index: number): void {
     for (const waiting of this.waiting) waiting.lastIndex = Math.min(waiting.lastIndex, index);
   }

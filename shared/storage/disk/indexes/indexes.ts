@@ -1,12 +1,18 @@
 /**
- * Keeps the two indexes of a disk store in step with its log, and defines their keys and values:
+ * Keeps the two indexes of a disk store in step with its log, and defines their keys and values. Each index
+ * is a `KeyIndex`, which stores one *posting* (the key's hash, the record index and a value) for each key of
+ * an entry:
  *
  *     ids/*       a client's id     →  the hash of the entry's content (text-hash.ts)
  *     streams/*   a stream's name   →  the entry's version
  *                 "#" and the name  →  the entry's position, if it has one
  *
- * They are separate because ids may expire, while the head of a stream never does. The folder `streams`
- * is created with its first run, so a store of format 2 never has it.
+ * The indexes are separate because ids may expire, while the newest version of a stream never does. The
+ * folder `streams` is created with its first run, so a store of format 2 never has it.
+ *
+ * If the open meets a hole (damaged records) whose postings are in no run, the indexes have a *gap*. Until a
+ * repair fills it, later postings stay in memory, and a lookup whose answer may lie in the gap throws
+ * `repairing`.
  */
 
 import { join } from 'node:path';
@@ -30,12 +36,13 @@ import type { Found } from './runs/postings';
 import { RUN_IDS } from './runs/runs';
 import { textHashOf } from './text-hash';
 
-/** No stream name contains it. */
+/** The prefix of the keys for positions. No stream name contains this character. */
 const POSITION_PREFIX = '#';
-/** About 6 MB. The cache is cleared when it is full. */
+/** The capacity of the `heads` cache, which then takes about 6 MB. The cache is cleared when it is full. */
 const HEADS_MAX = 32_768;
-/** Postings that each index keeps in memory behind a gap: 3 MB. */
+/** The number of postings (3 MB) that each index may hold in memory while a gap prevents flushes. */
 const UNFLUSHED_MAX = 8 * RUN_IDS;
+/** The contents of each index, as messages to the operator name them. */
 const KEYS = { [IDS]: 'ids', [STREAMS]: 'stream versions and positions' } as const;
 
 /** The part of a checkpoint that restores the indexes. */
@@ -55,20 +62,35 @@ interface Gap {
   readonly lacksStreams: boolean;
 }
 
-/** Methods without a comment do for both indexes what `KeyIndex` documents. */
+/**
+ * The id index, the stream index and the consumers' names of one store. A method without a comment implements
+ * `StreamLookups`, or applies the `KeyIndex` method of the same name to both indexes.
+ */
 export class StoreIndexes implements StreamLookups {
   readonly consumers = new ConsumerNames(() => {
     const { outline, streams } = this;
     const first = Math.max(outline.firstSeqAt(outline.lastIndex), outline.seqAt(streams.compactTo) + 1);
     return { first, purge: outline.purgeAt(outline.lastIndex) };
   });
-  /** The last record that the open has not decoded, and that may have a consumer's name. */
+  /**
+   * The last record that the open has not decoded although it may have a consumer's name, or 0 if there is
+   * none.
+   */
   private undecodedIndex = 0;
-  /** A checkpoint had the names. Decoding the few records after it then saves a search of the whole log. */
+  /**
+   * True if the checkpoint had the consumers' names. The open then decodes the few stream entries after the
+   * checkpoint, which saves a later search of the whole log.
+   */
   private hasRestoredNames = false;
-  /** The newest postings of recently used streams, which each flush would otherwise move to disk. */
+  /**
+   * A cache of the newest posting of recently used streams. Without it, a stream's next lookup after each
+   * flush would have to read a run.
+   */
   private readonly heads = new Map<string, { index: number; version: number; readonly hash: KeyHash }>();
-  /** Ascending. Nothing from the first one on may be written to a run or a checkpoint. */
+  /**
+   * The gaps, in ascending order. No posting from the first gap on may be written to a run or a checkpoint,
+   * because the next open would take that file for complete.
+   */
   private gaps: Gap[] = [];
 
   private constructor(
@@ -77,11 +99,11 @@ export class StoreIndexes implements StreamLookups {
     readonly ids: KeyIndex,
     readonly streams: KeyIndex,
     readonly blocks: BlockCache,
-    /** Whether another voter may have what is lost. */
+    /** Whether the log has another node, which may still have the postings that this store has lost. */
     private readonly hasPeers: () => boolean,
   ) {}
 
-  /** `options.directory` is the store's folder; the store keeps `outline` current. */
+  /** Opens both indexes. `options.directory` is the store's folder, and the store keeps `outline` current. */
   static async open(
     options: KeyIndexOptions & { readonly gatherer: Gatherer; readonly hasPeers: () => boolean },
     outline: OutlineView,
@@ -102,12 +124,18 @@ export class StoreIndexes implements StreamLookups {
     }
   }
 
-  /** Notes the log's durable base, which the runs reach. */
+  /**
+   * Notes the log's new base, which must be durable and covered by the runs. Merges may then discard all but
+   * the newest posting of each stream up to the base.
+   */
   beginAfter(baseIndex: number): void {
     this.streams.compactTo = baseIndex;
   }
 
-  /** As `LogStore.losses`. */
+  /**
+   * A message to the operator for each lossy run, which has lost postings of trimmed entries. See
+   * `LogStore.losses`.
+   */
   get losses(): readonly string[] {
     return ([IDS, STREAMS] as const).flatMap((name) =>
       this[name].lossyRuns.map(({ name: file, from, visibleTo }) => {
@@ -121,37 +149,50 @@ export class StoreIndexes implements StreamLookups {
     return this.ids.lossyRuns.length + this.streams.lossyRuns.length > 0;
   }
 
-  /** Every record up to this index has its postings. */
+  /**
+   * The index before the first gap, or infinity if there is no gap. Unlike `KeyIndex.completeTo`, it also
+   * counts the postings in memory.
+   */
   get completeTo(): number {
     return (this.gaps[0]?.first ?? Number.POSITIVE_INFINITY) - 1;
   }
 
-  /** Whether all these records have their postings. */
+  /** Whether no record from `first` to `last` lies in a gap. */
   hasPostingsOf(first: number, last: number): boolean {
     return !this.gaps.some((gap) => gap.first <= last && gap.last >= first);
   }
 
-  /** Throws `repairing` while a gap keeps too many postings in memory. */
+  /**
+   * Throws `repairing` if a gap prevents flushes and too many postings are in memory. The writer then refuses
+   * entries.
+   */
   checkBacklog(): void {
     const [gap] = this.gaps;
     if (gap !== undefined && Math.max(this.ids.recentCount, this.streams.recentCount) > UNFLUSHED_MAX)
       throw repairingFault(`the indexes cannot be saved beyond ${this.nameOf(gap)}, which is damaged, and are full`);
   }
 
-  /** Notes records that recovery cannot read. The outline has them already. */
+  /**
+   * Notes a hole that recovery cannot read, and records a gap if an index may lack its postings. The outline
+   * must already include the hole's records.
+   */
   skip({ before, after: { index: last }, header }: DamagedRange): void {
     const first = before.index + 1;
+    // The hole has only control records, which are not indexed.
     if (this.outline.seqAt(last) === this.outline.seqAt(before.index)) return;
+    // If the hole is a single record with an intact header, that header says which indexes the record belongs
+    // in.
     const only = header?.index === first ? header : null;
     const lacksIds = last > this.ids.completeTo && only?.kind !== FrameKind.entry;
     const mayHaveStream = only?.hasStream ?? this.outline.formatAt(last) === 3;
     const lacksStreams = last > this.streams.completeTo && mayHaveStream;
-    // Also for a gap: its names are unknown until the repair, and `fill` skips the records that the runs have.
+    // The consumers' names in the hole are unknown, even if it becomes a gap: `fill` runs only after the
+    // repair, and skips the records that the runs already have.
     if (mayHaveStream) this.undecodedIndex = last;
     if (lacksIds || lacksStreams) this.gaps.push({ first, last, lacksIds, lacksStreams });
   }
 
-  /** Indexes those of the repaired records that lie in gaps. */
+  /** Indexes the repaired records that lie in gaps, and shrinks or removes those gaps. */
   fill({ records, kinds }: KindedRecords): void {
     const { ids, streams } = this;
     const from = records[0]?.index ?? 0;
@@ -172,7 +213,10 @@ export class StoreIndexes implements StreamLookups {
     }
   }
 
-  /** As `LogStore.prefetch`. */
+  /**
+   * Fetches the index blocks that lookups of these ids and streams will need. Returns null if no block has to
+   * be read. The promise never rejects.
+   */
   prefetch(entries: Parameters<LogStore['prefetch']>[0]): Promise<void> | null {
     const [ids, streams]: [string[], string[]] = [[], []];
     for (const { id, stream } of entries) {
@@ -186,12 +230,16 @@ export class StoreIndexes implements StreamLookups {
     return waits.length === 0 ? null : Promise.all(waits).then(() => undefined);
   }
 
-  /** The entry with this id. Throws like `KeyIndex.find`, or `repairing` if it may be in a gap. */
+  /**
+   * Returns the newest posting of the id, or null if there is none. Throws `damaged` if a block is damaged,
+   * the `lossFault` if a lossy run may have had the id, and `repairing` if the id may be in a gap.
+   */
   findId(id: string): Found | null {
     try {
       const found = this.ids.find(id);
       const gap = this.gaps.find(({ lacksIds, last }) => lacksIds && last > (found?.index ?? 0));
-      // An id that has expired may have been used again.
+      // An id is unique until it expires. So a later gap matters only if no posting was found, or if the id
+      // has expired since and may have been used again.
       if (gap !== undefined && (found?.index ?? 0) <= forgottenIndexOf(this.outline, this.outline.lastIndex))
         throw this.gapFault(gap);
       return found;
@@ -200,7 +248,7 @@ export class StoreIndexes implements StreamLookups {
     }
   }
 
-  /** Indexes appended records; `kinds` has the `FrameKind` of each. */
+  /** Indexes appended records. `kinds` has the `FrameKind` of each record. */
   add(records: readonly LogRecord[], kinds: readonly number[]): void {
     records.forEach((record, at) => {
       if (kinds[at] === FrameKind.namedEntry) this.addId(record);
@@ -208,7 +256,10 @@ export class StoreIndexes implements StreamLookups {
     });
   }
 
-  /** Indexes a frame that recovery has read. It is decoded only if an index or the restored names lack it. */
+  /**
+   * Indexes a frame that recovery has read. The record is decoded only if an index lacks it, or if it is
+   * needed for the consumers' names.
+   */
   recover(frame: Frame): void {
     const lacksId = frame.kind === FrameKind.namedEntry && frame.index > this.ids.completeTo;
     const lacksStream = frame.hasStream && frame.index > this.streams.completeTo;
@@ -221,7 +272,10 @@ export class StoreIndexes implements StreamLookups {
     else if (lacksName) this.consumers.add(record);
   }
 
-  /** Notes what recovery has left unknown of the consumers. */
+  /**
+   * Notes up to which entry the log still has to be searched for consumers' names, because recovery did not
+   * decode it.
+   */
   endRecovery(): void {
     const { consumers, outline } = this;
     consumers.unknownTo = Math.max(
@@ -262,12 +316,15 @@ export class StoreIndexes implements StreamLookups {
     return { ids: ids.recentUpTo(index), streams: streams.recentUpTo(index), consumers: consumers.saved };
   }
 
-  /** Whether the runs that a checkpoint relies on are still there. */
+  /** Whether the runs still reach as far as they did when the checkpoint was written. */
   canRestore({ ids, streams }: SavedIndexes): boolean {
     return ids.completeTo <= this.ids.completeTo && (streams?.completeTo ?? 0) <= this.streams.completeTo;
   }
 
-  /** The outline must end where the checkpoint does. */
+  /**
+   * Restores the postings in memory and the consumers' names from a checkpoint. The outline must end where
+   * the checkpoint does.
+   */
   restore({ ids, streams, consumers }: SavedIndexes): void {
     this.ids.restore(ids);
     if (streams !== undefined) this.streams.restore(streams);
@@ -293,14 +350,20 @@ export class StoreIndexes implements StreamLookups {
     await Promise.all([this.ids.flushIfLarge(flushable), this.streams.flushIfLarge(flushable)]);
   }
 
-  /** Rejects with `repairing` if a gap begins at or below the index. */
+  /**
+   * Makes the postings of both indexes durable up to `index`. Rejects with `repairing` if a gap begins at or
+   * below it.
+   */
   async flushTo(index: number, stableIndex: () => number): Promise<void> {
     if (index > this.completeTo) throw this.gapFault(this.gaps[0] as Gap);
     await this.ids.flushTo(index, this.beforeGaps(stableIndex));
     if (this.outline.formatAt(index) === 3) await this.streams.flushTo(index, this.beforeGaps(stableIndex));
   }
 
-  /** The fault of an operation that needs lost postings. */
+  /**
+   * Returns the error for an operation that needs lost postings: `repairing` if another node may have them,
+   * and otherwise `lost`.
+   */
   lossFault(what: string): StorageError {
     return this.hasPeers() ? repairingFault(what) : lostFault(what);
   }
@@ -329,7 +392,10 @@ export class StoreIndexes implements StreamLookups {
     return () => Math.min(stableIndex(), this.completeTo);
   }
 
-  /** Throws if an entry of the stream between two indexes may be in a gap. Consecutive versions around it rule that out. */
+  /**
+   * Throws `repairing` if a gap between the indexes `from` and `to` may hold an entry of the stream. A gap is
+   * harmless if the stream's versions before and after it are consecutive.
+   */
   private checkGaps(stream: string, from: number, to: number): void {
     for (const gap of this.gaps) {
       if (!gap.lacksStreams || gap.last < from || gap.first > to) continue;
@@ -343,7 +409,10 @@ export class StoreIndexes implements StreamLookups {
     }
   }
 
-  /** Adds to a `lost` fault what cannot be answered; any other error stays as it is. */
+  /**
+   * Turns a `lost` error into a `lossFault` that names the unanswered question. Any other error is returned
+   * unchanged.
+   */
   private unknown(error: unknown, what: string): unknown {
     if (!isLost(error)) return error;
     return this.lossFault(
@@ -351,7 +420,11 @@ export class StoreIndexes implements StreamLookups {
     );
   }
 
-  /** Versions have no gaps, so a later entry tells a lost one. Its index is then the highest that it can have. */
+  /**
+   * Returns the stream's newest posting at or below `upToIndex`. If that posting is lost, the version is
+   * derived from the stream's first entry after the base, because versions are consecutive. The returned
+   * index is then the base, which is the highest index that the lost entry can have.
+   */
   private findVersion(stream: string, upToIndex: number): Found | null {
     const { streams } = this;
     try {
@@ -381,12 +454,16 @@ export class StoreIndexes implements StreamLookups {
   }
 }
 
-/** Index up to which the committed trims have expired the ids. */
+/** Returns the record index up to which ids have expired, according to the committed trims. */
 export function forgottenIndexOf(outline: OutlineView, commit: number): number {
   return (outline.indexOf(outline.idsFromAt(commit)) ?? 1) - 1;
 }
 
-/** Far cheaper than decoding. A trim could otherwise take a consumer's last entry before any search. */
+/**
+ * Whether a record may be a consumer's position or fence. This test is far cheaper than decoding. Recovery
+ * decodes the matches at once, because a trim could remove a consumer's last entry before any search has
+ * found its name.
+ */
 function mayBeBookkeeping(line: Buffer): boolean {
   return line.includes('"position":') || line.includes(FENCE_TYPE);
 }

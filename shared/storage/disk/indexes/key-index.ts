@@ -1,20 +1,26 @@
 /**
- * Maps keys (ids or stream names) to their entries, without keeping every key in memory: a small
- * log-structured merge tree (LSM tree). The newest postings are in memory (recent-postings.ts); at 16,384
- * they become a sorted run on disk (runs/sorted-run.ts), and 8 runs of one level are merged into one of the
- * next. Memory holds the filters and fences of the runs: 1.3 to 2 bytes a posting, up to some 130 MB.
+ * Maps keys (ids or stream names) to their entries without keeping every key in memory. It is a small
+ * log-structured merge tree (LSM tree). A store has two of them (indexes.ts).
  *
- * The log is the authority while it has the entry: at open a run that is damaged or of another store is
- * removed with every run after it, and the scan of the log adds its postings again. Of entries that were
- * dropped from the log only the runs have the postings, so an open keeps those runs. One with a damaged
- * block is *lossy*: it takes part in no merge, and lookups that need the block fail. Runs follow one another
- * without a gap from record 1 on and hold only durable records; `completeTo` is where the last one ends. An
- * embedded B-tree (lmdb) was rejected: it has no checksums, a flipped bit can crash the process at every
+ * A *posting* is a key's hash, a record index and a value. New postings go into the memtable
+ * (recent-postings.ts). A full memtable is flushed to a *run*, which is an SSTable (runs/sorted-run.ts), and
+ * `MERGE_RUNS` runs of one level are merged into one run of the next level. Each run covers a range of
+ * records, and the ranges follow one another from record 1 to `completeTo`. Only the runs' Bloom filters and
+ * fences (block directories) stay in memory: 1.3 to 2 bytes per posting, typically up to some 130 MB.
+ *
+ * The log serves as the write-ahead log. The open removes a run that is damaged or from another store,
+ * together with all later runs, and the scan of the log adds their postings again. The postings of dropped
+ * records exist only in the runs, so the open keeps those runs. If such a run has a damaged block, it is
+ * *lossy*: it is never merged, and lookups that need the block fail.
+ *
+ * A truncation takes effect in memory at once. On disk, the runs are shortened before the log is truncated. A
+ * crash in between leaves runs that end too early, which the next open completes from the log. In the
+ * opposite order, a run could answer for records that have been replaced.
+ *
+ * Flushes, merges and renames run one at a time in a queue. Lookups and `add` never wait for that queue.
+ *
+ * An embedded B-tree (lmdb) was rejected: it has no checksums, a flipped bit can crash the process at every
  * start, and the crash tests cannot interrupt its writes.
- *
- * A truncation takes effect in memory within the call; the renames on disk come before the log is
- * truncated, so a run never answers for records that were replaced. File operations run in one
- * queue; no caller waits for them.
  */
 
 import { basename, join } from 'node:path';
@@ -39,21 +45,27 @@ export interface KeyIndexOptions {
   readonly fileSystem: FileSystem;
   readonly directory: string;
   readonly storeId: string;
-  /** Of the hashes, as `LogBase` says it; asked for when the log has a record. */
+  /**
+   * Returns the salt of the key hashes (see `LogBase.salt`). It is a function because the salt is known only
+   * once the log has a record.
+   */
   readonly salt: () => string;
-  /** The log has dropped the records up to this index, so the runs must reach it. Left out: 0. */
+  /** The log has dropped the records up to this index, so the runs must reach it. The default is 0. */
   readonly neededTo?: number;
-  /** Left out: every lookup reads its blocks by itself. */
+  /** Without a block cache, every lookup reads its blocks synchronously from the file. */
   readonly blocks?: BlockCache;
   /** Without this option, merges do not wait for free space. */
   readonly space?: Pick<DiskSpace, 'spares'>;
-  /** Replaces `RUN_IDS`; for tests. */
+  /** The number of postings at which the memtable is flushed. Tests set it to override `RUN_IDS`. */
   readonly runIds?: number;
 }
 
-/** The postings that are in no run, for a checkpoint. */
+/** The contents of the memtable, as a checkpoint stores them. */
 export interface SavedPostings {
-  /** The runs held every posting up to this record. An index whose runs end before it lacks postings. */
+  /**
+   * The record at which the runs ended when the checkpoint was made. If they end earlier at open, the
+   * checkpoint is unusable, because the postings in between would be missing.
+   */
   readonly completeTo: number;
   /**
    * The postings in log order, as base64. A checkpoint of version 2 has a list instead. In checkpoint.json,
@@ -63,47 +75,59 @@ export interface SavedPostings {
 }
 
 /**
- * In multiples of `RUN_IDS`: the most postings that are sorted at once, and the backlog in memory that
+ * A number of full memtables. A flush sorts at most that many postings at once, and a backlog of that size
  * interrupts a merge.
  */
 const BACKLOG_RUNS = 4;
 /** Sorting this many postings takes some milliseconds. */
 const LARGE_FLUSH = 10_000;
 /**
- * In multiples of `RUN_IDS`: a start does not read the filter of a run with so many postings, 1 MB or more.
+ * A number of full memtables. The open does not read the Bloom filter of a run with at least that many
+ * postings, because the filter has 1 MB or more.
  */
 const LAZY_RUNS = 32;
-/** A close waits for a merge of runs below this level, which takes less than a second. */
+/**
+ * A close waits for a merge of runs below this level, which takes less than a second. It abandons any other
+ * merge.
+ */
 const LONG_LEVEL = 2;
-/** Ends a merge, which starts again later. */
+/** This error aborts a merge. The merge starts from scratch after a later flush. */
 const POSTPONED = new Error('the merge is postponed');
 
 /** One index of a store. Lookups see every change at once, because memory changes first. */
 export class KeyIndex {
-  /** Merges keep only each key's newest posting up to this index, so no lookup may end below it. */
+  /**
+   * Merges keep only each key's newest posting up to this index. No lookup may therefore ask for the state at
+   * an earlier index.
+   */
   compactTo = 0;
-  /** The keys of entries up to this index have expired, so it is no loss if they are damaged. */
+  /** The keys of the entries up to this index have expired, so damage to their runs loses nothing. */
   forgottenTo = 0;
   private readonly recent: RecentPostings;
+  /** The key that `hashOf` hashed last. During a lookup, it is the key being looked up. */
   private last: { readonly salt: string; readonly key: string; readonly hash: KeyHash } | null = null;
-  /** Where the flush in progress ends; a truncation lowers it. */
+  /** The index at which the flush in progress ends. A truncation lowers it. */
   private flushingTo = 0;
   private queue: Promise<void> = Promise.resolve();
+  /** The unfinished calls of `withRuns`. */
   private readonly readings = new Set<Promise<void>>();
-  /** Replaced by a flush, which puts keys into a run, and by a truncation, after which the salt may change. */
+  /**
+   * The results of the last prefetches. A flush discards them because it puts keys into a run, and a
+   * truncation does because the salt may change.
+   */
   private prefetched = new PrefetchedKeys();
   private isClosing = false;
   private isFlushQueued = false;
   private readonly runIds: number;
   /**
-   * Number of postings in memory that starts the next flush; above `runIds` after a flush that found the disk
-   * full.
+   * The size of the memtable, in postings, at which the next flush starts. It is raised after a flush has
+   * found the disk full, which delays the retry.
    */
   private flushAt: number;
 
   private constructor(
     private readonly options: KeyIndexOptions,
-    /** Ascending, without a gap. */
+    /** The runs in log order. Each run begins directly after the previous one. */
     private readonly runs: SortedRun[],
   ) {
     this.runIds = options.runIds ?? RUN_IDS;
@@ -113,11 +137,13 @@ export class KeyIndex {
   }
 
   /**
-   * Opens the runs in the folder and removes those that cannot be used. Rejects with the system
-   * error of a file operation, or with a `StorageError` `damaged` before it removes a needed run.
+   * Opens the runs in the folder, and removes those that cannot be used. If the usable runs do not reach
+   * `neededTo`, it removes nothing and rejects with a `StorageError` `damaged`. Also rejects with the system
+   * error of a file operation.
    */
   static async open(options: KeyIndexOptions): Promise<KeyIndex> {
     const { fileSystem, directory, storeId, neededTo = 0 } = options;
+    // A damage mark may stand for damaged fences, so all fences and filters are then verified at once.
     const isMarked = (await readMarks(options)).length > 0;
     const lazyFrom = isMarked ? undefined : LAZY_RUNS * (options.runIds ?? RUN_IDS);
     const { runs, unusable } = await openRuns(options, storeId, lazyFrom);
@@ -133,25 +159,31 @@ export class KeyIndex {
     // truncated and rewritten.
     await fileSystem.syncDirectory(directory).catch(nullIfMissing);
     await applyMarks(options, runs);
+    // The log can rebuild the part of a damaged run that lies after `neededTo`. The index is truncated to
+    // that point, and the caller's scan adds the later postings again.
     const rebuilt = runs.find(({ isLossy, visibleTo }) => isLossy && visibleTo > neededTo);
     if (rebuilt === undefined) return index;
     index.truncateAfter(Math.max(neededTo, rebuilt.from - 1));
     await index.saveTruncation();
+    // This call removes the marks of the runs that the truncation has deleted.
     await applyMarks(options, runs);
     return index;
   }
 
-  /** The lossy runs whose keys still matter. */
+  /** The lossy runs, except those whose keys have all expired. */
   get lossyRuns(): readonly SortedRun[] {
     return this.runs.filter((run) => run.isLossy && this.matters(run));
   }
 
-  /** Of the hashes in all runs. */
+  /** The salt of the key hashes in all runs. */
   get salt(): string {
     return this.options.salt().slice(0, SALT_LENGTH);
   }
 
-  /** Every posting up to this index is in a run; the caller adds the later ones from the log. */
+  /**
+   * The runs hold every posting up to this index. After an open, the caller adds the later postings from the
+   * log.
+   */
   get completeTo(): number {
     return this.runs.at(-1)?.visibleTo ?? 0;
   }
@@ -160,26 +192,34 @@ export class KeyIndex {
     return this.recent.count;
   }
 
-  /** The postings up to `index` that no run holds. */
+  /** Returns the memtable's postings up to `index`, for a checkpoint. */
   recentUpTo(index: number): SavedPostings {
     return { completeTo: this.completeTo, places: this.recent.upTo(index).toString('base64') };
   }
 
-  /** Takes the postings of a checkpoint into an index whose runs are complete up to its `completeTo`. */
+  /** Fills the memtable from a checkpoint. The runs must reach at least the checkpoint's `completeTo`. */
   restore({ places: postings }: SavedPostings): void {
     if (typeof postings === 'string') this.recent.replace(Buffer.from(postings, 'base64'));
     else for (const [key, index, value] of postings) this.add(key, { index, value });
+    // A flush after the checkpoint may already have written some of these postings to a run.
     this.recent.dropUpTo(this.completeTo);
   }
 
-  /** Consecutive entries often have one stream, so the last hash is kept. */
+  /**
+   * Returns the key's hash, or `known` if the caller has it already. The last hash is cached, because
+   * consecutive entries often belong to one stream.
+   */
   hashOf(key: string, known?: KeyHash): KeyHash {
     const { salt } = this;
     if (this.last?.key !== key || this.last.salt !== salt) this.last = { salt, key, hash: known ?? hashKey(salt, key) };
     return this.last.hash;
   }
 
-  /** As `BlockCache.prefetch`. Lookups of the keys in this order reuse its work. */
+  /**
+   * Fetches the blocks that lookups of these keys will need, and returns null if no block has to be read. The
+   * promise never rejects. Lookups of the keys in the same order reuse the hashes and the results of the
+   * Bloom filters.
+   */
   prefetch(keys: readonly string[]): Promise<void> | null {
     if (this.runs.length === 0 || keys.length === 0) return null;
     const { salt } = this;
@@ -192,7 +232,8 @@ export class KeyIndex {
   }
 
   /**
-   * Lets `add` add the postings of records that directly follow `index`, although later ones are in memory.
+   * Inserts postings into the middle of the memtable, to fill a gap. The postings after `index` are taken out
+   * while the callback adds the missing ones, so the memtable stays in log order.
    */
   insertAfter(index: number, add: () => void): void {
     const { recent } = this;
@@ -208,8 +249,8 @@ export class KeyIndex {
   }
 
   /**
-   * The key's newest posting at or below the index; null when there is none. Throws a `StorageError`
-   * `damaged` when a block of a run does not match its checksum, or `lost` if that run is lossy.
+   * Returns the key's newest posting at or below the index `upTo`, or null if there is none. If a block of a
+   * run is damaged, it throws a `StorageError`: `lost` for a lossy run, and otherwise `damaged`.
    */
   find(key: string, upTo = Number.POSITIVE_INFINITY): Found | null {
     const known = this.prefetched.takeForLookup(key);
@@ -227,7 +268,7 @@ export class KeyIndex {
     return found;
   }
 
-  /** The key's postings in a range. Throws like `find`. */
+  /** Returns the key's postings in a range of indexes. Throws `damaged` or `lost` if a block is damaged. */
   range(key: string, range: StreamRange): Found[] {
     const hash = this.hashOf(key);
     const sources = [...this.runs, this.recent];
@@ -240,7 +281,7 @@ export class KeyIndex {
     return postings;
   }
 
-  /** Removes the postings after `index`, in memory. */
+  /** Removes the postings after `index` from all lookups. The files change only with `saveTruncation`. */
   truncateAfter(index: number): void {
     this.prefetched = new PrefetchedKeys();
     this.recent.truncateAfter(index);
@@ -249,24 +290,26 @@ export class KeyIndex {
   }
 
   /**
-   * Makes `truncateAfter` durable. Rejects with a `StorageError` `full` when no descriptor is free, and
-   * nothing was changed; otherwise with the system error of a file operation.
+   * Makes `truncateAfter` durable. If no file descriptor is free, it changes nothing and rejects with a
+   * `StorageError` `full`. A failed file operation rejects with the system error.
    */
   saveTruncation(): Promise<void> {
     return this.enqueue(() => this.renameTruncatedRuns());
   }
 
   /**
-   * Writes the postings of entries up to `stableIndex`, which are durable and will not be truncated, to a run
-   * if there are many; resolves at once if not, and when the disk is full, to try again later. Rejects with
-   * any other system error.
+   * Flushes the memtable if it is full, and then merges runs. A lack of free space or file descriptors
+   * postpones the flush without an error. Any other failure rejects.
+   * @param stableIndex returns the index up to which postings may be flushed: the records are durable, and no
+   * pending truncation removes them
    */
   async flushIfLarge(stableIndex: () => number): Promise<void> {
     if (this.recent.count < this.flushAt || this.isFlushQueued) return;
     this.isFlushQueued = true;
     try {
       await this.enqueue(async () => {
-        // After a large unit, its sort and its acknowledgement would make one long turn.
+        // A large atomic append may just have become durable. Acknowledging it and sorting its postings in
+        // the same turn would block the event loop for too long.
         if (this.recent.count > LARGE_FLUSH) await nextTurn();
         if (this.recent.indexOf(1) > stableIndex()) return;
         await this.flush(stableIndex());
@@ -281,14 +324,17 @@ export class KeyIndex {
     }
   }
 
-  /** Resolves when no run is being written any more. */
+  /** Resolves when the flushes, merges and renames that were queued so far have ended. */
   settled(): Promise<void> {
     return this.queue;
   }
 
   /**
-   * Makes the postings of all entries up to `index` durable, so that they outlive their records. `index` must
-   * be committed; `stableIndex` as for `flushIfLarge`. Rejects with a `StorageError`.
+   * Makes all postings up to `index` durable, so that they outlive their records. A drop must wait for this
+   * before it writes the base: a crash would otherwise leave dropped records whose postings are nowhere.
+   * Rejects with a `StorageError`.
+   * @param index the index of a committed record
+   * @param stableIndex limits the further flushes that interrupt a long merge (see `flushIfLarge`)
    */
   async flushTo(index: number, stableIndex: () => number): Promise<void> {
     try {
@@ -306,15 +352,16 @@ export class KeyIndex {
   }
 
   /**
-   * Frees the disk of ids of entries up to `index`, which are never asked for again: of those runs that
-   * have nothing else. Rejects with a `StorageError`.
+   * Notes that the keys up to `index` have expired, and frees the disk space of the runs that hold no later
+   * keys. Rejects with a `StorageError`.
    */
   async forgetTo(index: number): Promise<void> {
     this.forgottenTo = index;
     try {
       await this.enqueue(async () => {
         const old = this.runs.filter(({ visibleTo }) => visibleTo <= index);
-        // Of a single one the next name would be its own.
+        // A run's file is named after its range. The replacement for a single run would get the same name,
+        // and would be deleted in its place.
         if (old.length > 1) await this.replaceByEmpty(old);
       });
     } catch (cause) {
@@ -322,7 +369,10 @@ export class KeyIndex {
     }
   }
 
-  /** Hands over the runs whose keys matter. None is closed or removed until `read` has settled. */
+  /**
+   * Calls `read` with all runs except the expired lossy ones. No run is closed or deleted until `read` has
+   * settled.
+   */
   withRuns<T>(read: (runs: readonly SortedRun[]) => Promise<T>): Promise<T> {
     const reading = read(this.runs.filter((run) => this.matters(run)));
     const forget = (): void => void this.readings.delete(settled);
@@ -331,12 +381,18 @@ export class KeyIndex {
     return reading;
   }
 
-  /** Runs `work` while no run is renamed or merged, unless this one is gone. */
+  /**
+   * Runs `work` in the queue, so that no run is renamed or merged meanwhile. `work` is skipped if `run` is
+   * gone by then, or if the index is closing.
+   */
   whileUnchanged(run: SortedRun, work: () => Promise<void>): Promise<void> {
     return this.enqueue(async () => (this.runs.includes(run) && !this.isClosing ? work() : undefined));
   }
 
-  /** Closes the files. A run of which a damaged block was read is marked, so that the next open knows. */
+  /**
+   * Closes the files. A run in which a read has found damage gets a mark (runs/damage-marks.ts) for the next
+   * open.
+   */
   async close(): Promise<void> {
     this.isClosing = true;
     await this.queue;
@@ -349,6 +405,9 @@ export class KeyIndex {
     await Promise.all(this.runs.map((run) => run.close()));
   }
 
+  /**
+   * Returns false for a lossy run whose keys have all expired. Lookups skip such a run instead of failing.
+   */
   private matters({ isLossy, visibleTo }: SortedRun): boolean {
     return !isLossy || visibleTo > this.forgottenTo;
   }
@@ -359,7 +418,10 @@ export class KeyIndex {
     return done;
   }
 
-  /** Postings stay in memory until their run is complete, so a failure has nothing to undo. */
+  /**
+   * Writes the memtable's postings up to `index` to one or more runs of level 0. The postings stay in the
+   * memtable until their run is complete, so a failure has nothing to undo.
+   */
   private async flush(index: number): Promise<void> {
     const { recent, options } = this;
     this.flushingTo = index;
@@ -375,6 +437,7 @@ export class KeyIndex {
         idsMax: postings.length / POSTING_BYTES,
       };
       const run = await this.write(plan, piecesOf(postings));
+      // A truncation during the write may have lowered `flushingTo`.
       run.visibleTo = Math.min(to, this.flushingTo);
       this.runs.push(run);
       this.prefetched = new PrefetchedKeys();
@@ -398,15 +461,25 @@ export class KeyIndex {
     }
   }
 
-  /** A merge needs as much free space as its inputs take, and never takes that space from the reserve. */
+  /**
+   * Whether a merge of this level may start or continue. A merge needs as much free space as its inputs take
+   * (`bytes`), and must not take that space from the disk's reserve.
+   */
   private mayMerge(level: number, bytes: number): boolean {
     return this.options.space?.spares(bytes) !== false && !(this.isClosing && level >= LONG_LEVEL);
   }
 
+  /**
+   * Replaces adjacent runs with one run of the next level. The new run is durable before the inputs are
+   * deleted. A crash in between leaves both, and the next open keeps the longer run and removes the inputs
+   * (runs/runs.ts).
+   */
   private async merge(inputs: readonly SortedRun[], stableIndex: () => number): Promise<void> {
     const [first, last] = [inputs[0] as SortedRun, inputs.at(-1) as SortedRun];
     const { level, salt } = first.trailer;
     const idsMax = inputs.reduce((sum, { trailer }) => sum + trailer.count, 0);
+    // The new run ends at `savedTo`, not at `visibleTo`: a crash would undo a truncation that is not saved
+    // yet.
     const plan = { from: first.from, to: last.savedTo, level: level + 1, salt, idsMax };
     const postings = mergedPostings(inputs, plan.to, this.compactTo);
     const run = await this.write(plan, this.withFlushes(postings, stableIndex, level));
@@ -415,20 +488,28 @@ export class KeyIndex {
     for (const input of inputs) await this.discard(input);
   }
 
-  /** Interrupts a long merge for flushes and lower merges, which bounds memory and the number of runs. */
+  /**
+   * Passes on the postings of a merge, and pauses it for flushes and for merges of lower levels. Otherwise
+   * the memtable and the number of runs would grow for as long as the merge occupies the queue. Throws
+   * `POSTPONED` if the merge may not continue.
+   */
   private async *withFlushes(postings: Postings, stableIndex: () => number, level: number): Postings {
     const backlog = BACKLOG_RUNS * this.runIds;
     for await (const some of postings) {
       if (!this.mayMerge(level, 0)) throw POSTPONED;
       yield some;
-      // A merge of level 0 is short, and interrupting it would only create more of its kind.
+      // A merge of level 0 is short, and a flush in its middle would only create more runs of level 0.
       if (level === 0 || this.recent.indexOf(backlog) > stableIndex()) continue;
       await this.flush(this.recent.indexOf(backlog));
       await this.mergeAll(stableIndex, level);
     }
   }
 
-  /** The runs, which are the first ones, become one without ids: no gap may precede the next run. */
+  /**
+   * Replaces the oldest runs with one empty run of the same range. They cannot just be deleted, because the
+   * open accepts only runs that follow one another from record 1. A crash before the old files are deleted
+   * leaves both, and the next open keeps the longer, empty run.
+   */
   private async replaceByEmpty(old: readonly SortedRun[]): Promise<void> {
     const [first, last] = [old[0], old.at(-1)];
     if (first === undefined || last === undefined) return;
@@ -446,12 +527,13 @@ export class KeyIndex {
     return this.adopt(await writeRun(fileSystem, directory, { ...plan, storeId }, postings));
   }
 
+  /** Lets the block cache interrupt a lookup before it reads one of the run's blocks synchronously. */
   private adopt(run: SortedRun): SortedRun {
     run.beforeRead = (at) => this.options.blocks?.interruptFor({ run, at }, () => this.blocksBeside(run));
     return run;
   }
 
-  /** The blocks in the other runs that have the key of the lookup under way. */
+  /** Returns the blocks of the other runs that may hold the key of the current lookup. */
   private blocksBeside(own: SortedRun): RunBlock[] {
     const blocks: RunBlock[] = [];
     for (const run of this.runs) {
@@ -471,6 +553,10 @@ export class KeyIndex {
     });
   }
 
+  /**
+   * Shortens the truncated runs by renaming their files, and deletes the runs that no longer cover any
+   * record.
+   */
   private async renameRuns(): Promise<void> {
     const { fileSystem, directory } = this.options;
     for (const run of [...this.runs].reverse()) {
@@ -486,6 +572,7 @@ export class KeyIndex {
     }
   }
 
+  /** Closes and deletes a run, after the reads that may still use its file have ended. */
   private async discard(run: SortedRun): Promise<void> {
     await Promise.all(this.readings);
     await this.options.blocks?.settled();

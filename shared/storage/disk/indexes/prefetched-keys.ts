@@ -1,23 +1,34 @@
 /**
- * Carries what a prefetch has found out about keys to their lookup, and on to their insertion. An appended id
- * is then hashed and tested against the filters once. Keys are matched by their order, because a map would
- * cost as much as it saves; one that comes out of order is just worked out again.
+ * Carries the results of a prefetch to the lookup of each key, and on to its insertion. An appended id passes
+ * all three steps in `KeyIndex`, and is thus hashed and tested against the Bloom filters only once.
+ *
+ * Keys are matched by their order, because a map would cost as much as it saves. A key that arrives out of
+ * order is hashed and tested again.
  */
 import type { KeyHash } from './runs/hash';
 
 export interface PrefetchedKey {
   readonly key: string;
   readonly hash: KeyHash;
-  /** False also while that is not known. */
+  /**
+   * True if the prefetch has found that no run holds the key. False if a run may hold it, or if that is not
+   * known yet.
+   */
   isInNoRun: boolean;
 }
 
-/** The keys of refused and repeated appends are never inserted. */
+/**
+ * The limit of `lookedUp`, which could otherwise keep growing: the keys of refused and repeated appends are
+ * looked up, but never inserted.
+ */
 const LOOKED_UP_MAX = 8_192;
 
 export class PrefetchedKeys {
-  /** The next one is last. */
+  /** The keys that wait for their lookup, in reverse order. */
   private expected: PrefetchedKey[] = [];
+  /**
+   * The keys that have been looked up, in order. The first `insertedCount` of them have been inserted too.
+   */
   private lookedUp: PrefetchedKey[] = [];
   private insertedCount = 0;
 

@@ -1,9 +1,13 @@
 /**
- * Holds the postings that are in no run yet (the memtable of an LSM tree) in three flat arrays, so the
- * garbage collector has nothing to trace: the postings in log order, an open-addressing table from a hash to
- * its newest posting, and a link from each posting to the previous one with its hash.
+ * Implements the memtable of a `KeyIndex`: the postings that are in no run yet. It uses three flat arrays, so
+ * that the garbage collector has nothing to trace:
  *
- * Table and links number the postings from 1; 0 is none. Removals are rare and rebuild both.
+ * - `postings` has the encoded postings in log order.
+ * - `table` is an open-addressing hash table from a key's hash to its newest posting.
+ * - `previous` links each posting to the previous posting with the same hash.
+ *
+ * `table` and `previous` refer to a posting by its number, which counts from 1; 0 means none. Removals are
+ * rare, and rebuild both arrays.
  */
 import { partitionPoint } from '#protocol/partition-point';
 import type { StreamRange } from '#protocol/stream-index';
@@ -24,14 +28,15 @@ export class RecentPostings {
     this.replace(this.postings);
   }
 
-  /** The index must not be below any that was added before. */
+  /** Adds a posting, whose index must not be below that of any posting in the memtable. */
   add(hash: KeyHash, found: Found): void {
+    // The arrays are full, and `replace` doubles them.
     if (this.count === this.previous.length) this.replace(this.postings);
     writePosting(this.postings, this.count * POSTING_BYTES, hash, found);
     this.linkNext(hash.high, hash.low);
   }
 
-  /** The newest posting of the hash at or below the index. */
+  /** Returns the hash's newest posting at or below the index `upTo`, or null if there is none. */
   find(hash: KeyHash, upTo: number): Found | null {
     const posting = this.newest(hash, upTo);
     return posting === 0 ? null : this.foundAt(posting);
@@ -47,12 +52,12 @@ export class RecentPostings {
     return postings.slice(0, limit).map((posting) => this.foundAt(posting));
   }
 
-  /** The record index of the nth posting; infinite when there are fewer. */
+  /** Returns the record index of the posting with this number, or infinity if there are fewer postings. */
   indexOf(posting: number): number {
     return posting > this.count ? Number.POSITIVE_INFINITY : indexAt(this.postings, (posting - 1) * POSTING_BYTES);
   }
 
-  /** The postings up to the index, in log order. The view is valid until the next change. */
+  /** Returns the postings up to the record `index`, in log order. The view is valid until the next change. */
   upTo(index: number): Buffer {
     const count = partitionPoint(0, this.count, (at) => this.indexOf(at + 1) <= index);
     return this.postings.subarray(0, count * POSTING_BYTES);
@@ -66,7 +71,10 @@ export class RecentPostings {
     this.replace(this.postings.subarray(this.upTo(index).length, this.count * POSTING_BYTES));
   }
 
-  /** Holds exactly these postings, which are in log order, with room for at least one more. */
+  /**
+   * Replaces the contents with these postings, which must be in log order, and leaves room for at least one
+   * more.
+   */
   replace(postings: Buffer): void {
     const capacity = 2 ** Math.ceil(Math.log2(Math.max(postings.length / POSTING_BYTES + 1, this.capacityMin)));
     if (capacity <= this.previous.length && this.previous.length <= SLACK_MAX * capacity) this.table.fill(0);
@@ -94,7 +102,7 @@ export class RecentPostings {
     return posting;
   }
 
-  /** The slot that has the hash, or the free one where it belongs. */
+  /** Returns the table's slot for the hash: the one that has it, or else the free slot where it belongs. */
   private slotOf(high: number, low: number): number {
     const { table, postings } = this;
     const mask = table.length - 1;

@@ -1,11 +1,14 @@
 /**
- * Hashes the text of an entry whose id a client chose, so that a repeated append can be told from
- * another text under the same id when the entry itself was dropped.
+ * Hashes the content of an entry whose id a client chose. The id index stores the hash, so that a retry can
+ * be told from different content under the same id even after the entry was dropped.
  *
- * 48 bits: the CRC-32 of the members `stream`, `type` and `position`, if present, and of the message's
- * JSON; and the lower 16 bits of the latter's length. A retry may change `headers`. It is computed for
- * each such append, and a CRC takes a tenth of the time of a cryptographic hash. A client that
- * constructs two texts with one hash deceives itself alone: it is told that its second text is there.
+ * The hash has 48 bits. The lower 32 are the CRC-32 of the fields `stream`, `type` and `position`, if
+ * present, and of the message's JSON. The upper 16 are the length of that JSON, modulo 2¹⁶. `headers` is left
+ * out, because a retry may change it.
+ *
+ * The hash is computed for every append with an id, and a CRC takes a tenth of the time of a cryptographic
+ * hash. A client that constructs a collision harms only itself: it is told that its second message is already
+ * stored.
  */
 
 import type { EntryContent } from '#protocol/entry';
@@ -18,7 +21,10 @@ const [MESSAGE, STREAM, TYPE, POSITION] = ['message', 'stream', 'type', 'positio
   tagAt(Buffer.from(name), 0),
 );
 
-/** A whole number below 2⁴⁸, from an entry's line (record.ts), whose last member is the message. */
+/**
+ * Returns the hash, an integer below 2⁴⁸, of an encoded entry (shared/protocol/record.ts). The message must
+ * be the last field.
+ */
 export function textHashOf(line: Uint8Array): number {
   let crc = 0;
   let at = 1;
@@ -34,17 +40,20 @@ export function textHashOf(line: Uint8Array): number {
   return ((end - start) % 2 ** 16) * LENGTH_FACTOR + crcOf(line, start, end, crc);
 }
 
-/** The same number, from the content alone. */
+/** Returns the hash that `textHashOf` gives for an entry with this content. */
 export function messageHashOf({ stream, type, position, message }: EntryContent): number {
   return textHashOf(Buffer.from(JSON.stringify({ stream, type, position, message })));
 }
 
-/** The first two letters of a member's name, which tell the members of an entry apart. */
+/**
+ * Returns the first two letters of a field's name as a number. They are enough to tell an entry's fields
+ * apart.
+ */
 function tagAt(line: Uint8Array, at: number): number {
   return ((line[at] as number) << 8) | (line[at + 1] as number);
 }
 
-/** Offset of the comma after the member that begins at `start`. */
+/** Returns the offset of the comma after the JSON field that begins at `start`. */
 function memberEnd(line: Uint8Array, start: number): number {
   let depth = 0;
   for (let at = start; at < line.length; at += 1) {

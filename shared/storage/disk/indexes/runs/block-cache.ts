@@ -1,20 +1,30 @@
 /**
- * Caches verified blocks of an index's runs, and lets lookups wait for the disk without blocking.
+ * Caches verified blocks of the runs of both indexes, and lets lookups wait for the disk without blocking the
+ * event loop.
  *
- * Lookups are synchronous, because a core decides in one step. A reader can wait, so `lookUp` runs its
- * lookups against the cache alone. The first missing block interrupts them; it is fetched together with
- * the key's block in every other run, and the lookups start again. An append waits for `prefetch` before the
- * core sees it.
+ * Lookups are synchronous, because the master's core makes each decision in one step. A lookup that misses
+ * the cache would thus block on the disk. There are two ways to avoid that:
+ *
+ * - A reader can wait, so `lookUp` runs its lookups against the cache alone. The first missing block
+ *   interrupts them with an exception. That block is fetched together with the key's block in every other
+ *   run, and the lookups start again.
+ * - An append waits for `prefetch` before the core sees it.
  */
 import type { FileRange, Gatherer } from '#storage/disk/io/gathering/gatherer';
 import { BATCH_BYTES } from '#storage/disk/io/gathering/reading-thread';
 import { BLOCK_BYTES, type SortedRun } from './sorted-run';
 
-/** 16 MiB, for 700,000 postings. The oldest block is replaced first. */
+/** The capacity of the cache: 16 MiB, or 700,000 postings. The oldest block is evicted first. */
 const BLOCKS_MAX = 4_096;
-/** A bisection of the longest stream needs fewer. Beyond it, other readers keep replacing the blocks. */
+/**
+ * The number of fetches after which `lookUp` reads synchronously. A binary search in the longest stream needs
+ * fewer, so reaching the limit means that other readers keep evicting the blocks.
+ */
 const FETCHES_MAX = 128;
-/** Each false positive of a filter, and each run without one, takes a round. */
+/**
+ * The maximum number of rounds in a prefetch. Each false positive of a Bloom filter, and each run without a
+ * filter, costs a key one round.
+ */
 const ROUNDS_MAX = 32;
 const BATCH_BLOCKS = BATCH_BYTES / BLOCK_BYTES;
 
@@ -24,24 +34,33 @@ export interface RunBlock {
   readonly at: number;
 }
 
-/** Made once: an error with a new stack costs more than the lookup. */
+/**
+ * The exception that interrupts a lookup. It is created once, because capturing a stack costs more than the
+ * lookup.
+ */
 const INTERRUPTION = new Error('a block of the index is not in memory');
 
 export class BlockCache {
-  /** They do not refer to their runs, whose filters are garbage after a merge. */
+  /**
+   * A ring of the cached blocks. A slot refers to its run's `cached` map instead of the run, so that it does
+   * not keep the Bloom filter of a merged run alive.
+   */
   private readonly slots: { readonly of: SortedRun['cached']; readonly at: number; readonly bytes: Buffer }[] = [];
   private next = 0;
-  /** The blocks that the running `lookUp` lacks; null outside it. */
+  /** The blocks that the running `lookUp` or `prefetch` lacks, or null if neither is running. */
   private missing: RunBlock[] | null = null;
-  /** A reader goes on to the key's other blocks. An append needs only the newest posting. */
+  /**
+   * Whether a miss also fetches the key's blocks in the other runs. A reader goes on to those blocks, but an
+   * append needs only the newest posting.
+   */
   private wantsAll = true;
   private readonly fetches = new Set<Promise<unknown>>();
 
   constructor(private readonly gatherer: Gatherer) {}
 
   /**
-   * Resolves with what `find` returns, or rejects with what it throws. `find` may run several times, and
-   * must pass on an error that it does not know.
+   * Runs `find` without blocking on the disk, and resolves with its result or rejects with its error. `find`
+   * may run several times, and must rethrow any error that it does not know.
    */
   async lookUp<T>(find: () => T): Promise<T> {
     for (let fetches = 0; fetches < FETCHES_MAX; fetches += 1) {
@@ -56,13 +75,15 @@ export class BlockCache {
       }
       if (!(await this.fetch(missing))) break;
     }
-    // This lookup reads by itself, and reports why a block could not be fetched.
+    // The last attempt reads synchronously. If a block could not be fetched, this attempt throws the real
+    // error.
     return find();
   }
 
   /**
-   * Fetches the blocks that `find` needs for these keys, side by side. Null when it needs none. Never
-   * rejects: a later `find` reads by itself, and reports what has failed.
+   * Fetches concurrently the blocks that `find` needs for these keys. Returns null if no block is missing.
+   * The promise never rejects: the real lookup later reads a missing block synchronously, and reports the
+   * failure.
    */
   prefetch<Key>(keys: readonly Key[], find: (key: Key) => void, roundsLeft = ROUNDS_MAX): Promise<void> | null {
     const missing: RunBlock[] = [];
@@ -83,7 +104,11 @@ export class BlockCache {
     return Promise.all(batches).then(() => this.prefetch(waiting, find, roundsLeft - 1) ?? undefined);
   }
 
-  /** Interrupts a `lookUp` or `prefetch` for want of this block. Outside them, it returns. */
+  /**
+   * Notes that `block` is missing, and interrupts the running `lookUp` or `prefetch` by throwing. If neither
+   * is running, it returns, and the caller reads the block synchronously.
+   * @param beside returns the blocks of the other runs that may hold the same key
+   */
   interruptFor(block: RunBlock, beside: () => readonly RunBlock[]): void {
     if (this.missing === null) return;
     this.missing.push(block, ...(this.wantsAll ? beside() : []).filter(({ run, at }) => !run.cached.has(at)));
@@ -95,7 +120,10 @@ export class BlockCache {
     await Promise.all(this.fetches);
   }
 
-  /** Resolves with false unless the first block, which interrupted the lookup, is intact. */
+  /**
+   * Reads the blocks, and caches the intact ones. Resolves with true if the first block, which interrupted
+   * the lookup, is among them.
+   */
   private async fetch(blocks: readonly RunBlock[]): Promise<boolean> {
     const ranges = blocks.map((block) => ({ block, ...block.run.rangeOf(block.at) }));
     let isFetched = false;

@@ -1,6 +1,9 @@
 /**
- * Remembers the runs in which a block is damaged, because an open reads no block. A mark is an empty
- * file, `<from>.<block>.damaged`, so that a full disk takes it. Older releases ignore it.
+ * Records which runs have a damaged block. The open does not verify a run's blocks, so it would not notice
+ * the damage without a mark.
+ *
+ * A mark is a file named `<from>.<block>.damaged`. It is empty, so that it can be created on a full disk.
+ * Older releases ignore it.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -11,12 +14,12 @@ const MARK = /^([0-9]+)\.([0-9]+)\.damaged$/;
 
 interface Mark {
   readonly name: string;
-  /** First record of the run. */
+  /** The index of the run's first record. */
   readonly from: number;
   readonly block: number;
 }
 
-/** Marks the run that begins at record `from`, durably. Rejects with the system error. */
+/** Durably marks a block of the run that begins at the record `from`. Rejects with the system error. */
 export async function markDamaged(
   { fileSystem, directory }: StoreLocation,
   from: number,
@@ -26,7 +29,6 @@ export async function markDamaged(
   await fileSystem.syncDirectory(directory);
 }
 
-/** The marks in a folder. */
 export async function readMarks({ fileSystem, directory }: StoreLocation): Promise<Mark[]> {
   return ((await fileSystem.list(directory).catch(nullIfMissing)) ?? []).flatMap((name) => {
     const [, from, block] = MARK.exec(name) ?? [];
@@ -34,7 +36,7 @@ export async function readMarks({ fileSystem, directory }: StoreLocation): Promi
   });
 }
 
-/** Sets `isLossy` of the runs whose marked block is still damaged, and removes the other marks. */
+/** Sets `isLossy` on the runs whose marked block is still damaged, and removes all other marks. */
 export async function applyMarks(location: StoreLocation, runs: readonly SortedRun[]): Promise<void> {
   for (const { name, from, block } of await readMarks(location)) {
     const run = runs.find((each) => each.from === from);

@@ -1,24 +1,30 @@
 /**
- * Implements the Bloom filter of a run of ids (Bloom, 1970): tells for most hashes, without reading
- * the run, that the run does not hold them. "No" is always right; "perhaps" is wrong for about 1
- * hash in 100. Nearly every look-up is for a new id, so nearly none reads a file.
+ * Implements the Bloom filter of a run (Bloom, 1970), which rules out most hashes without a read of the run.
+ * Nearly every lookup of an id is for a new id, so hardly any reads a file.
  *
- * 10 bits for each id and 7 probes, the best number for 10. The probes are sums of the hash's two
- * halves (Kirsch and Mitzenmacher, "Less Hashing, Same Performance").
+ * A large run has 10 bits per key and 7 probes, the optimum for 10 bits, which gives about 1 false positive
+ * in 100. A small run has more bits. The probes are derived from the two halves of the hash (Kirsch and
+ * Mitzenmacher, "Less Hashing, Same Performance").
  */
 import type { KeyHash } from './hash';
 
 const BITS_PER_ID = 10;
-/** Most runs are small, and each wrong answer costs a read. With these bits it is 1 hash in 1,400. */
+/**
+ * Most runs are small, and each false positive costs a read. With these bits, 1 hash in 1,400 is a false
+ * positive.
+ */
 const SMALL_RUN = { idsMax: 4_000_000, bitsPerId: 16 };
 const PROBES = 7;
-/** Read before any is tested: the branch is then predictable, and the memory misses of all runs overlap. */
+/**
+ * The number of bits that are read before the first test. The branch is then predictable, and the CPU's cache
+ * misses for the filters of all runs overlap.
+ */
 const FIRST_PROBES = 3;
 
-/** Bit positions fit 31 bits. A run with a filter this large never consults it (sorted-run.ts). */
+/** This limit keeps the sum of two bit positions within 31 bits, as `next` requires. */
 const BYTES_MAX = 2 ** 27;
 
-/** Size in bytes of a filter for this many ids. */
+/** Returns the size in bytes of a filter for this many postings. */
 export function filterBytesFor(ids: number): number {
   const bitsPerId = ids <= SMALL_RUN.idsMax ? SMALL_RUN.bitsPerId : BITS_PER_ID;
   return Math.min(Math.ceil((Math.max(ids, 1) * bitsPerId) / 8), BYTES_MAX);
@@ -41,7 +47,7 @@ export class BloomFilter {
     }
   }
 
-  /** Returns false when the hash was never added; true when it was, or for a false positive. */
+  /** Returns true if the hash was added, or for a false positive. */
   mayHold({ high, low }: KeyHash): boolean {
     let bit = this.reduced(high);
     const step = this.reduced(low);
@@ -54,12 +60,15 @@ export class BloomFilter {
     return true;
   }
 
-  /** `half % bitCount`, exact below 2⁵³. On numbers above 2³¹ the operator is a slow library call. */
+  /**
+   * Returns `half % bitCount`, exactly for values below 2⁵³. On numbers above 2³¹, the `%` operator is a slow
+   * library call.
+   */
   private reduced(half: number): number {
     return (half - Math.floor(half / this.bitCount) * this.bitCount) >>> 0;
   }
 
-  /** The remainder of the sum, without a division or a branch. */
+  /** Returns `(bit + step) % bitCount`, without a division or a branch. */
   private next(bit: number, step: number): number {
     const over = bit + step - this.bitCount;
     return over + (this.bitCount & (over >> 31));

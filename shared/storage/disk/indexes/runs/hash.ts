@@ -1,21 +1,23 @@
 /**
  * Hashes the keys of an index: 96 bits of a SHA-256 over the log's salt and the key.
  *
- * The hash is cryptographic because clients choose the keys: with a weaker one a client could
- * construct two keys with the same hash. Among 10⁹ keys the chance of a collision is about 10⁻¹¹; the
- * two would then be taken for one.
+ * The indexes store only the hash, so two keys with the same hash would be taken for one key. Among 10⁹ keys,
+ * the chance of that is about 10⁻¹¹. The hash is cryptographic because clients choose the keys, and could
+ * construct a collision for a weaker hash.
  */
 import { hash } from 'node:crypto';
 
-/** 96 bits as two whole numbers below 2⁴⁸, in the order in which runs are sorted. */
+/** The 96 bits as two integers below 2⁴⁸. Runs are sorted by `high`, and then by `low`. */
 export interface KeyHash {
   readonly high: number;
   readonly low: number;
 }
 
-/** `salt` belongs to the log (`LogBase`), so all its nodes have the same hashes and can exchange them. */
+/**
+ * `salt` belongs to the log (`LogBase`), so all its nodes compute the same hashes and can exchange postings.
+ */
 export function hashKey(salt: string, key: string): KeyHash {
-  // A string as the digest takes half the time of a buffer.
+  // Getting the digest as a string takes half the time of getting it as a buffer.
   const digest = hash('sha256', salt + key, 'binary');
   return {
     high: uint24At(digest, 0) * 2 ** 24 + uint24At(digest, 3),

@@ -1,19 +1,19 @@
 /**
- * Handles the postings of keys as they are in a run and in a snapshot: 24 bytes each, one after the other in
- * a buffer. Millions of them are sorted and merged, and an object for each would cost more than the work.
+ * Encodes, decodes and sorts *postings*, the items of an index. A posting says that an entry has a key. In
+ * the memtable, in a run and in a snapshot, postings lie one after the other in a buffer, 24 bytes each.
+ * Millions of them are sorted and merged, and an object for each would cost more than that work.
  *
  *      0  48 + 48 bits of the key's hash    12  u48 index of the entry     18  u48 value
  *
- * All are big-endian, so the order of the bytes is the order of the hashes, and of the entries under one
- * hash.
+ * All numbers are big-endian, so sorting the bytes sorts the postings by hash, and then by index.
  */
 import type { KeyHash } from './hash';
 
-/** What the index knows of one entry of a key. */
+/** A posting without its hash, as a lookup returns it. */
 export interface Found {
-  /** Index of its entry. */
+  /** The record index of the entry. */
   readonly index: number;
-  /** A whole number below 2⁴⁸; see indexes/indexes.ts. */
+  /** An integer below 2⁴⁸, whose meaning depends on the key (indexes/indexes.ts). */
   readonly value: number;
 }
 
@@ -21,7 +21,7 @@ export const POSTING_BYTES = 24;
 const INDEX_AT = 12;
 const VALUE_AT = 18;
 
-/** Postings in order, some at a time. The buffer may be used again for the next ones. */
+/** Sorted postings, in pieces. The generator may reuse a piece's buffer for the next piece. */
 export type Postings = AsyncGenerator<Buffer>;
 
 export function writePosting(into: Buffer, at: number, { high, low }: KeyHash, { index, value }: Found): void {
@@ -40,7 +40,7 @@ export function indexAt(postings: Buffer, at: number): number {
   return readUInt48(postings, at + INDEX_AT);
 }
 
-/** The first and the second half of the hash. */
+/** Returns the first half of the posting's hash. `lowAt` returns the second half. */
 export function highAt(postings: Buffer, at: number): number {
   return readUInt48(postings, at);
 }
@@ -57,15 +57,21 @@ export function withIndexes(postings: Buffer, indexOf: (index: number) => number
   return moved;
 }
 
-/** A larger bucket holds a busy stream, and an insertion sort could take quadratic time. */
+/**
+ * The largest bucket that is sorted by insertion. A larger bucket holds the postings of a busy stream, for
+ * which an insertion sort could take quadratic time.
+ */
 const INSERTION_SORT_MAX = 16;
 
-/** A sorted copy. Hashes are uniform, so a bucket sort by their first bits takes linear time. */
+/**
+ * Returns a copy that is sorted by hash and index. Hashes are uniform, so a bucket sort by their first bits
+ * takes linear time.
+ */
 export function sorted(postings: Buffer): Buffer {
   const count = postings.length / POSTING_BYTES;
   const bits = Math.min(24, 32 - Math.clz32(count));
   const bucketAt = (at: number) => readUInt24(postings, at) >>> (24 - bits);
-  // First the size of each bucket, then its start, and finally its end.
+  // `bounds` first holds the size of each bucket, then its start, and finally its end.
   const bounds = new Int32Array(2 ** bits);
   for (let at = 0; at < postings.length; at += POSTING_BYTES) (bounds[bucketAt(at)] as number) += 1;
   for (let bucket = 0, start = 0; bucket < bounds.length; bucket += 1) {
@@ -101,7 +107,7 @@ function insertionSort(postings: Buffer, order: Int32Array, start: number, end: 
   }
 }
 
-/** Copies one posting. A loop: for so few bytes a native copy takes longer to call. */
+/** Copies one posting. For so few bytes, a loop is faster than the call of a native copy. */
 export function copyPosting(from: Buffer, at: number, to: Buffer, toAt: number): void {
   for (let byte = 0; byte < POSTING_BYTES; byte += 1) to[toAt + byte] = from[at + byte] as number;
 }
@@ -114,7 +120,7 @@ function compareAt(postings: Buffer, a: number, b: number): number {
   );
 }
 
-/** `Buffer.readUIntBE` checks its arguments each time, which takes longer than to read. */
+/** Replaces `Buffer.readUIntBE`, whose argument checks take longer than the read itself. */
 function readUInt48(bytes: Buffer, at: number): number {
   return readUInt24(bytes, at) * 2 ** 24 + readUInt24(bytes, at + 3);
 }

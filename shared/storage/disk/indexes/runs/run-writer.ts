@@ -1,8 +1,12 @@
 /**
- * Writes the run files of an index: from postings in memory, or by merging adjacent runs. A run is written
- * under a temporary name, synced and renamed, and the folder is synced, so a file under a run's name is
- * always complete. No caller waits for this work, so it is split into pieces of about two milliseconds with a
- * turn of the event loop between two.
+ * Writes the run files of an index (see sorted-run.ts for the layout), and merges the postings of adjacent
+ * runs.
+ *
+ * A run is written under a temporary name, synced and renamed, and then the folder is synced. So a file with
+ * a run's name is always complete, and a crash leaves at most a temporary file, which the next open removes.
+ *
+ * Flushes and merges run beside appends and reads. They work in chunks of `CHUNK_BLOCKS` blocks, and each
+ * read or write of a chunk yields to the event loop.
  */
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -22,23 +26,30 @@ import {
   SortedRun,
 } from './sorted-run';
 
-/** What a run is to be. */
+/** The description of a run that is about to be written. */
 export interface RunPlan extends RecordRange {
   readonly storeId: string;
   readonly salt: string;
   readonly level: number;
-  /** Upper bound of the number of ids that will be added; determines the size of the filter. */
+  /**
+   * An upper bound of the number of postings in the run, in either index. It determines the size of the Bloom
+   * filter.
+   */
   readonly idsMax: number;
 }
 
-/** File names of runs that are being written: at most one for each level. */
+/**
+ * The file names of runs that are being written. Each level has its own name, because a long merge pauses for
+ * flushes and for lower merges.
+ */
 export const TEMPORARY_RUN = /^new(?:-[0-9]+)?\.run$/;
-/** Blocks that are read or written at once. With fewer, a merge falls behind on a busy event loop. */
+/** The number of blocks in one read or write. With fewer, a merge falls behind on a busy event loop. */
 const CHUNK_BLOCKS = 64;
 
 /**
- * Writes one run from `postings`, which come in ascending order of hash, and resolves with it open. Rejects
- * with the system error of a file operation; the temporary file is removed then.
+ * Writes a run from the sorted `postings`, and resolves with the opened run. Rejects with the system error of
+ * a file operation, or with what `postings` throws. If the content could not be written, the temporary file
+ * is removed.
  */
 export async function writeRun(
   fileSystem: FileSystem,
@@ -72,7 +83,10 @@ async function writeContent(file: OpenFile, plan: RunPlan, postings: Postings): 
   await file.write(encodeTrailer(trailer), offset + fences.length + filterBytes);
 }
 
-/** The postings of a stream are adjacent, and its hash is added once. */
+/**
+ * Adds the hashes of the postings to the filter. A stream's postings are adjacent, so repeats of its hash are
+ * skipped.
+ */
 function addHashes(filter: BloomFilter, postings: Buffer): void {
   let lastHigh = -1;
   let lastLow = -1;
@@ -88,10 +102,14 @@ function addHashes(filter: BloomFilter, postings: Buffer): void {
 class BlockWriter {
   count = 0;
   readonly fences: number[] = [];
-  /** Reused, because buffers that wait for the garbage collector count toward the node's memory. */
+  /**
+   * The buffer for the blocks of one write. It is reused, because buffers that wait for the garbage collector
+   * count toward the node's memory.
+   */
   private readonly chunk: Buffer;
-  /** Offset of the open block in the chunk, and the postings in it. */
+  /** The offset of the unfinished block in the chunk. */
   private blockAt = 0;
+  /** The number of postings in the unfinished block. */
   private inBlock = 0;
   private offset = 0;
 
@@ -117,7 +135,7 @@ class BlockWriter {
     }
   }
 
-  /** Closes the last block; resolves with the offset where the blocks end, in bytes. */
+  /** Writes the remaining blocks, and resolves with the file offset at which they end. */
   async finish(): Promise<number> {
     if (this.inBlock > 0) this.closeBlock();
     await this.flush();
@@ -148,9 +166,9 @@ export async function* piecesOf(postings: Buffer): AsyncGenerator<Buffer> {
 }
 
 /**
- * Merges the postings of several runs, up to `index`. Postings above an unsaved truncation are included,
- * because after a crash they may be needed again. Of a hash's postings up to `compactTo`, only the newest is
- * kept.
+ * Merges the postings of several runs, which must be in log order. The result is limited to the records up to
+ * `index` and to the range `hashes`. Postings that an unsaved truncation hides are included, because a crash
+ * would undo that truncation. Up to `compactTo`, only each hash's newest posting is kept.
  */
 export async function* mergedPostings(
   runs: readonly SortedRun[],
@@ -164,6 +182,7 @@ export async function* mergedPostings(
   let length = 0;
   for (let least = leastOf(cursors); least !== null; least = leastOf(cursors)) {
     if (least.isWanted) {
+      // Compaction: this posting overwrites the previous one, which is an older posting of the same key.
       if (length > 0 && least.index <= compactTo && least.hasHashOf(piece, length - POSTING_BYTES))
         length -= POSTING_BYTES;
       if (length === piece.length) {
@@ -178,7 +197,10 @@ export async function* mergedPostings(
   if (length > 0) yield piece.subarray(0, length);
 }
 
-/** That with the first hash; of equal ones that of the older run. Null when all are at their ends. */
+/**
+ * Returns the cursor with the lowest hash, or null if all cursors are at their ends. Among equal hashes the
+ * oldest run wins, which keeps a key's postings in log order.
+ */
 function leastOf(cursors: readonly RunCursor[]): RunCursor | null {
   let least: RunCursor | null = null;
   for (const cursor of cursors) {
@@ -188,13 +210,16 @@ function leastOf(cursors: readonly RunCursor[]): RunCursor | null {
   return least;
 }
 
-/** Above it is no half of a hash. */
+/** The largest possible half of a hash. Only a cursor at its end has a larger `high`. */
 const LAST = 2 ** 48 - 1;
 
 /** Reads a range of a run, one chunk in memory at a time. */
 class RunCursor {
   readonly buffer: Buffer;
-  /** The offset of the current posting in the buffer, and its hash. `high` is infinite at the end. */
+  /**
+   * The offset of the current posting in the buffer. The next three fields are its hash and its record index.
+   * `high` is infinite at the end of the range.
+   */
   at = 0;
   high = Number.POSITIVE_INFINITY;
   low = Number.POSITIVE_INFINITY;
@@ -204,7 +229,7 @@ class RunCursor {
   private entry = 0;
   private entries = 0;
 
-  /** Of the entries that are wanted. */
+  /** The postings after this record index are skipped. */
   private readonly lastIndex: number;
 
   constructor(

@@ -1,31 +1,40 @@
-/** Finds the runs of a folder that can be used. */
+/**
+ * Finds the usable runs (sorted-run.ts) in the folder of an index, and defines the sizes of the LSM tree's
+ * levels.
+ */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import type { StoreLocation } from '#storage/disk/format/files';
 import { TEMPORARY_RUN } from './run-writer';
 import { rangeOf, SortedRun } from './sorted-run';
 
-/** This many postings in memory become a run: 400 kB, and as many entries to parse at open. */
+/**
+ * The number of postings at which the memtable is flushed to a run. They take 400 kB, and an open without a
+ * checkpoint has to parse up to as many entries to rebuild them.
+ */
 export const RUN_IDS = 16_384;
 
 /**
- * Runs of a level that are merged into one: a look-up asks at most 7 filters a level, and an id is
- * written once more for each level.
+ * The number of runs of one level that are merged into one run of the next level. A lookup then normally
+ * tests at most 7 Bloom filters per level, and a posting is rewritten once per level.
  */
 export const MERGE_RUNS = 8;
 
-/** The runs of a folder. Those that are opened have to be closed. */
+/** The runs of a folder. The caller must close the opened runs. */
 interface FoundRuns {
-  /** Ascending, from record 1 on without a gap. */
+  /** The opened runs in log order. They cover the records from 1 on without a gap. */
   readonly runs: SortedRun[];
-  /** Files that are damaged, of another store or left over. */
+  /**
+   * The names of the files that are damaged, from another store, left over by a crash, or after a missing
+   * run.
+   */
   readonly unusable: readonly string[];
 }
 
 /**
- * Opens the runs of this store, or of any with null. Changes nothing. Rejects with the system error
- * of a file operation.
- * @param lazyFrom as for `SortedRun.open`
+ * Opens the runs of the store `storeId`, or of any store if it is null. Changes no file. Rejects with the
+ * system error of a file operation.
+ * @param lazyFrom the number of postings from which a run's Bloom filter is not read yet
  */
 export async function openRuns(
   { fileSystem, directory }: StoreLocation,
@@ -36,7 +45,8 @@ export async function openRuns(
   const names = all.filter((name) => rangeOf(name) !== null || TEMPORARY_RUN.test(name));
   const runs: SortedRun[] = [];
   const unusable: string[] = [];
-  // Of several runs with the same start, the longest is the merged one.
+  // A crash during a merge can leave the merged run beside its inputs. Among runs with the same start the
+  // longest sorts first, so the merged run wins.
   for (const name of names.sort((a, b) => fromOf(a) - fromOf(b) || (a < b ? 1 : -1))) {
     const isNext = fromOf(name) === (runs.at(-1)?.visibleTo ?? 0) + 1;
     const run = isNext
@@ -49,8 +59,8 @@ export async function openRuns(
 }
 
 /**
- * The last record up to which the folder of a store has the ids of all entries; 0 for none. Changes
- * nothing. Rejects with the system error of a file operation.
+ * Returns the last record that the runs in the folder of either index cover, or 0 if there is no usable run.
+ * Changes no file. Rejects with the system error of a file operation.
  */
 export async function idsUpTo(location: StoreLocation, storeId: string | null): Promise<number> {
   const { runs } = await openRuns(location, storeId);
@@ -58,12 +68,12 @@ export async function idsUpTo(location: StoreLocation, storeId: string | null): 
   return runs.at(-1)?.visibleTo ?? 0;
 }
 
-/** First index of the run's range; −1 for a leftover file. */
+/** Returns the first index of the run's range, or −1 for a temporary file. */
 function fromOf(name: string): number {
   return rangeOf(name)?.from ?? -1;
 }
 
-/** The level that a run of so many ids has by merges. */
+/** Returns the level that a run with this many postings would have reached through merges. */
 export function levelOf(ids: number): number {
   return Math.max(0, Math.ceil(Math.log(ids / RUN_IDS) / Math.log(MERGE_RUNS)));
 }

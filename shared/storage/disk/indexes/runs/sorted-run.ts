@@ -1,19 +1,21 @@
 /**
- * Reads one run of an index: a sorted, immutable file with the postings of a range of the log (an SSTable).
- * The file is named `<from>-<to>.ids` after the range that it answers for. A truncation shortens the range by
- * renaming the file; postings beyond it are ignored.
+ * Reads one *run* of an index: a sorted, immutable file with the postings of a range of the log (an SSTable).
+ * In both indexes, the file is named `<from>-<to>.ids` after that range. A truncation shortens the range by
+ * renaming the file, and the postings beyond the new end are ignored.
  *
  *     blocks    4096 bytes each: up to 170 postings (postings.ts), ascending; zeros; u32 CRC-32 at 4092
  *     fences    the first 48 bits of each block
- *     filter    see filter.ts
- *     trailer   96 bytes: "RLOGIDS2", store id, salt, u48 from, u48 to, u48 number of ids, u48 bytes
+ *     filter    a Bloom filter (filter.ts)
+ *     trailer   96 bytes: "RLOGIDS2", store id, salt, u48 from, u48 to, u48 number of postings, u48 bytes
  *               of the filter, u32 level, u32 CRC-32 of fences and filter, zeros; u32 CRC-32 at 92
  *
- * In memory: the fences (8 bytes for 170 ids) and the filter, so a look-up reads at most one block in
- * nearly all cases. A block is verified when it is read.
+ * The *fences* are the block directory: a binary search in them finds the block of a hash. The fences (8
+ * bytes per block) and the filter stay in memory, so nearly every lookup reads at most one block. A block is
+ * verified when it is read.
  *
- * A start reads only the fences of a large run. Their CRC also covers the filter, so until that is loaded,
- * by the scrub or after many look-ups, each look-up checks the fences that it relies on against their blocks.
+ * The open does not read the filter of a large run. One CRC covers both the fences and the filter, so the
+ * fences are unverified until the scrub, a snapshot or many lookups cause the filter to be loaded. Until
+ * then, each lookup checks the fences that it relies on against their blocks.
  */
 import { crc32 } from 'node:zlib';
 import { partitionPoint } from '#protocol/partition-point';
@@ -25,41 +27,42 @@ import { BloomFilter } from './filter';
 import type { KeyHash } from './hash';
 import { type Found, highAt, indexAt, lowAt, POSTING_BYTES, readFound } from './postings';
 
-/** Bytes of a block: one page. */
+/** The size of a block: one page. */
 export const BLOCK_BYTES = 4096;
-/** Postings in a full block: 170. */
+/** The number of postings in a full block. */
 export const ENTRIES_PER_BLOCK = Math.floor((BLOCK_BYTES - 4) / POSTING_BYTES);
-/** Offset of the CRC-32 in a block. */
+/** The offset of the CRC-32 in a block. */
 export const BLOCK_CRC_AT = BLOCK_BYTES - 4;
 export const TRAILER_BYTES = 96;
 const TRAILER_CRC_AT = TRAILER_BYTES - 4;
 const NUMBERS_AT = 40;
 const LEVEL_AT = 64;
 const MAGIC = 'RLOGIDS2';
-/** Bytes of a fence in the file. */
+/** The size of a fence in the file. */
 const FENCE_BYTES = 6;
-/** Characters of a salt. */
+/** The number of characters of the salt that are used and stored. */
 export const SALT_LENGTH = 16;
 const NAME = /^([0-9]{16})-([0-9]{16})\.ids$/;
 
 /**
- * Runs with more ids keep no filter in memory, which bounds the memory of all filters. There are
- * few such runs, and each costs one read for a look-up.
+ * A run with more postings keeps no filter in memory, which limits the memory of all filters. There are few
+ * such runs, and each of them costs a lookup one read.
  */
 const FILTER_IDS_MAX = 12_000_000;
 
+/** The number of blocks that `verify` reads at once. */
 const VERIFIED_BLOCKS = 64;
 const FILTER_CHUNK_BYTES = 1024 * 1024;
-/** A filter is loaded when look-ups without it have read this fraction of its size. */
+/** A filter is loaded once the lookups without it have read `1 / UNFILTERED_SHARE` of its size. */
 const UNFILTERED_SHARE = 4;
 
-/** The range of indexes that a run answers for, both ends inclusive. */
+/** The range of record indexes that a run covers, both ends inclusive. */
 export interface RecordRange {
   readonly from: number;
   readonly to: number;
 }
 
-/** High halves of hashes, from `from` to before `end`. */
+/** A range of the high halves of hashes. `from` is inclusive, and `end` is exclusive. */
 export interface HashRange {
   readonly from: number;
   readonly end: number;
@@ -68,24 +71,25 @@ export interface HashRange {
 export const ALL_HASHES: HashRange = { from: 0, end: 2 ** 48 };
 
 interface RunTrailer extends RecordRange {
-  /** The store that wrote it, whose records its indexes are of. */
+  /** The store that the run belongs to. The postings refer to the records of that store. */
   readonly storeId: string;
-  /** Of the hashes: see hash.ts. */
+  /** The salt of the key hashes (hash.ts). */
   readonly salt: string;
+  /** The number of postings. */
   readonly count: number;
   readonly filterBytes: number;
-  /** CRC-32 of the fences and the filter. */
+  /** The CRC-32 of the fences and the filter. */
   readonly memoryCrc: number;
-  /** How many times its ids have been merged. */
+  /** The run's level in the LSM tree: 0 after a flush, and one more after each merge. */
   readonly level: number;
 }
 
-/** File name of the run of this range. */
+/** Returns the file name of the run with this range. */
 export function runName({ from, to }: RecordRange): string {
   return `${String(from).padStart(16, '0')}-${String(to).padStart(16, '0')}.ids`;
 }
 
-/** The range in a run's file name; null when the name is not that of a run. */
+/** Returns the range in a run's file name, or null if the name is not a run's. */
 export function rangeOf(name: string): RecordRange | null {
   const match = NAME.exec(name);
   return match === null ? null : { from: Number(match[1]), to: Number(match[2]) };
@@ -106,7 +110,7 @@ export function encodeTrailer(trailer: RunTrailer): Buffer {
   return bytes;
 }
 
-/** Null when it is not an intact trailer. */
+/** Returns null if the bytes are not an intact trailer. */
 export function decodeTrailer(bytes: Buffer): RunTrailer | null {
   if (bytes.length < TRAILER_BYTES || bytes.toString('latin1', 0, 8) !== MAGIC) return null;
   if (crc32(bytes.subarray(0, TRAILER_CRC_AT)) !== bytes.readUInt32BE(TRAILER_CRC_AT)) return null;
@@ -119,7 +123,6 @@ export function decodeTrailer(bytes: Buffer): RunTrailer | null {
   return { storeId, salt, from, to, count, filterBytes, level, memoryCrc };
 }
 
-/** The fences as they are in the file. */
 export function encodeFences(fences: readonly number[] | Float64Array): Buffer {
   const bytes = Buffer.alloc(fences.length * FENCE_BYTES);
   fences.forEach((fence: number, at: number) => {
@@ -135,22 +138,36 @@ export function isBlockIntact(block: Buffer): boolean {
 /** An open run. `close` must be called once. */
 export class SortedRun {
   /**
-   * Last index that the run answers for; below `from` when it answers for none. It is below
-   * `savedTo` until a truncation is saved.
+   * The last index that lookups see in this run. It is below `from` if a truncation has hidden the whole run,
+   * and below `savedTo` until that truncation is saved.
    */
   visibleTo: number;
-  /** Number of a block that was read and does not match its CRC; null: none. */
+  /**
+   * The number of the block in which a read last found damage, or null if none did. `blockCount` stands for
+   * the fences or the filter.
+   */
   damagedBlock: number | null = null;
-  /** It was known at open to have damaged blocks, which no repair can bring back. */
+  /**
+   * True if the open has confirmed a damaged block (damage-marks.ts) and kept the run, because the log cannot
+   * rebuild it. Only another node's snapshot can restore the postings.
+   */
   isLossy = false;
-  /** Verified blocks by their number, which block-cache.ts adds and removes. */
+  /** The run's cached blocks, by their number. block-cache.ts verifies, adds and evicts them. */
   readonly cached = new Map<number, Buffer>();
-  /** Called before a lookup reads a block from the file. It may throw to prevent that. */
+  /**
+   * The hook that is called before a lookup reads a block synchronously. The block cache throws from it to
+   * prevent the read.
+   */
   beforeRead: (at: number) => void = () => undefined;
-  /** The block that a lookup read last, and its number; −1: none. */
+  /**
+   * The block that a lookup last read synchronously. `blockNumber` is its number, or −1 if the buffer holds
+   * no valid block.
+   */
   private readonly block = Buffer.allocUnsafe(BLOCK_BYTES);
   private blockNumber = -1;
-  /** Null while it is not loaded, and for the largest runs. */
+  /**
+   * The Bloom filter. Null until it is loaded, and always for a run with more than `FILTER_IDS_MAX` postings.
+   */
   private filter: BloomFilter | null = null;
   private hasVerifiedFences = false;
   private loading: Promise<boolean> | null = null;
@@ -159,17 +176,15 @@ export class SortedRun {
   constructor(
     readonly file: OpenFile,
     readonly trailer: RunTrailer,
-    /** First hash's high half of each block. */
+    /** The high half of the first hash in each block. */
     private readonly fences: Float64Array,
-    /** As the file is named now. */
+    /** The current file name, which a saved truncation changes. */
     public name: string,
   ) {
     this.visibleTo = this.savedTo;
   }
 
-  /**
-   * End of the range in the file's name: the last index that the run will answer for after a crash.
-   */
+  /** The end of the range in the file name: the last index that the run would cover after a crash. */
   get savedTo(): number {
     return rangeOf(this.name)?.to ?? this.trailer.to;
   }
@@ -187,9 +202,11 @@ export class SortedRun {
   }
 
   /**
-   * Checks all but the blocks. Resolves with null, and closes the file, when it is not an intact run
-   * of this store; `storeId` null: of any.
-   * @param lazyFrom a run with so many postings leaves its filter to `loadFilter`
+   * Opens a run, and verifies everything but its blocks. If the file is not an intact run of the store, it
+   * closes the file and resolves with null.
+   * @param storeId null accepts a run of any store
+   * @param lazyFrom a run with at least this many postings leaves its fences and filter unverified until
+   * `loadFilter`
    */
   static async open(
     file: OpenFile,
@@ -203,15 +220,18 @@ export class SortedRun {
     return null;
   }
 
-  /** Verifies the fences and the filter, unless that was done. Rejects with a `StorageError` `damaged`, or the system error. */
+  /**
+   * Loads the filter and verifies it together with the fences, unless that was done. Rejects with a
+   * `StorageError` `damaged`, or with the system error.
+   */
   async loadFilter(): Promise<void> {
     this.loading ??= this.hasVerifiedFences ? null : this.readFilter();
     if ((await this.loading) === false) throw this.damagedFences();
   }
 
   /**
-   * The newest visible posting of the hash at or below the index; null when there is none. Throws a
-   * `StorageError` `damaged` when a block does not match its CRC, or `lost` if the run is lossy.
+   * Returns the hash's newest visible posting at or below the index `upTo`, or null if there is none. If a
+   * block is damaged, it throws a `StorageError`: `lost` for a lossy run, and otherwise `damaged`.
    */
   find(hash: KeyHash, upTo: number): Found | null {
     const last = Math.min(upTo, this.visibleTo);
@@ -219,7 +239,10 @@ export class SortedRun {
     return this.foundAt(this.countUpTo(hash, last) - 1, hash);
   }
 
-  /** The visible postings of the hash in a range. Throws like `find`. */
+  /**
+   * Returns the hash's visible postings in a range of indexes. Throws `damaged` or `lost` if a block is
+   * damaged.
+   */
   range(hash: KeyHash, { from, to, limit, order }: StreamRange): Found[] {
     const last = Math.min(to, this.visibleTo);
     if (last < Math.max(from, this.from) || this.filter?.mayHold(hash) === false) return [];
@@ -233,7 +256,10 @@ export class SortedRun {
     return postings;
   }
 
-  /** The block in which the postings of the hash begin, unless the filter rules the hash out. */
+  /**
+   * Returns the first block that may hold postings of the hash, or null if the run is empty or its filter
+   * rules the hash out.
+   */
   blockOf(hash: KeyHash): number | null {
     const { fences } = this;
     if (fences.length === 0 || this.filter?.mayHold(hash) === false) return null;
@@ -241,8 +267,8 @@ export class SortedRun {
   }
 
   /**
-   * After `loadFilter`: the blocks from `first` to before `end` have all postings whose hash has its high
-   * half in the range.
+   * Returns the blocks that hold all postings in a range of hashes; `end` is exclusive. The result relies on
+   * the fences, which `loadFilter` verifies.
    */
   blocksOf({ from, end }: HashRange): { readonly first: number; readonly end: number } {
     const countBelow = (high: number) => partitionPoint(0, this.blockCount, (at) => (this.fences[at] as number) < high);
@@ -254,8 +280,8 @@ export class SortedRun {
   }
 
   /**
-   * Reads blocks from block `at` on, as many as fit into `into`; resolves with the number of postings in
-   * them. Rejects with a `StorageError` `damaged`.
+   * Reads and verifies blocks from block `at` on, as many as fit into `into`, and resolves with the number of
+   * postings in them. Rejects with a `StorageError` `damaged`, or with `lost` for a lossy run.
    */
   async readBlocks(at: number, into: Buffer): Promise<number> {
     const blocks = Math.min(this.fences.length - at, Math.floor(into.length / BLOCK_BYTES));
@@ -268,7 +294,10 @@ export class SortedRun {
     return entries;
   }
 
-  /** Reads all of a file that should be this run. Resolves with false when `pace` has ended it. Rejects with `damaged`. */
+  /**
+   * Verifies all of `file`, which is this run's own handle or the file that the scrub has opened by name.
+   * Resolves with false if `pace` has stopped the check. Rejects with a `StorageError` `damaged`.
+   */
   async verify(file: OpenFile, pace: (bytes: number) => Promise<boolean>): Promise<boolean> {
     const found = await SortedRun.check(file, this.name, this.trailer.storeId);
     if (found === null || !(await found.readFilter(false))) throw this.damagedFences();
@@ -280,7 +309,10 @@ export class SortedRun {
     return true;
   }
 
-  /** A misplaced block matches its CRC, but not its fence. */
+  /**
+   * Whether the bytes are the intact block `at`. A block that the disk wrote to the wrong place matches its
+   * CRC, but not its fence.
+   */
   isBlock(bytes: Buffer, at: number): boolean {
     return isBlockIntact(bytes) && highAt(bytes, 0) === this.fences[at];
   }
@@ -289,7 +321,7 @@ export class SortedRun {
     return at < this.blockCount && !this.isBlock(await readRange(this.file, at * BLOCK_BYTES, BLOCK_BYTES), at);
   }
 
-  /** Null when all blocks are intact. */
+  /** Resolves with null if all blocks are intact. */
   async firstDamagedBlock(): Promise<number | null> {
     for (let at = 0; at < this.blockCount; at += 1) if (await this.isBlockDamaged(at)) return at;
     return null;
@@ -300,7 +332,10 @@ export class SortedRun {
     await this.file.close();
   }
 
-  /** Resolves with false unless the fences and the filter match their CRC. */
+  /**
+   * Reads the filter, and resolves with whether the fences and the filter match their CRC. The filter stays
+   * in memory only if `isKept`.
+   */
   private async readFilter(isKept = this.trailer.count <= FILTER_IDS_MAX): Promise<boolean> {
     const { file, blockCount, trailer } = this;
     const bytes = Buffer.alloc(isKept ? trailer.filterBytes : Math.min(trailer.filterBytes, FILTER_CHUNK_BYTES));
@@ -315,18 +350,25 @@ export class SortedRun {
     return this.hasVerifiedFences;
   }
 
-  /** Checks the fences around the `count` postings of a block, and loads the filter when that pays. */
+  /**
+   * Checks the unverified fences on which a search has relied, by loading their blocks. The search has
+   * counted `count` postings in `block` (−1: it ended before the first block). If it ran to the end of that
+   * block, the next fence matters too. After enough such lookups, the filter is loaded in the background.
+   */
   private checkFences(block: number, count: number): void {
     for (const at of block >= 0 && count < this.entriesIn(block) ? [block] : [block, block + 1])
       if (at >= 0 && at < this.blockCount) this.load(at);
     this.unfilteredLookups += 1;
     if (UNFILTERED_SHARE * this.unfilteredLookups * BLOCK_BYTES < this.trailer.filterBytes || this.loading !== null)
       return;
-    // The scrub reports a failure. Until then, look-ups go on checking.
+    // The scrub reports a failure to load. Until then, lookups keep checking their fences.
     if (this.trailer.count <= FILTER_IDS_MAX) this.loadFilter().catch(() => undefined);
   }
 
-  /** The mark of a block beyond the last makes the next open verify the fences. */
+  /**
+   * Returns the error for damaged fences, and notes the damage as a block beyond the last. `KeyIndex.close`
+   * writes a mark for that block, which makes the next open verify the fences.
+   */
   private damagedFences(): Error {
     this.damagedBlock = this.blockCount;
     return damagedFault(`${this.name}: the fences or the filter of the index are damaged`);
@@ -338,6 +380,10 @@ export class SortedRun {
     throw (this.isLossy ? lostFault : damagedFault)(`${this.name}: block ${at} of the index is damaged`);
   }
 
+  /**
+   * Reads the trailer and the fences. Resolves with null if the trailer is damaged, or does not match the
+   * name, the store or the file's size.
+   */
   private static async check(file: OpenFile, name: string, storeId: string | null): Promise<SortedRun | null> {
     const size = await file.size();
     const bytes = Buffer.alloc(TRAILER_BYTES);
@@ -355,7 +401,8 @@ export class SortedRun {
   }
 
   /**
-   * How many postings sort at or before this hash and index. A long stream spans blocks, which are bisected.
+   * Returns the number of postings that sort at or before this hash and index. A long stream spans several
+   * blocks with equal fences, so the binary search has to read some of those blocks.
    */
   private countUpTo({ high, low }: KeyHash, index: number): number {
     const { fences } = this;
@@ -374,7 +421,9 @@ export class SortedRun {
     return Math.min(ENTRIES_PER_BLOCK, this.trailer.count - block * ENTRIES_PER_BLOCK);
   }
 
-  /** Null unless the run's nth posting, counted from 0, has this hash. */
+  /**
+   * Returns the posting with this number, counted from 0, or null if it does not exist or has another hash.
+   */
   private foundAt(posting: number, { high, low }: KeyHash): Found | null {
     if (posting < 0 || posting >= this.trailer.count) return null;
     const block = this.load(Math.floor(posting / ENTRIES_PER_BLOCK));
@@ -389,7 +438,8 @@ export class SortedRun {
     if (cached !== undefined) return cached;
     this.beforeRead(at);
     this.blockNumber = -1;
-    // After a short read, the previous block must not pass for this one.
+    // The rest of the buffer is zeroed, so that after a short read the previous block cannot pass for this
+    // one.
     block.fill(0, this.file.readSync(block, at * BLOCK_BYTES));
     this.checkBlock(block, at);
     this.blockNumber = at;
