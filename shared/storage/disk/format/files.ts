@@ -145,8 +145,8 @@ export async function createStore(
   if (names.some((name) => firstIndexOf(name) !== null)) {
     throw damagedFault(`${directory} holds a log but no ${MANIFEST}`);
   }
-  const left = await readSmallFile(fileSystem, { directory, name: HARD_STATE_FILE });
-  if (left !== null && (left as HardState).epoch !== 0)
+  const oldHardState = await readSmallFile(fileSystem, { directory, name: HARD_STATE_FILE });
+  if (oldHardState !== null && (oldHardState as HardState).epoch !== 0)
     throw damagedFault(`${directory} holds hard state (promise.json) but no ${MANIFEST}`);
   const marker = await SyncMarker.open(fileSystem, join(directory, MARKER));
   await marker.close();

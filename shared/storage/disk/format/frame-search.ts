@@ -85,25 +85,33 @@ export function foundIn({ position, end, lastIndex }: Span, frame: Frame, start:
  * before that header.
  */
 export async function searchPoint(file: OpenFile, segment: Segment, index: number): Promise<ScanPosition | null> {
-  let [hits, misses, hopBytesLeft] = [0, 0, 0];
+  let hits = 0;
+  let misses = 0;
+  let hopBytesLeft = 0;
   while (segment.isFar(index)) {
     const { truncations } = segment;
     const span = segment.spanOf(index);
     const { position, end, lastIndex } = span;
-    const [ahead, average] = [
-      index - position.index,
-      Math.ceil((end - position.offset) / (lastIndex - position.index)),
-    ];
-    const isHop = hopBytesLeft > 0 || ahead * FRAME_HEADER_BYTES <= Math.min(average, PROBE_BYTES_MAX);
-    const probeBytes = misses > 0 || average > PROBE_BYTES_MAX ? RETRY_BYTES : Math.max(WINDOW_BYTES, 1.5 * average);
+    const framesAhead = index - position.index;
+    const averageBytes = Math.ceil((end - position.offset) / (lastIndex - position.index));
+    const areHopsCheaper = framesAhead * FRAME_HEADER_BYTES <= Math.min(averageBytes, PROBE_BYTES_MAX);
+    const isHop = hopBytesLeft > 0 || areHopsCheaper;
+    const isSmallProbe = misses > 0 || averageBytes > PROBE_BYTES_MAX;
+    const probeBytes = isSmallProbe ? RETRY_BYTES : Math.max(WINDOW_BYTES, 1.5 * averageBytes);
     const bytes = Math.ceil(isHop ? FRAME_HEADER_BYTES : probeBytes);
     const frames = await framesFrom(file, span, isHop ? position.offset : aimAt(span, index, { hits, misses }), bytes);
     // The segment was truncated or has discarded its read points during the read, so the result may be stale.
     if (segment.truncations !== truncations) continue;
     if (isHop && frames[0]?.index !== position.index + 1) return position;
-    if (isHop) hopBytesLeft -= FRAME_HEADER_BYTES;
-    else if (frames.length > 0) [hits, misses] = [hits + 1, 0];
-    else [misses, hopBytesLeft] = [misses + 1, RETRY_BYTES];
+    if (isHop) {
+      hopBytesLeft -= FRAME_HEADER_BYTES;
+    } else if (frames.length > 0) {
+      hits += 1;
+      misses = 0;
+    } else {
+      misses += 1;
+      hopBytesLeft = RETRY_BYTES;
+    }
     for (const frame of frames)
       if (frame === frames.at(-1) || frame.index === index - 1 || frame.index === index) segment.addPoint(frame);
   }
@@ -117,9 +125,10 @@ export async function searchPoint(file: OpenFile, segment: Segment, index: numbe
 function aimAt({ position, end, lastIndex }: Span, index: number, tries: { hits: number; misses: number }): number {
   const { hits, misses } = tries;
   const bytes = end - position.offset;
-  const share =
-    hits >= INTERPOLATIONS && hits % 2 === 1 ? 0.5 : (index - 3 - position.index) / (lastIndex - position.index);
+  const bisects = hits >= INTERPOLATIONS && hits % 2 === 1;
+  const share = bisects ? 0.5 : (index - 3 - position.index) / (lastIndex - position.index);
   const radius = misses === 0 ? 0 : WINDOW_BYTES * 2 ** misses;
-  const [low, high] = [Math.max(0, share * bytes - radius), Math.min(bytes, share * bytes + radius)];
+  const low = Math.max(0, share * bytes - radius);
+  const high = Math.min(bytes, share * bytes + radius);
   return position.offset + Math.floor(low + ((misses * GOLDEN_RATIO) % 1) * (high - low));
 }

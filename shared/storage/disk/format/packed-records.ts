@@ -51,11 +51,15 @@ function firstDamaged(
   ends: readonly number[],
   runnings: readonly number[],
 ): ScanEnd {
-  let [at, start, { running }] = [0, 0, from];
+  let at = 0;
+  let start = 0;
+  let { running } = from;
   for (const end of ends) {
     const found = crcOf(buffer, start, end, running);
     if (found !== runnings[at]) break;
-    [at, start, running] = [at + 1, end, found];
+    at += 1;
+    start = end;
+    running = found;
   }
   const offset = from.offset + start + at * FRAME_HEADER_BYTES;
   return {

@@ -37,10 +37,10 @@ const BASE_CONTROLS_MAX = 1_024;
 const READABLE_VERSIONS: readonly unknown[] = [2, FORMAT_VERSION, PARTIAL_VERSION];
 
 /**
- * A close writes a checkpoint only if the log has grown by at least `everyBytes / LAST_SHARE` since the
+ * A close writes a checkpoint only if the log has grown by at least `everyBytes / CLOSE_DIVISOR` since the
  * previous one. Fewer bytes are read so quickly that a checkpoint is not worth writing.
  */
-const LAST_SHARE = 32;
+const CLOSE_DIVISOR = 32;
 
 /** The content of checkpoint.json. */
 export interface Checkpoint extends SavedIndexes {
@@ -104,12 +104,12 @@ export class CheckpointKeeper {
   }
 
   /**
-   * Writes a checkpoint when the store closes, if the log has grown enough (see `LAST_SHARE`). A failed write
+   * Writes a checkpoint when the store closes, if the log has grown enough (see `CLOSE_DIVISOR`). A failed write
    * is ignored.
    */
   async saveLast(make: () => Checkpoint | null): Promise<void> {
     await this.writing;
-    if (this.bytes >= this.everyBytes / LAST_SHARE) this.save(make());
+    if (this.bytes >= this.everyBytes / CLOSE_DIVISOR) this.save(make());
     await this.writing;
   }
 

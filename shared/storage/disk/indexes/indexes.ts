@@ -33,7 +33,7 @@ import { KeyIndex, type KeyIndexOptions, type SavedPostings } from './key-index'
 import { BlockCache } from './runs/block-cache';
 import type { KeyHash } from './runs/hash';
 import type { Found } from './runs/postings';
-import { RUN_IDS } from './runs/runs';
+import { MEMTABLE_POSTINGS } from './runs/runs';
 import { textHashOf } from './text-hash';
 
 /** The prefix of the keys for positions. No stream name contains this character. */
@@ -41,7 +41,7 @@ const POSITION_PREFIX = '#';
 /** The capacity of the `heads` cache, which then takes about 6 MB. The cache is cleared when it is full. */
 const HEADS_MAX = 32_768;
 /** The number of postings (3 MB) that each index may hold in memory while a gap prevents flushes. */
-const UNFLUSHED_MAX = 8 * RUN_IDS;
+const UNFLUSHED_MAX = 8 * MEMTABLE_POSTINGS;
 /** The contents of each index, as messages to the operator name them. */
 const KEYS = { [IDS]: 'ids', [STREAMS]: 'stream versions and positions' } as const;
 
@@ -168,7 +168,7 @@ export class StoreIndexes implements StreamLookups {
    */
   checkBacklog(): void {
     const [gap] = this.gaps;
-    if (gap !== undefined && Math.max(this.ids.recentCount, this.streams.recentCount) > UNFLUSHED_MAX)
+    if (gap !== undefined && Math.max(this.ids.memtableCount, this.streams.memtableCount) > UNFLUSHED_MAX)
       throw repairingFault(`the indexes cannot be saved beyond ${this.nameOf(gap)}, which is damaged, and are full`);
   }
 
@@ -182,9 +182,9 @@ export class StoreIndexes implements StreamLookups {
     if (this.outline.seqAt(last) === this.outline.seqAt(before.index)) return;
     // If the hole is a single record with an intact header, that header says which indexes the record belongs
     // in.
-    const only = header?.index === first ? header : null;
-    const lacksIds = last > this.ids.completeTo && only?.kind !== FrameKind.entry;
-    const mayHaveStream = only?.hasStream ?? this.outline.formatAt(last) === 3;
+    const soleHeader = header?.index === first ? header : null;
+    const lacksIds = last > this.ids.completeTo && soleHeader?.kind !== FrameKind.entry;
+    const mayHaveStream = soleHeader?.hasStream ?? this.outline.formatAt(last) === 3;
     const lacksStreams = last > this.streams.completeTo && mayHaveStream;
     // The consumers' names in the hole are unknown, even if it becomes a gap: `fill` runs only after the
     // repair, and skips the records that the runs already have.
@@ -218,7 +218,8 @@ export class StoreIndexes implements StreamLookups {
    * be read. The promise never rejects.
    */
   prefetch(entries: Parameters<LogStore['prefetch']>[0]): Promise<void> | null {
-    const [ids, streams]: [string[], string[]] = [[], []];
+    const ids: string[] = [];
+    const streams: string[] = [];
     for (const { id, stream } of entries) {
       if (typeof id === 'string') ids.push(id);
       if (stream !== undefined && stream !== streams.at(-1) && !this.heads.has(stream)) streams.push(stream);
@@ -244,7 +245,7 @@ export class StoreIndexes implements StreamLookups {
         throw this.gapFault(gap);
       return found;
     } catch (error) {
-      throw this.unknown(error, `whether the id ${JSON.stringify(id)} was used`);
+      throw this.explainLoss(error, `whether the id ${JSON.stringify(id)} was used`);
     }
   }
 
@@ -302,7 +303,7 @@ export class StoreIndexes implements StreamLookups {
       this.checkGaps(stream, found?.index ?? 0, upToIndex);
       return found?.value ?? null;
     } catch (error) {
-      throw this.unknown(error, `the position of the stream ${JSON.stringify(stream)}`);
+      throw this.explainLoss(error, `the position of the stream ${JSON.stringify(stream)}`);
     }
   }
 
@@ -413,7 +414,7 @@ export class StoreIndexes implements StreamLookups {
    * Turns a `lost` error into a `lossFault` that names the unanswered question. Any other error is returned
    * unchanged.
    */
-  private unknown(error: unknown, what: string): unknown {
+  private explainLoss(error: unknown, what: string): unknown {
     if (!isLost(error)) return error;
     return this.lossFault(
       `this node cannot tell ${what}: corruption destroyed that part of the index of trimmed entries (${error.message})`,
@@ -432,7 +433,7 @@ export class StoreIndexes implements StreamLookups {
     } catch (error) {
       const later = { from: streams.compactTo + 1, to: this.outline.lastIndex, limit: 1, order: 'asc' } as const;
       const [next] = isLost(error) && this.gaps.length === 0 ? streams.range(stream, later) : [];
-      if (next === undefined) throw this.unknown(error, `the version of the stream ${JSON.stringify(stream)}`);
+      if (next === undefined) throw this.explainLoss(error, `the version of the stream ${JSON.stringify(stream)}`);
       return next.value === 1 ? null : { index: streams.compactTo, value: next.value - 1 };
     }
   }

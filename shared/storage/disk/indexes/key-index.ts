@@ -32,13 +32,13 @@ import type { DiskSpace } from '../io/disk-space';
 import { type FileSystem, withFile } from '../io/file-system';
 import { openDirectory } from '../io/small-file';
 import { type PrefetchedKey, PrefetchedKeys } from './prefetched-keys';
-import { RecentPostings } from './recent-postings';
+import { Memtable } from './recent-postings';
 import type { BlockCache, RunBlock } from './runs/block-cache';
 import { applyMarks, markDamaged, readMarks } from './runs/damage-marks';
 import { hashKey, type KeyHash } from './runs/hash';
 import { type Found, POSTING_BYTES, type Postings, sorted } from './runs/postings';
 import { mergedPostings, piecesOf, type RunPlan, writeRun } from './runs/run-writer';
-import { MERGE_RUNS, openRuns, RUN_IDS } from './runs/runs';
+import { MEMTABLE_POSTINGS, MERGE_RUNS, openRuns } from './runs/runs';
 import { runName, SALT_LENGTH, type SortedRun } from './runs/sorted-run';
 
 export interface KeyIndexOptions {
@@ -56,7 +56,7 @@ export interface KeyIndexOptions {
   readonly blocks?: BlockCache;
   /** Without this option, merges do not wait for free space. */
   readonly space?: Pick<DiskSpace, 'spares'>;
-  /** The number of postings at which the memtable is flushed. Tests set it to override `RUN_IDS`. */
+  /** The number of postings at which the memtable is flushed. Tests set it to override `MEMTABLE_POSTINGS`. */
   readonly runIds?: number;
 }
 
@@ -78,19 +78,19 @@ export interface SavedPostings {
  * A number of full memtables. A flush sorts at most that many postings at once, and a backlog of that size
  * interrupts a merge.
  */
-const BACKLOG_RUNS = 4;
+const BACKLOG_MEMTABLES = 4;
 /** Sorting this many postings takes some milliseconds. */
 const LARGE_FLUSH = 10_000;
 /**
  * A number of full memtables. The open does not read the Bloom filter of a run with at least that many
  * postings, because the filter has 1 MB or more.
  */
-const LAZY_RUNS = 32;
+const LAZY_FILTER_MEMTABLES = 32;
 /**
  * A close waits for a merge of runs below this level, which takes less than a second. It abandons any other
  * merge.
  */
-const LONG_LEVEL = 2;
+const LONG_MERGE_LEVEL = 2;
 /** This error aborts a merge. The merge starts from scratch after a later flush. */
 const POSTPONED = new Error('the merge is postponed');
 
@@ -103,9 +103,9 @@ export class KeyIndex {
   compactTo = 0;
   /** The keys of the entries up to this index have expired, so damage to their runs loses nothing. */
   forgottenTo = 0;
-  private readonly recent: RecentPostings;
+  private readonly memtable: Memtable;
   /** The key that `hashOf` hashed last. During a lookup, it is the key being looked up. */
-  private last: { readonly salt: string; readonly key: string; readonly hash: KeyHash } | null = null;
+  private lastHashed: { readonly salt: string; readonly key: string; readonly hash: KeyHash } | null = null;
   /** The index at which the flush in progress ends. A truncation lowers it. */
   private flushingTo = 0;
   private queue: Promise<void> = Promise.resolve();
@@ -118,7 +118,8 @@ export class KeyIndex {
   private prefetched = new PrefetchedKeys();
   private isClosing = false;
   private isFlushQueued = false;
-  private readonly runIds: number;
+  /** The number of postings in a full memtable. */
+  private readonly memtableSize: number;
   /**
    * The size of the memtable, in postings, at which the next flush starts. It is raised after a flush has
    * found the disk full, which delays the retry.
@@ -130,9 +131,9 @@ export class KeyIndex {
     /** The runs in log order. Each run begins directly after the previous one. */
     private readonly runs: SortedRun[],
   ) {
-    this.runIds = options.runIds ?? RUN_IDS;
-    this.flushAt = this.runIds;
-    this.recent = new RecentPostings(2 * this.runIds);
+    this.memtableSize = options.runIds ?? MEMTABLE_POSTINGS;
+    this.flushAt = this.memtableSize;
+    this.memtable = new Memtable(2 * this.memtableSize);
     for (const run of runs) this.adopt(run);
   }
 
@@ -145,7 +146,7 @@ export class KeyIndex {
     const { fileSystem, directory, storeId, neededTo = 0 } = options;
     // A damage mark may stand for damaged fences, so all fences and filters are then verified at once.
     const isMarked = (await readMarks(options)).length > 0;
-    const lazyFrom = isMarked ? undefined : LAZY_RUNS * (options.runIds ?? RUN_IDS);
+    const lazyFrom = isMarked ? undefined : LAZY_FILTER_MEMTABLES * (options.runIds ?? MEMTABLE_POSTINGS);
     const { runs, unusable } = await openRuns(options, storeId, lazyFrom);
     const index = new KeyIndex(options, runs);
     if (index.completeTo < neededTo) {
@@ -161,9 +162,9 @@ export class KeyIndex {
     await applyMarks(options, runs);
     // The log can rebuild the part of a damaged run that lies after `neededTo`. The index is truncated to
     // that point, and the caller's scan adds the later postings again.
-    const rebuilt = runs.find(({ isLossy, visibleTo }) => isLossy && visibleTo > neededTo);
-    if (rebuilt === undefined) return index;
-    index.truncateAfter(Math.max(neededTo, rebuilt.from - 1));
+    const toRebuild = runs.find(({ isLossy, visibleTo }) => isLossy && visibleTo > neededTo);
+    if (toRebuild === undefined) return index;
+    index.truncateAfter(Math.max(neededTo, toRebuild.from - 1));
     await index.saveTruncation();
     // This call removes the marks of the runs that the truncation has deleted.
     await applyMarks(options, runs);
@@ -188,21 +189,21 @@ export class KeyIndex {
     return this.runs.at(-1)?.visibleTo ?? 0;
   }
 
-  get recentCount(): number {
-    return this.recent.count;
+  get memtableCount(): number {
+    return this.memtable.count;
   }
 
   /** Returns the memtable's postings up to `index`, for a checkpoint. */
   recentUpTo(index: number): SavedPostings {
-    return { completeTo: this.completeTo, places: this.recent.upTo(index).toString('base64') };
+    return { completeTo: this.completeTo, places: this.memtable.upTo(index).toString('base64') };
   }
 
   /** Fills the memtable from a checkpoint. The runs must reach at least the checkpoint's `completeTo`. */
   restore({ places: postings }: SavedPostings): void {
-    if (typeof postings === 'string') this.recent.replace(Buffer.from(postings, 'base64'));
+    if (typeof postings === 'string') this.memtable.replace(Buffer.from(postings, 'base64'));
     else for (const [key, index, value] of postings) this.add(key, { index, value });
     // A flush after the checkpoint may already have written some of these postings to a run.
-    this.recent.dropUpTo(this.completeTo);
+    this.memtable.dropUpTo(this.completeTo);
   }
 
   /**
@@ -211,8 +212,9 @@ export class KeyIndex {
    */
   hashOf(key: string, known?: KeyHash): KeyHash {
     const { salt } = this;
-    if (this.last?.key !== key || this.last.salt !== salt) this.last = { salt, key, hash: known ?? hashKey(salt, key) };
-    return this.last.hash;
+    if (this.lastHashed?.key !== key || this.lastHashed.salt !== salt)
+      this.lastHashed = { salt, key, hash: known ?? hashKey(salt, key) };
+    return this.lastHashed.hash;
   }
 
   /**
@@ -236,16 +238,16 @@ export class KeyIndex {
    * while the callback adds the missing ones, so the memtable stays in log order.
    */
   insertAfter(index: number, add: () => void): void {
-    const { recent } = this;
-    const later = Buffer.from(recent.upTo(Number.POSITIVE_INFINITY).subarray(recent.upTo(index).length));
-    recent.truncateAfter(index);
+    const { memtable } = this;
+    const later = Buffer.from(memtable.upTo(Number.POSITIVE_INFINITY).subarray(memtable.upTo(index).length));
+    memtable.truncateAfter(index);
     add();
-    recent.replace(Buffer.concat([recent.upTo(Number.POSITIVE_INFINITY), later]));
+    memtable.replace(Buffer.concat([memtable.upTo(Number.POSITIVE_INFINITY), later]));
   }
 
   /** Adds a posting, whose index must not be below any that was added before. */
   add(key: string, found: Found, hash?: KeyHash): void {
-    this.recent.add(hash ?? this.prefetched.takeForInsertion(key) ?? this.hashOf(key), found);
+    this.memtable.add(hash ?? this.prefetched.takeForInsertion(key) ?? this.hashOf(key), found);
   }
 
   /**
@@ -255,12 +257,12 @@ export class KeyIndex {
   find(key: string, upTo = Number.POSITIVE_INFINITY): Found | null {
     const known = this.prefetched.takeForLookup(key);
     const hash = this.hashOf(key, known?.hash);
-    return known?.isInNoRun === true ? this.recent.find(hash, upTo) : this.findHash(hash, upTo);
+    return known?.isInNoRun === true ? this.memtable.find(hash, upTo) : this.findHash(hash, upTo);
   }
 
   private findHash(hash: KeyHash, upTo = Number.POSITIVE_INFINITY): Found | null {
     const { runs } = this;
-    let found = this.recent.find(hash, upTo);
+    let found = this.memtable.find(hash, upTo);
     for (let at = runs.length - 1; found === null && at >= 0; at -= 1) {
       const run = runs[at] as SortedRun;
       if (this.matters(run)) found = run.find(hash, upTo);
@@ -271,7 +273,7 @@ export class KeyIndex {
   /** Returns the key's postings in a range of indexes. Throws `damaged` or `lost` if a block is damaged. */
   range(key: string, range: StreamRange): Found[] {
     const hash = this.hashOf(key);
-    const sources = [...this.runs, this.recent];
+    const sources = [...this.runs, this.memtable];
     const { from, to, limit, order } = range;
     const postings: Found[] = [];
     for (const source of order === 'asc' ? sources : sources.reverse()) {
@@ -284,7 +286,7 @@ export class KeyIndex {
   /** Removes the postings after `index` from all lookups. The files change only with `saveTruncation`. */
   truncateAfter(index: number): void {
     this.prefetched = new PrefetchedKeys();
-    this.recent.truncateAfter(index);
+    this.memtable.truncateAfter(index);
     this.flushingTo = Math.min(this.flushingTo, index);
     for (const run of this.runs) run.visibleTo = Math.min(run.visibleTo, index);
   }
@@ -304,21 +306,21 @@ export class KeyIndex {
    * pending truncation removes them
    */
   async flushIfLarge(stableIndex: () => number): Promise<void> {
-    if (this.recent.count < this.flushAt || this.isFlushQueued) return;
+    if (this.memtable.count < this.flushAt || this.isFlushQueued) return;
     this.isFlushQueued = true;
     try {
       await this.enqueue(async () => {
         // A large atomic append may just have become durable. Acknowledging it and sorting its postings in
         // the same turn would block the event loop for too long.
-        if (this.recent.count > LARGE_FLUSH) await nextTurn();
-        if (this.recent.indexOf(1) > stableIndex()) return;
+        if (this.memtable.count > LARGE_FLUSH) await nextTurn();
+        if (this.memtable.indexOf(1) > stableIndex()) return;
         await this.flush(stableIndex());
         await this.mergeAll(stableIndex);
       });
-      this.flushAt = this.runIds;
+      this.flushAt = this.memtableSize;
     } catch (error) {
       if (!isOutOfResources(error)) throw error;
-      this.flushAt = this.recent.count + this.runIds;
+      this.flushAt = this.memtable.count + this.memtableSize;
     } finally {
       this.isFlushQueued = false;
     }
@@ -423,12 +425,12 @@ export class KeyIndex {
    * memtable until their run is complete, so a failure has nothing to undo.
    */
   private async flush(index: number): Promise<void> {
-    const { recent, options } = this;
+    const { memtable, options } = this;
     this.flushingTo = index;
     if (this.runs.length === 0) await options.fileSystem.makeDirectory(options.directory);
     while (this.completeTo < this.flushingTo) {
-      const to = Math.min(this.flushingTo, recent.indexOf(BACKLOG_RUNS * this.runIds));
-      const postings = sorted(recent.upTo(to));
+      const to = Math.min(this.flushingTo, memtable.indexOf(BACKLOG_MEMTABLES * this.memtableSize));
+      const postings = sorted(memtable.upTo(to));
       const plan = {
         from: this.completeTo + 1,
         to,
@@ -441,7 +443,7 @@ export class KeyIndex {
       run.visibleTo = Math.min(to, this.flushingTo);
       this.runs.push(run);
       this.prefetched = new PrefetchedKeys();
-      recent.dropUpTo(run.visibleTo);
+      memtable.dropUpTo(run.visibleTo);
     }
   }
 
@@ -466,7 +468,9 @@ export class KeyIndex {
    * (`bytes`), and must not take that space from the disk's reserve.
    */
   private mayMerge(level: number, bytes: number): boolean {
-    return this.options.space?.spares(bytes) !== false && !(this.isClosing && level >= LONG_LEVEL);
+    const hasSpace = this.options.space?.spares(bytes) !== false;
+    const wouldDelayClose = this.isClosing && level >= LONG_MERGE_LEVEL;
+    return hasSpace && !wouldDelayClose;
   }
 
   /**
@@ -475,12 +479,13 @@ export class KeyIndex {
    * (runs/runs.ts).
    */
   private async merge(inputs: readonly SortedRun[], stableIndex: () => number): Promise<void> {
-    const [first, last] = [inputs[0] as SortedRun, inputs.at(-1) as SortedRun];
+    const first = inputs[0] as SortedRun;
+    const last = inputs.at(-1) as SortedRun;
     const { level, salt } = first.trailer;
-    const idsMax = inputs.reduce((sum, { trailer }) => sum + trailer.count, 0);
+    const postingsMax = inputs.reduce((sum, { trailer }) => sum + trailer.count, 0);
     // The new run ends at `savedTo`, not at `visibleTo`: a crash would undo a truncation that is not saved
     // yet.
-    const plan = { from: first.from, to: last.savedTo, level: level + 1, salt, idsMax };
+    const plan = { from: first.from, to: last.savedTo, level: level + 1, salt, idsMax: postingsMax };
     const postings = mergedPostings(inputs, plan.to, this.compactTo);
     const run = await this.write(plan, this.withFlushes(postings, stableIndex, level));
     run.visibleTo = last.visibleTo;
@@ -494,13 +499,13 @@ export class KeyIndex {
    * `POSTPONED` if the merge may not continue.
    */
   private async *withFlushes(postings: Postings, stableIndex: () => number, level: number): Postings {
-    const backlog = BACKLOG_RUNS * this.runIds;
+    const backlog = BACKLOG_MEMTABLES * this.memtableSize;
     for await (const some of postings) {
       if (!this.mayMerge(level, 0)) throw POSTPONED;
       yield some;
       // A merge of level 0 is short, and a flush in its middle would only create more runs of level 0.
-      if (level === 0 || this.recent.indexOf(backlog) > stableIndex()) continue;
-      await this.flush(this.recent.indexOf(backlog));
+      if (level === 0 || this.memtable.indexOf(backlog) > stableIndex()) continue;
+      await this.flush(this.memtable.indexOf(backlog));
       await this.mergeAll(stableIndex, level);
     }
   }
@@ -511,7 +516,8 @@ export class KeyIndex {
    * leaves both, and the next open keeps the longer, empty run.
    */
   private async replaceByEmpty(old: readonly SortedRun[]): Promise<void> {
-    const [first, last] = [old[0], old.at(-1)];
+    const first = old[0];
+    const last = old.at(-1);
     if (first === undefined || last === undefined) return;
     const { level, salt } = last.trailer;
     const run = await this.write(
@@ -537,7 +543,7 @@ export class KeyIndex {
   private blocksBeside(own: SortedRun): RunBlock[] {
     const blocks: RunBlock[] = [];
     for (const run of this.runs) {
-      const at = run === own || this.last === null ? null : run.blockOf(this.last.hash);
+      const at = run === own || this.lastHashed === null ? null : run.blockOf(this.lastHashed.hash);
       if (at !== null) blocks.push({ run, at });
     }
     return blocks;

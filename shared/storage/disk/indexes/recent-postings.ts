@@ -17,7 +17,7 @@ import { type Found, highAt, indexAt, lowAt, POSTING_BYTES, readFound, writePost
 /** The arrays shrink only when they are this many times too large, so a steady load reuses them. */
 const SLACK_MAX = 4;
 
-export class RecentPostings {
+export class Memtable {
   count = 0;
   private postings = Buffer.alloc(0);
   /** The table's length is a power of two, and the table is at most half full. */

@@ -88,7 +88,8 @@ export class BlockCache {
   prefetch<Key>(keys: readonly Key[], find: (key: Key) => void, roundsLeft = ROUNDS_MAX): Promise<void> | null {
     const missing: RunBlock[] = [];
     const waiting: Key[] = [];
-    [this.missing, this.wantsAll] = [missing, false];
+    this.missing = missing;
+    this.wantsAll = false;
     for (const key of keys) {
       try {
         find(key);
@@ -96,7 +97,8 @@ export class BlockCache {
         if (error === INTERRUPTION) waiting.push(key);
       }
     }
-    [this.missing, this.wantsAll] = [null, true];
+    this.missing = null;
+    this.wantsAll = true;
     if (waiting.length === 0 || roundsLeft === 0) return null;
     const batches = Array.from({ length: Math.ceil(missing.length / BATCH_BLOCKS) }, (_, at) =>
       this.fetch(missing.slice(at * BATCH_BLOCKS, (at + 1) * BATCH_BLOCKS)),

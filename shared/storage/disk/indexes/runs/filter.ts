@@ -2,18 +2,18 @@
  * Implements the Bloom filter of a run (Bloom, 1970), which rules out most hashes without a read of the run.
  * Nearly every lookup of an id is for a new id, so hardly any reads a file.
  *
- * A large run has 10 bits per key and 7 probes, the optimum for 10 bits, which gives about 1 false positive
+ * A large run has 10 bits per posting and 7 probes, the optimum for 10 bits, which gives about 1 false positive
  * in 100. A small run has more bits. The probes are derived from the two halves of the hash (Kirsch and
  * Mitzenmacher, "Less Hashing, Same Performance").
  */
 import type { KeyHash } from './hash';
 
-const BITS_PER_ID = 10;
+const BITS_PER_POSTING = 10;
 /**
  * Most runs are small, and each false positive costs a read. With these bits, 1 hash in 1,400 is a false
  * positive.
  */
-const SMALL_RUN = { idsMax: 4_000_000, bitsPerId: 16 };
+const SMALL_RUN = { postingsMax: 4_000_000, bitsPerPosting: 16 };
 const PROBES = 7;
 /**
  * The number of bits that are read before the first test. The branch is then predictable, and the CPU's cache
@@ -25,9 +25,9 @@ const FIRST_PROBES = 3;
 const BYTES_MAX = 2 ** 27;
 
 /** Returns the size in bytes of a filter for this many postings. */
-export function filterBytesFor(ids: number): number {
-  const bitsPerId = ids <= SMALL_RUN.idsMax ? SMALL_RUN.bitsPerId : BITS_PER_ID;
-  return Math.min(Math.ceil((Math.max(ids, 1) * bitsPerId) / 8), BYTES_MAX);
+export function filterBytesFor(postingCount: number): number {
+  const bitsPerPosting = postingCount <= SMALL_RUN.postingsMax ? SMALL_RUN.bitsPerPosting : BITS_PER_POSTING;
+  return Math.min(Math.ceil((Math.max(postingCount, 1) * bitsPerPosting) / 8), BYTES_MAX);
 }
 
 /** A Bloom filter over `bytes`, which it changes in place. */

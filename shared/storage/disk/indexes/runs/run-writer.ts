@@ -157,12 +157,12 @@ class BlockWriter {
 }
 
 /** The number of postings in a piece. */
-const PIECE = 1024;
+const PIECE_POSTINGS = 1024;
 
 /** Yields postings that are in memory, in pieces. */
 export async function* piecesOf(postings: Buffer): AsyncGenerator<Buffer> {
-  for (let at = 0; at < postings.length; at += PIECE * POSTING_BYTES)
-    yield postings.subarray(at, at + PIECE * POSTING_BYTES);
+  for (let at = 0; at < postings.length; at += PIECE_POSTINGS * POSTING_BYTES)
+    yield postings.subarray(at, at + PIECE_POSTINGS * POSTING_BYTES);
 }
 
 /**
@@ -178,7 +178,7 @@ export async function* mergedPostings(
 ): Postings {
   const cursors = runs.map((run) => new RunCursor(run, index, hashes));
   await Promise.all(cursors.map((cursor) => cursor.refill()));
-  const piece = Buffer.allocUnsafe(PIECE * POSTING_BYTES);
+  const piece = Buffer.allocUnsafe(PIECE_POSTINGS * POSTING_BYTES);
   let length = 0;
   for (let least = leastOf(cursors); least !== null; least = leastOf(cursors)) {
     if (least.isWanted) {
@@ -204,14 +204,14 @@ export async function* mergedPostings(
 function leastOf(cursors: readonly RunCursor[]): RunCursor | null {
   let least: RunCursor | null = null;
   for (const cursor of cursors) {
-    if (cursor.high > (least === null ? LAST : least.high)) continue;
+    if (cursor.high > (least === null ? HALF_MAX : least.high)) continue;
     if (least === null || cursor.high < least.high || cursor.low < least.low) least = cursor;
   }
   return least;
 }
 
 /** The largest possible half of a hash. Only a cursor at its end has a larger `high`. */
-const LAST = 2 ** 48 - 1;
+const HALF_MAX = 2 ** 48 - 1;
 
 /** Reads a range of a run, one chunk in memory at a time. */
 class RunCursor {

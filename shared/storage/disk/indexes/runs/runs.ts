@@ -12,7 +12,7 @@ import { rangeOf, SortedRun } from './sorted-run';
  * The number of postings at which the memtable is flushed to a run. They take 400 kB, and an open without a
  * checkpoint has to parse up to as many entries to rebuild them.
  */
-export const RUN_IDS = 16_384;
+export const MEMTABLE_POSTINGS = 16_384;
 
 /**
  * The number of runs of one level that are merged into one run of the next level. A lookup then normally
@@ -74,6 +74,6 @@ function fromOf(name: string): number {
 }
 
 /** Returns the level that a run with this many postings would have reached through merges. */
-export function levelOf(ids: number): number {
-  return Math.max(0, Math.ceil(Math.log(ids / RUN_IDS) / Math.log(MERGE_RUNS)));
+export function levelOf(postingCount: number): number {
+  return Math.max(0, Math.ceil(Math.log(postingCount / MEMTABLE_POSTINGS) / Math.log(MERGE_RUNS)));
 }

@@ -48,13 +48,13 @@ const NAME = /^([0-9]{16})-([0-9]{16})\.ids$/;
  * A run with more postings keeps no filter in memory, which limits the memory of all filters. There are few
  * such runs, and each of them costs a lookup one read.
  */
-const FILTER_IDS_MAX = 12_000_000;
+const FILTER_POSTINGS_MAX = 12_000_000;
 
 /** The number of blocks that `verify` reads at once. */
 const VERIFIED_BLOCKS = 64;
 const FILTER_CHUNK_BYTES = 1024 * 1024;
-/** A filter is loaded once the lookups without it have read `1 / UNFILTERED_SHARE` of its size. */
-const UNFILTERED_SHARE = 4;
+/** A filter is loaded once the lookups without it have read `1 / UNFILTERED_DIVISOR` of its size. */
+const UNFILTERED_DIVISOR = 4;
 
 /** The range of record indexes that a run covers, both ends inclusive. */
 export interface RecordRange {
@@ -119,7 +119,8 @@ export function decodeTrailer(bytes: Buffer): RunTrailer | null {
   );
   const storeId = bytes.toString('latin1', 8, 24);
   const salt = bytes.toString('latin1', 24, 24 + SALT_LENGTH).replace(/\0+$/, '');
-  const [level, memoryCrc] = [bytes.readUInt32BE(LEVEL_AT), bytes.readUInt32BE(LEVEL_AT + 4)];
+  const level = bytes.readUInt32BE(LEVEL_AT);
+  const memoryCrc = bytes.readUInt32BE(LEVEL_AT + 4);
   return { storeId, salt, from, to, count, filterBytes, level, memoryCrc };
 }
 
@@ -166,7 +167,7 @@ export class SortedRun {
   private readonly block = Buffer.allocUnsafe(BLOCK_BYTES);
   private blockNumber = -1;
   /**
-   * The Bloom filter. Null until it is loaded, and always for a run with more than `FILTER_IDS_MAX` postings.
+   * The Bloom filter. Null until it is loaded, and always for a run with more than `FILTER_POSTINGS_MAX` postings.
    */
   private filter: BloomFilter | null = null;
   private hasVerifiedFences = false;
@@ -336,7 +337,7 @@ export class SortedRun {
    * Reads the filter, and resolves with whether the fences and the filter match their CRC. The filter stays
    * in memory only if `isKept`.
    */
-  private async readFilter(isKept = this.trailer.count <= FILTER_IDS_MAX): Promise<boolean> {
+  private async readFilter(isKept = this.trailer.count <= FILTER_POSTINGS_MAX): Promise<boolean> {
     const { file, blockCount, trailer } = this;
     const bytes = Buffer.alloc(isKept ? trailer.filterBytes : Math.min(trailer.filterBytes, FILTER_CHUNK_BYTES));
     let crc = crc32(encodeFences(this.fences));
@@ -356,13 +357,14 @@ export class SortedRun {
    * block, the next fence matters too. After enough such lookups, the filter is loaded in the background.
    */
   private checkFences(block: number, count: number): void {
-    for (const at of block >= 0 && count < this.entriesIn(block) ? [block] : [block, block + 1])
+    const endedInsideBlock = block >= 0 && count < this.entriesIn(block);
+    for (const at of endedInsideBlock ? [block] : [block, block + 1])
       if (at >= 0 && at < this.blockCount) this.load(at);
     this.unfilteredLookups += 1;
-    if (UNFILTERED_SHARE * this.unfilteredLookups * BLOCK_BYTES < this.trailer.filterBytes || this.loading !== null)
-      return;
+    const isTooEarly = UNFILTERED_DIVISOR * this.unfilteredLookups * BLOCK_BYTES < this.trailer.filterBytes;
+    if (isTooEarly || this.loading !== null) return;
     // The scrub reports a failure to load. Until then, lookups keep checking their fences.
-    if (this.trailer.count <= FILTER_IDS_MAX) this.loadFilter().catch(() => undefined);
+    if (this.trailer.count <= FILTER_POSTINGS_MAX) this.loadFilter().catch(() => undefined);
   }
 
   /**
