@@ -104,8 +104,8 @@ export class CheckpointKeeper {
   }
 
   /**
-   * Writes a checkpoint when the store closes, if the log has grown enough (see `CLOSE_DIVISOR`). A failed write
-   * is ignored.
+   * Writes a checkpoint when the store closes, if the log has grown enough (see `CLOSE_DIVISOR`). A failed
+   * write is ignored.
    */
   async saveLast(make: () => Checkpoint | null): Promise<void> {
     await this.writing;

@@ -56,7 +56,9 @@ export interface KeyIndexOptions {
   readonly blocks?: BlockCache;
   /** Without this option, merges do not wait for free space. */
   readonly space?: Pick<DiskSpace, 'spares'>;
-  /** The number of postings at which the memtable is flushed. Tests set it to override `MEMTABLE_POSTINGS`. */
+  /**
+   * The number of postings at which the memtable is flushed. Tests set it to override `MEMTABLE_POSTINGS`.
+   */
   readonly runIds?: number;
 }
 

@@ -167,7 +167,8 @@ export class SortedRun {
   private readonly block = Buffer.allocUnsafe(BLOCK_BYTES);
   private blockNumber = -1;
   /**
-   * The Bloom filter. Null until it is loaded, and always for a run with more than `FILTER_POSTINGS_MAX` postings.
+   * The Bloom filter. Null until it is loaded, and always for a run with more than `FILTER_POSTINGS_MAX`
+   * postings.
    */
   private filter: BloomFilter | null = null;
   private hasVerifiedFences = false;
