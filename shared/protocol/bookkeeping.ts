@@ -1,13 +1,19 @@
 /**
- * Tells the log's own bookkeeping from input. Consumers write the bookkeeping: their positions, and
- * the fences that displace a busy instance. No handler gets it, so it is neither lag nor lost input.
+ * Distinguishes the consumers' bookkeeping entries from *input*, which is every other entry.
+ *
+ * A consumer writes two kinds of bookkeeping into the log: its positions, and the fences that displace a busy
+ * instance. No handler receives these entries. They therefore do not count as lag, and a consumer loses
+ * nothing if they are trimmed.
  */
 import type { EntryContent } from './entry';
 
 /** The type of the entry that fences a consumer. The client, which imports nothing from here, has a copy. */
 export const FENCE_TYPE = 'rlog.fence';
 
-/** The message of a fence that takes its consumer off the list, for as long as it is the stream's last entry. */
+/**
+ * The message of the fence that `rlog consumer retire` appends. The consumer is not listed for as long as
+ * this fence is the last entry of its stream.
+ */
 export const RETIRED = 'retired';
 
 export function isRetirement({ type, message }: Pick<EntryContent, 'type' | 'message'>): boolean {
@@ -18,19 +24,27 @@ export function isBookkeeping({ position, type }: Pick<EntryContent, 'position' 
   return position !== undefined || type === FENCE_TYPE;
 }
 
-/** The entries below `first` are trimmed, and those between `lastInput` and `first` were bookkeeping. */
+/**
+ * Describes a trim: the entries below `first` are gone, and those between `lastInput` and `first` were
+ * bookkeeping. A consumer that has processed `lastInput` has therefore missed nothing.
+ */
 export interface TrimmedRange {
   readonly first: number;
-  /** Left out: `first` - 1. */
+  /** The seq of the last trimmed entry that may have been input. The default is `first` - 1. */
   readonly lastInput?: number | undefined;
 }
 
-/** The range as it is stored and sent: with `lastInput` only where that says something. */
+/**
+ * Returns the range as it is stored and sent, in which `lastInput` is omitted if it has its default value.
+ */
 export function trimmedRange({ first, lastInput = first }: TrimmedRange): { first: number; lastInput?: number } {
   return lastInput < first - 1 ? { first, lastInput } : { first };
 }
 
-/** The highest seq below `seq` that may have been input, as far as this range tells. */
+/**
+ * Returns the highest seq below `seq` that may have been input. That is `seq` - 1, unless the range shows
+ * that the entries just below `seq` were bookkeeping.
+ */
 export function lastInputIn(range: TrimmedRange | undefined, seq: number): number {
   return range === undefined || range.first < seq ? seq - 1 : Math.min(range.lastInput ?? seq, seq - 1);
 }

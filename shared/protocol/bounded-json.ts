@@ -4,13 +4,18 @@
  * The text is therefore scanned first, without allocating. Callers limit its size.
  */
 
-/** Shorter texts are parsed unchecked: whatever their shape, they take less than 1 MiB of heap. */
+/**
+ * A text up to this length is parsed unchecked, because it takes less than 1 MiB of heap whatever its shape.
+ */
 export const JSON_UNCHECKED_LENGTH_MAX = 4_096;
 
-/** Levels of arrays and objects. Requests, records and wire messages have at most three. */
+/** The deepest nesting of arrays and objects. Requests, records and wire messages need only a few levels. */
 export const JSON_DEPTH_MAX = 64;
 
-/** Object members and array elements at all levels. A configuration of 1,024 nodes has about 6,200. */
+/**
+ * The most object members and array elements, summed over all levels. A configuration of 1,024 nodes has
+ * about 6,200.
+ */
 export const JSON_MEMBERS_MAX = 16_384;
 
 /** A text exceeds a limit. The message continues "the body is …" or "line 3 is …". */
@@ -24,7 +29,7 @@ export function parseBoundedJson(text: string, membersMax: number = JSON_MEMBERS
   return JSON.parse(text);
 }
 
-/** Why `parseBoundedJson` threw, to continue "the body is …". */
+/** Returns why `parseBoundedJson` threw, as a phrase that continues "the body is …". */
 export function jsonFault(error: unknown): string {
   const { message } = error as Error;
   return error instanceof JsonLimitError ? message : `not JSON: ${message}`;
@@ -38,7 +43,10 @@ const CLOSE_ARRAY = 0x5d;
 const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
 
-/** The counts are exact up to the first syntax error, where `JSON.parse` stops anyway. */
+/**
+ * Throws a `JsonLimitError` if the text is nested too deeply or has too many members. The counts are exact up
+ * to the first syntax error, where `JSON.parse` stops anyway.
+ */
 function checkShape(text: string, membersMax: number): void {
   let depth = 0;
   let members = 0;
@@ -56,9 +64,13 @@ function checkShape(text: string, membersMax: number): void {
   }
 }
 
-/** A quote after an even number of backslashes. A message of JSON has many escaped ones to pass over. */
+/**
+ * Matches a quote after an even number of backslashes. A message that is itself JSON has many escaped quotes,
+ * which one search skips.
+ */
 const UNESCAPED_QUOTE = /[^\\](?:\\\\)*"/g;
 
+/** Returns the offset of the quote that closes the string at `opening`, or the text's length if none does. */
 function closingQuote(text: string, opening: number): number {
   UNESCAPED_QUOTE.lastIndex = opening;
   return UNESCAPED_QUOTE.test(text) ? UNESCAPED_QUOTE.lastIndex - 1 : text.length;

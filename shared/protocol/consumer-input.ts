@@ -1,22 +1,36 @@
-/** Tells which entries are a consumer's input, by the message of its position entries. */
+/**
+ * Determines which entries are a consumer's input. A consumer states its filter in the message of its
+ * position entries, so a node can count the consumer's lag.
+ */
 import { isBookkeeping } from './bookkeeping';
 import { parseBoundedJson } from './bounded-json';
 import type { EntryContent } from './entry';
 import { hasPrefixIn } from './stream';
 
-/** An entry must match all members. Without members, the input is the whole log. */
+/**
+ * A consumer's filter. An entry must match every field that is present, so an empty filter selects the whole
+ * log.
+ */
 export interface ConsumerInput {
   readonly stream?: string | undefined;
-  /** With `prefixes`, the first of them. Releases up to 0.7.0 know only this one, and so see a narrower input. */
+  /**
+   * The only prefix, or the first of `prefixes`. Releases up to 0.7.0 know only this field, and so see a
+   * narrower input.
+   */
   readonly prefix?: string | undefined;
-  /** An entry must match one of them. Left out unless there are several. */
+  /**
+   * The prefixes, of which an entry's stream must match one. The field is absent unless there are several.
+   */
   readonly prefixes?: readonly string[] | undefined;
   readonly types?: readonly string[] | undefined;
 }
 
-/** The client library writes its options as JSON, such as `{"stream":"orders"}`. Other consumers may write any text. */
+/**
+ * Parses the filter in the message of a position entry. The client library writes its options there as JSON,
+ * such as `{"stream":"orders"}`. Other consumers may write any text, which gives the empty filter.
+ */
 export function consumerInputIn(message: string): ConsumerInput {
-  // An exception costs ten times as much as a parse.
+  // Plain text is ruled out first, because an exception costs ten times as much as a parse.
   if (!message.includes('{')) return {};
   try {
     const { stream, prefix, prefixes, types } = parseBoundedJson(message) as Readonly<Record<string, unknown>>;
@@ -31,7 +45,7 @@ export function consumerInputIn(message: string): ConsumerInput {
   }
 }
 
-/** Empty if it has none. */
+/** Returns all prefixes of the filter, or an empty list if it has none. */
 export function prefixesOf({ prefix, prefixes }: ConsumerInput): readonly string[] {
   return prefixes ?? (prefix === undefined ? [] : [prefix]);
 }

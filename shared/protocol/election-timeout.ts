@@ -1,37 +1,49 @@
-/** Derives the election timeout, on which all timers of a failover are based. */
+/**
+ * Derives the election timeout from the settings, and the other timers of a failover from that timeout. All
+ * times are in milliseconds. services/promotable/README.md has a table of the timers.
+ */
 
-/** The default outlasts a garbage collection on a busy machine. */
+/** The shortest default of the election timeout. It outlasts a garbage collection on a busy machine. */
 export const DEFAULT_MS_MIN = 1_000;
 
 export interface Timers {
   readonly heartbeatIntervalMs: number;
-  /** Left out: it follows from the heartbeats. */
+  /** If this setting is absent, the timeout is derived from the heartbeat interval. */
   readonly electionTimeoutMs?: number | undefined;
 }
 
-/** Silence of the master, in milliseconds, after which a voter asks for pre-votes. */
+/** Returns how long the master must be silent before a voter asks for pre-votes. */
 export function electionTimeoutMs(timers: Timers): number {
   return timers.electionTimeoutMs ?? Math.max(DEFAULT_MS_MIN, 2 * timers.heartbeatIntervalMs);
 }
 
-/** What a timeout gains while the master is busy with a large request: it is then no shorter than the default. */
+/**
+ * Returns the time that is added to the election timeout while the master is busy with a large request. It
+ * raises a shorter timeout to `DEFAULT_MS_MIN`.
+ */
 export function busyGraceMs(timeoutMs: number): number {
   return Math.max(0, DEFAULT_MS_MIN - timeoutMs);
 }
 
-/** Interval of the messages that a failover waits for: pre-votes and vote requests. */
+/**
+ * Returns the interval at which pre-votes and vote requests are repeated, since a failover waits for them.
+ */
 export function repeatMs(timers: Timers): number {
   return electionTimeoutMs(timers) / 8;
 }
 
-/** Interval of a leader's announcements to its members. The last one tells them when it has crashed. */
+/**
+ * Returns the interval of a leader's announcements to its members. If the leader crashes, its last
+ * announcement tells the members when that happened, to within this interval.
+ */
 export function announceMs(timers: Timers): number {
   return Math.min(repeatMs(timers), Math.max(DEFAULT_MS_MIN, electionTimeoutMs(timers)) / 20);
 }
 
 /**
- * The election timeout once the master's connection is known to have ended. It outlasts a break of a quarter
- * of the timeout, with the announcement interval before it and the reconnection after it.
+ * Returns the shortened election timeout, which applies once the master's connection is known to have ended.
+ * A master still survives a connection break of a quarter of the normal timeout: the second term allows for
+ * the announcement interval before the break, and for the reconnection after it.
  */
 export function disconnectTimeoutMs(timers: Timers): number {
   const timeoutMs = electionTimeoutMs(timers);

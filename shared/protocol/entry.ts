@@ -1,17 +1,17 @@
 /**
- * Defines the entry, which is what clients see of the log, and the ids that make an append idempotent. This
- * is the one place that lists an entry's fields: the adapters, the core and the stores pass entries by
- * reference, and use the functions below.
+ * Defines the entry, which is what clients see of the log, and the ids that make an append idempotent. The
+ * adapters, the core and the stores pass entries by reference and use the functions below, so that they need
+ * not list an entry's fields. The line/ folder encodes the fields.
  *
- * An append without an id gets a generated one, `<reign>-<seq>`, which needs no index because it
- * says where to look. The reign is random, so no client can have used the id before. A client's id
- * of this form that names a seq which its reign has not given yet is refused (`parseGeneratedId`
- * tells); otherwise a later append could be given an id that is taken.
+ * An append without an id gets a generated one, `<reign>-<seq>`. Such an id needs no index, because it
+ * contains its entry's seq. The reign is random, so no client can have used the id before. The master refuses
+ * a client's id of this form (`parseGeneratedId`) if that reign has not assigned that seq yet. Otherwise a
+ * later append could be given an id that is already taken.
  */
 
 import { headersFault, POSITION_BYTES_MAX, streamNameFault } from './stream';
 
-/** What a client gives an entry, besides its id. Everything but `message` needs format 3. */
+/** The fields that a client gives an entry, besides its id. All but `message` need log format 3. */
 export interface EntryContent {
   readonly stream?: string | undefined;
   /** The kind of event; 1–128 printable characters. */
@@ -25,43 +25,53 @@ export interface EntryContent {
 
 /** An entry that a client wants to append. */
 export interface NewEntry extends EntryContent {
-  /** The client's id; null: the master makes one. */
+  /** The id that the client has chosen, or null if the master is to generate one. */
   readonly id: string | null;
-  /** Append only if `stream` has this version, counting earlier lines; 0: never written. Not stored. */
+  /**
+   * The entry is appended only if `stream` has this version, counting the earlier entries of the same
+   * request. 0 means that the stream was never written. The field is not stored.
+   */
   readonly expectedVersion?: number | undefined;
 }
 
 /** The position of an entry in a unit, which is an atomic append of two or more entries. Counts from 1. */
 export type Part = readonly [number: number, count: number];
 
-/** What the master gives an entry. */
+/** The fields that the master assigns when it appends an entry. */
 export interface EntryStamp {
-  /** 1, 2, 3 … without gaps (Kafka: offset). */
+  /** The entry's number in the log: 1, 2, 3 … without gaps (Kafka: offset). */
   readonly seq: number;
   /** The epoch of the master that appended it (Raft: term), 1 or more. */
   readonly epoch: number;
-  /** 1–128 printable characters; unique in the log. */
+  /** The client's id or a generated one. It has 1–128 printable characters, and is unique in the log. */
   readonly id: string;
   /** The master's time of the append, ISO 8601 in UTC. */
   readonly ts: string;
   readonly part?: Part | undefined;
-  /** 1, 2, 3 … within the entry's stream. */
+  /** The entry's number within its stream: 1, 2, 3 … It is absent if the entry has no stream. */
   readonly version?: number | undefined;
 }
 
 /** One entry of the log, as every reader on every node gets it. */
 export interface Entry extends EntryStamp, EntryContent {}
 
-/** For `satisfies`: an object literal that omits a field, even an optional one, does not compile. */
+/**
+ * With `satisfies EveryField<Shape>`, an object literal that omits a field does not compile, even if the
+ * field is optional.
+ */
 export type EveryField<Shape> = Readonly<Record<keyof Shape, unknown>>;
 
-/** What is wrong with a value that a client has given, to follow the field's name; null: nothing. */
+/**
+ * Checks a value that a client has given. Returns the fault as a phrase that follows the field's name, or
+ * null.
+ */
 type FieldRule = (value: unknown, entry: EveryField<NewEntry>) => string | null;
 
 function text(fault: (value: string) => string | null): FieldRule {
   return (value) => (typeof value === 'string' ? fault(value) : 'must be a string');
 }
 
+/** Returns the rule for a whole number that is allowed only together with the field `needed`. */
 function countWith(needed: keyof NewEntry): FieldRule {
   return (value, entry) => {
     if (!Number.isSafeInteger(value) || (value as number) < 0) return 'must be a whole number of 0 or more';
@@ -82,7 +92,7 @@ export const FIELD_RULES: Readonly<Record<keyof NewEntry, FieldRule>> = {
 
 export const NEW_ENTRY_FIELDS = Object.keys(FIELD_RULES) as readonly (keyof NewEntry)[];
 
-/** The fields of a new entry that are wrong in a client's object. Other members are not looked at. */
+/** Validates a client's object as a new entry, and returns the faults. Unknown members are ignored. */
 export function fieldFaults(value: object): { readonly path: string; readonly message: string }[] {
   const entry = value as EveryField<NewEntry>;
   const faults = [];
@@ -95,25 +105,31 @@ export function fieldFaults(value: object): { readonly path: string; readonly me
   return faults;
 }
 
-/** The content alone, of an entry or of an object without `fieldFaults`. */
+/** Copies only the content fields. The argument is an entry, or an object that has passed `fieldFaults`. */
 export function contentOf({ stream, type, headers, position, message }: EntryContent): EntryContent {
   return { stream, type, headers, position, message } satisfies EveryField<EntryContent>;
 }
 
-/** A new entry with these fields and no other members of `fields`. */
+/** Builds a new entry from `fields` and `id`. Any other members of `fields` are left behind. */
 export function newEntryOf(fields: Omit<NewEntry, 'id'>, id: string | null): NewEntry {
   const { stream, type, headers, expectedVersion, position, message } = fields;
   return { id, stream, type, headers, expectedVersion, position, message } satisfies EveryField<NewEntry>;
 }
 
-/** The entry with its fields in the order of the stored line. `message` must stay last (text-hash.ts). */
+/**
+ * Builds the entry, with its fields in the order of the stored line. `message` must stay last, because
+ * shared/storage/disk/indexes/text-hash.ts relies on that.
+ */
 export function stampedEntry(stamp: EntryStamp, content: EntryContent): Entry {
   const { seq, epoch, id, ts, part, version } = stamp;
   const { stream, type, headers, position, message } = content;
   return { seq, epoch, id, ts, part, stream, version, type, headers, position, message } satisfies EveryField<Entry>;
 }
 
-/** Whether `asked` repeats the append that stored `entry`. Headers may differ: a retry brings a new trace id. */
+/**
+ * Whether `asked` repeats the append that stored `entry`. The headers may differ, because a retry brings a
+ * new trace id.
+ */
 export function isSameEntry(entry: Entry, asked: NewEntry): boolean {
   return (['id', 'stream', 'type', 'position', 'message'] as const).every((name) => entry[name] === asked[name]);
 }
@@ -123,7 +139,10 @@ export function isPlainContent({ stream, type, headers, position }: EntryContent
   return stream === undefined && type === undefined && headers === undefined && position === undefined;
 }
 
-/** The mark of `rlog restore --erase`. The client, which imports nothing from here, has a copy. */
+/**
+ * The header with which `rlog restore --erase` marks an erased entry. The client, which imports nothing from
+ * here, has a copy.
+ */
 export const ERASED_HEADER = 'rlog-erased';
 
 export function isErased({ headers }: Pick<EntryContent, 'headers'>): boolean {
@@ -134,19 +153,25 @@ export function hasPosition({ position }: Pick<EntryContent, 'position'>): boole
   return position !== undefined;
 }
 
-/** The limit of this entry's message in bytes, where that of a user's is `bytesMax`. */
+/**
+ * Returns the size limit of this entry's message in bytes. That is normally `bytesMax`, but the message of a
+ * position entry holds the consumer's filter, and may always have `POSITION_BYTES_MAX`.
+ */
 export function messageBytesMaxOf(entry: EntryContent, bytesMax: number): number {
   return hasPosition(entry) ? Math.max(bytesMax, POSITION_BYTES_MAX) : bytesMax;
 }
 
-/** UTF-16 units of the content's texts, for cheap upper bounds of its size. */
+/**
+ * Returns the length of the content's texts in UTF-16 units, from which callers derive a cheap upper bound of
+ * its size.
+ */
 export function contentLength({ stream = '', type = '', headers, message }: EntryContent): number {
   let length = stream.length + type.length + message.length;
   for (const name in headers) length += name.length + (headers[name] as string).length + '"":"",'.length;
   return length;
 }
 
-/** Names the entries that a log keeps: `entries 5 to 9`, `entry 5`; `no entry` where `first` is above `last`. */
+/** Puts a range of seqs into words: `entries 5 to 9`, `entry 5`, or `no entry` if `first` is above `last`. */
 export function keptEntries({ first, last }: { readonly first: number; readonly last: number }): string {
   if (first > last) return 'no entry';
   return first === last ? `entry ${first}` : `entries ${first} to ${last}`;
@@ -160,16 +185,17 @@ export const REIGN_LENGTH = 16;
 
 const GENERATED_ID = new RegExp(`^([0-9a-f]{${REIGN_LENGTH}})-([1-9][0-9]{0,15})$`);
 
-/** The id of an append without one. */
+/** Returns the id for an entry that was appended without one. */
 export function generatedId(reign: string, seq: number): string {
   if (seq < 1_000) return `${reign}-${seq}`;
-  // V8 caches each number's text in its old generation, so the text of every seq would end up there.
+  // V8 caches the text of each converted number in its old generation, so the text of every seq would end up
+  // there. Converting only the thousands avoids that.
   return `${reign}-${Math.floor(seq / 1_000)}${THREE_DIGITS[seq % 1_000]}`;
 }
 
 const THREE_DIGITS = Array.from({ length: 1_000 }, (_, rest) => String(rest).padStart(3, '0'));
 
-/** Whether `id` equals `generatedId(reign, seq)`, without building that. */
+/** Whether `id` equals `generatedId(reign, seq)`. It compares digit by digit, and builds no string. */
 export function isGeneratedId(id: string, reign: string, seq: number): boolean {
   let at = id.length - 1;
   for (let rest = seq; rest > 0; rest = Math.floor(rest / 10), at -= 1)
@@ -177,7 +203,7 @@ export function isGeneratedId(id: string, reign: string, seq: number): boolean {
   return at === reign.length && id[at] === '-' && id.startsWith(reign);
 }
 
-/** The reign and seq in a generated id; null for an id of another form. */
+/** Returns the reign and seq in a generated id, or null for an id of another form. */
 export function parseGeneratedId(id: string): { readonly reign: string; readonly seq: number } | null {
   const match = id.length > REIGN_LENGTH && id[REIGN_LENGTH] === '-' ? GENERATED_ID.exec(id) : null;
   if (match?.[1] === undefined) return null;
@@ -185,8 +211,8 @@ export function parseGeneratedId(id: string): { readonly reign: string; readonly
 }
 
 /**
- * Checks a client's id. Returns the fault, to follow the name of the field, or null. Printable
- * means: no control characters, no lone surrogates.
+ * Checks a client's id. Returns the fault as a phrase that follows the field's name, or null. An id is
+ * *printable* if it has no control characters, line or paragraph separators, or lone surrogates.
  */
 export function idFault(id: string): string | null {
   if (id.length === 0) return 'must not be empty';

@@ -1,22 +1,30 @@
 /**
- * Decides how a well-known queue name serves as a lock: the connection that has the exclusive queue is the
- * only holder. Each procedure yields its requests to the broker and is given the answers, so that the AMQP
- * adapter and the simulation run the same steps.
+ * Uses a well-known queue name as a lock: the connection that has declared the exclusive queue is the only
+ * holder. The log's lock and each node's id are held in this way. Each procedure is a generator that yields
+ * its requests to the broker and is given the answers, so that the AMQP adapter and the simulation run the
+ * same steps.
  *
- * In a cluster such a queue lives on the broker of its connection. RabbitMQ with Khepri (4.2 and
- * later, rabbitmq-server #14573) keeps the queue of a broker that is down until that broker is
- * back: the name stays locked although its owner is gone, and no client may declare, delete or
- * purge it. So a client that finds the name locked probes the queue itself.
+ * In a cluster, an exclusive queue lives on the broker of its connection. If that broker goes down, RabbitMQ
+ * with Khepri (4.2 and later, rabbitmq-server #14573) keeps the queue until the broker is back. The name is
+ * then *dead*: it stays locked although its owner is gone, and no client may declare, delete or purge the
+ * queue. A client that finds a name locked therefore probes the queue, to learn whether it is alive.
  *
- * A dead name is skipped for the next fallback: `name`, `name.2`, `name.3` … The broker that comes
- * back deletes its queue, and the first name is free again, while the holder keeps its fallback. So a
- * client that has declared a name probes the others, and deletes its own if it finds a holder.
+ * A client skips a dead name and tries the next fallback: `name`, `name.2`, `name.3` … When the lost broker
+ * comes back, it deletes its queue. The first name is then free again, while the holder still has its
+ * fallback. So a client that has declared a name also probes the other names, and deletes its own queue if it
+ * finds a holder.
  */
 
-/** More brokers than a RabbitMQ cluster has any use for. */
+/**
+ * The number of names, fallbacks included. It is higher than any useful number of brokers in a RabbitMQ
+ * cluster.
+ */
 const NAMES_MAX = 8;
 
-/** `none`: there is no such queue. `dead`: its broker is down. `unknown`: no answer came. */
+/**
+ * The result of a probe. `none` means that the queue does not exist, `dead` that its broker is down, and
+ * `unknown` that no answer came.
+ */
 export type QueueState = 'none' | 'alive' | 'dead' | 'unknown';
 
 type Probe = { readonly do: 'probe'; readonly queues: readonly string[] };
@@ -29,14 +37,18 @@ export type NameAnswer = readonly QueueState[] | 'done' | 'refused';
 export type NameProcedure<Result, Request = NameRequest> = Generator<Request, Result, NameAnswer>;
 
 export interface Taking {
-  /** `held`: a living process has the queue. `undecided`: that is not known; try again. */
+  /**
+   * `taken` means that the caller now has `queue`, and `held` that another living process has it. `undecided`
+   * means that this is not known, and the caller should retry.
+   */
   readonly outcome: 'taken' | 'held' | 'undecided';
   readonly queue: string;
 }
 
 /**
- * Takes the log's lock. It counts only if, after the declaration, the broker reports every other name as
- * missing or dead. Of two simultaneous takers, at least one therefore sees the other; both may withdraw.
+ * Takes the log's lock. After its declaration, the caller keeps the queue only if the broker reports every
+ * other name as missing or dead. If two processes take the lock at once, at least one therefore sees the
+ * other. Both may withdraw.
  */
 export function* takeLock(name: string): NameProcedure<Taking> {
   const names = namesOf(name);
@@ -48,8 +60,9 @@ export function* takeLock(name: string): NameProcedure<Taking> {
 }
 
 /**
- * Takes a name such as a node id, unless the next fallback that is not dead has a holder. An unanswered probe
- * is no obstacle, so that an alarm does not keep a restarted member from its id.
+ * Takes a name such as a node id, unless the next fallback that is not dead has a holder. Unlike `takeLock`,
+ * it keeps the name if a probe of a fallback gets no answer. Otherwise a broker alarm would keep a restarted
+ * member from taking its id.
  */
 export function* takeName(name: string): NameProcedure<Taking> {
   const names = namesOf(name);
@@ -65,7 +78,10 @@ export function* takeName(name: string): NameProcedure<Taking> {
   return own;
 }
 
-/** Looks for a holder of the name or of a fallback, without an attempt to take it. `none`: it is free. */
+/**
+ * Looks for a holder of the name or of a fallback, without trying to take it. Returns `none` if the name is
+ * free.
+ */
 export function* findHolder(name: string): NameProcedure<QueueState, Probe> {
   const rival = (yield* findRival([name])) ?? (yield* findRival(namesOf(name).slice(1)));
   if (rival === null) return 'none';
@@ -82,7 +98,7 @@ function* declareFirst(names: readonly string[]): NameProcedure<Taking> {
   return { outcome: 'undecided', queue: names[0] as string };
 }
 
-/** Finds a queue that has a holder, or may have one; null: each is missing or dead. */
+/** Finds a queue that has a holder, or may have one. Returns null if each queue is missing or dead. */
 function* findRival(queues: readonly string[]): NameProcedure<Taking | null, Probe> {
   const states = yield* probe(queues);
   const held = queues[states.indexOf('alive')];

@@ -1,33 +1,43 @@
 /**
- * Defines the hard state, which a node keeps durably beside its log: Raft's currentTerm and votedFor (§5.2),
- * the log that the epoch belongs to, and the commit index.
+ * Defines the hard state, which a node keeps durably beside its log. It holds Raft's currentTerm and votedFor
+ * (§5.2), the commit index and the trim point.
+ *
+ * Two of its fields hold the identity of a log (identity.ts), and they answer different questions:
+ *
+ * - `log`: in which log were `epoch` and `votedFor` adopted? An epoch number means nothing in another log.
+ * - `identity`: to which log does this node belong? The node follows only that log and its later branches.
+ *
+ * Usually the two are equal. They differ when a blank node answers the vote request of a candidate for log A:
+ * `log` becomes A, but `identity` stays null. The candidate may lose, so the node stays free to join another
+ * log. Once the node follows an elected master of A, `identity` becomes A too.
  */
 import type { TrimmedRange } from './bookkeeping';
 import type { Identity } from './identity';
 
-/** The persistent state of a node's vote. */
 export interface HardState {
-  /** Highest epoch that the node has adopted (Raft: currentTerm); 0 for none yet. */
+  /** The highest epoch that the node has adopted (Raft: currentTerm), or 0 if it has adopted none. */
   readonly epoch: number;
+  /** The random id of that epoch, or '' with epoch 0. */
   readonly reign: string;
-  /** `node/store` of the candidate that has this node's vote in the epoch; null for none. */
+  /** The candidate that got this node's vote in the epoch, as `node/store`, or null if none did. */
   readonly votedFor: string | null;
   /**
-   * The log that the epoch belongs to, as its master or candidate named it; null for a candidate
-   * without a log, or for no epoch.
+   * The log in which the epoch counts, as the epoch's master or candidate named it. Null if the node has no
+   * epoch, or if both the candidate and this node were blank.
    */
   readonly log: Identity | null;
   /**
-   * The longest identity that this node knows of its log: that of its records, or that of an
-   * elected master it has followed. Null when it is blank.
+   * The log to which this node belongs, with all branches that the node knows of. The node learns it from its
+   * own records, from an elected master, or from a candidate of a later branch. Null while the node is blank.
+   * A disk store keeps this field in its manifest, and the other fields in `promise.json`.
    */
   readonly identity: Identity | null;
   /**
-   * Index up to which the log is known to be committed. It may be too low, but is never above the
-   * durable end of the log.
+   * The index up to which the log is known to be committed. It may be too low, but is never above the durable
+   * end of the log.
    */
   readonly commit: number;
-  /** The newest committed trim that is known (log/trim-point.ts); left out: none. */
+  /** The trim point (log/trim-point.ts) and the log that it applies to. Absent if no trim is known. */
   readonly trimmed?: TrimmedRange & { readonly log: Identity };
 }
 

@@ -1,13 +1,14 @@
 /**
- * Compares the identities of logs (Kafka: cluster id). The *identity* of a log is its log id, which is the
- * random reign of record 1, followed by the reigns of its forced configurations in order: an operator's force
- * (Kafka: unclean leader election) begins a *branch* of the log. It is written as a path,
- * `60c249b35917a53d/0b1f…`, in messages and in files. A node that holds no log and has followed none is
- * *blank*: its identity is `null`.
+ * Compares the identities of logs (Kafka: cluster id), so that a node never mixes the records of two logs.
  *
- *     a = b                 the same log
- *     a is a prefix of b    a knows less of the log than b: a can follow b, b cannot follow a
- *     neither               two logs, *foreign* to each other: nothing of one may reach the other
+ * A log's *identity* begins with its log id, which is the random reign of record 1. Each force by an operator
+ * (Kafka: unclean leader election) begins a *branch* of the log, and adds its own reign to the identity.
+ * Messages and files write the identity as a path, `60c249b35917a53d/0b1f…`. A node that holds no log and has
+ * followed none is *blank*, and its identity is `null`.
+ *
+ *     a = b                 They are the same branch of the same log.
+ *     a is a prefix of b    b is a later branch. A node of a can follow b, but not the reverse.
+ *     neither               The logs are *foreign* to each other, and must exchange no records.
  *
  * Indexes, epochs and hard states have a meaning within one log only.
  */
@@ -20,22 +21,28 @@ const SEPARATOR = '/';
 /** Longest identity that is accepted, in characters: enough for a log that was forced 59 times. */
 export const IDENTITY_LENGTH_MAX = 1024;
 
-/** The log id, which all branches of a log share. */
+/** Returns the log id, which all branches of a log share. */
 export function logIdOf(identity: Identity): string {
   return identity.split(SEPARATOR, 1)[0] ?? identity;
 }
 
-/** The identity of the branch that a force with this reign begins. */
+/** Returns the identity of the branch that a force with this reign begins. */
 export function branchOf(identity: Identity, reign: string): Identity {
   return identity + SEPARATOR + reign;
 }
 
-/** The reigns that began the branches by which `later` extends `former`, in order. */
+/**
+ * Returns the reigns of the forces that lead from `former` to `later`, oldest first. `former` must be a
+ * prefix of `later`.
+ */
 export function branchesBetween(former: Identity, later: Identity): readonly string[] {
   return later.slice(former.length).split(SEPARATOR).slice(1);
 }
 
-/** Whether all that `a` knows of its log is true of `b`. A blank node (null) knows nothing. */
+/**
+ * Whether `b` is `a` or a later branch of `a`. The identity of a blank node (null) is a prefix of every
+ * identity.
+ */
 export function isPrefixOf(a: Identity | null, b: Identity | null): boolean {
   if (a === null || a === b) return true;
   return b?.startsWith(a + SEPARATOR) === true;
@@ -51,7 +58,7 @@ export function extendsLog(a: Identity | null, b: Identity | null): boolean {
   return a !== b && isPrefixOf(b, a);
 }
 
-/** The longer of two identities that are not foreign to each other. */
+/** Returns the longer of two identities, which must not be foreign to each other. */
 export function longerOf(a: Identity | null, b: Identity | null): Identity | null {
   return isPrefixOf(a, b) ? b : a;
 }

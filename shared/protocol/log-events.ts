@@ -1,10 +1,10 @@
 /**
- * Names every event of the log: each line that a node logs has its `event` and this sentence as its
- * message. The names are stable; programs may rely on them, the sentences are for people.
- * docs/reference/logs.md lists them.
+ * Lists the events that a node writes to its diagnostic log. Each line has the name in its `event` field, and
+ * the sentence as its message. The names are stable, so programs may rely on them; the sentences are for
+ * people. docs/reference/logs.md lists the events.
  */
 
-/** Event name → the constant sentence of its log lines. */
+/** Maps each event's name to the constant message of its log lines. */
 export const LOG_EVENTS = {
   'appends.accepted': 'accepting appends',
   'appends.consumer-restarted': 'append queue consumer stopped, restarting it',
@@ -181,5 +181,5 @@ export const LOG_EVENTS = {
   'wire.malformed': 'a malformed wire message was dropped',
 } as const satisfies Readonly<Record<string, string>>;
 
-/** Name of an event, `subject.happening`. */
+/** An event's name has the form `subject.happening`. */
 export type LogEvent = keyof typeof LOG_EVENTS;

@@ -1,13 +1,14 @@
 /**
- * Reads the nodes of a log from its newest configuration, as one of them sees it.
+ * Determines a master's peers from a configuration. There are two kinds of configuration:
  *
- * Where one node leads, the configuration names the secondaries, and whichever master reads it is the node
- * beside them. Where any node may lead (PROMOTABLE), the configuration names all nodes, and the others of a
- * master are all but itself: after a change of master they include the former one.
+ * - If the roles are fixed, `members` names the secondaries. Whichever master reads the configuration is the
+ *   one additional node.
+ * - If any node may lead (PROMOTABLE), `nodes` names all nodes. A master's peers are all nodes but itself, so
+ *   after a failover they include the former master.
  */
 import type { MembersControl } from './record';
 
-/** The nodes that `node` replicates to when it is the master. The cluster has one node more. */
+/** Returns the nodes that `node` replicates to when it is the master. The cluster has one node more. */
 export function othersOf(
   { members, nodes }: Pick<MembersControl, 'members' | 'nodes'>,
   node: string,
@@ -15,7 +16,9 @@ export function othersOf(
   return nodes === undefined ? members : nodes.filter((each) => each !== node);
 }
 
-/** The configuration as `node` writes it when it is the master, with all nodes named. */
+/**
+ * Returns the configuration with its `nodes` field set to the members plus `node`, the master that writes it.
+ */
 export function withNodes(configuration: MembersControl, node: string): MembersControl {
   return { ...configuration, nodes: [node, ...configuration.members].sort() };
 }

@@ -1,6 +1,6 @@
 /**
- * Binary search: the first position from `start` on for which `isBefore` is false; `end` when there
- * is none. `isBefore` must be true for a prefix of the positions.
+ * Finds by binary search the first position from `start` on for which `isBefore` is false. Returns `end`,
+ * which is exclusive, if there is none. `isBefore` must be true up to some position, and false from there on.
  */
 export function partitionPoint(start: number, end: number, isBefore: (at: number) => boolean): number {
   let low = start;

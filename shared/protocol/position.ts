@@ -1,17 +1,20 @@
 /**
- * Parses positions and decides whether a log holds one. A seq does not identify an entry: after a
- * failover another entry can have it. A position adds what the client knows of the entry, and by
- * log matching names the whole log up to it.
+ * Parses the positions by which clients name an entry, and decides whether a node's log holds such an entry.
+ *
+ * A seq alone does not identify an entry, because after a failover another entry can have it. A position
+ * therefore adds what the client knows of the entry. By Raft's log matching, it then identifies the whole log
+ * up to that entry. A position has one of three forms:
  *
  *     7:2:order-17      seq, epoch and id of a receipt; `7:2` and `7::order-17` omit one
  *     7-2.5.60c2….1f0e… a resume token
  *     7                 any entry with this seq
  *
- * Within one branch the epoch identifies the entry. A restored or new log uses epochs again; the
- * id, or the reign and log of a token, tell those apart.
+ * Within one branch, seq and epoch identify the entry. A restored or new log reuses epoch numbers, so there
+ * the entry's id, or the reign and log of a token, must tell entries apart.
  *
- * Each erasure moves the entries one epoch on. A receipt does not name its log, so only its id tells such an
- * entry from one that a failover has put in its place.
+ * An *erasure* (`rlog restore --erase`) copies the entries into a new log, and raises their epochs by one. A
+ * receipt does not name its log, so only its id distinguishes such a copy from an entry that a failover has
+ * put in its place.
  */
 import { idFault } from './entry';
 import { extendsLog, type Identity, isForeign } from './identity';
@@ -35,7 +38,7 @@ export interface Position {
 
 const OF_RECEIPT = /^([1-9][0-9]{0,14}):([0-9]{1,15})?(?::(.+))?$/;
 
-/** Null when the text has none of the three forms. */
+/** Returns null if the text has none of the three forms. */
 export function parsePosition(text: string): Position | null {
   const point = parseResumePoint(text);
   if (point !== null) return point.kind === 'token' ? point.token : { seq: point.seq };
@@ -45,9 +48,9 @@ export function parsePosition(text: string): Position | null {
 }
 
 /**
- * Whether a node's log holds the position. Branches are compared before epochs, because a later
- * branch can have lower ones.
- * @param idHere id of the node's entry with that seq; null when it has none or was not read
+ * Decides whether a node's log holds the entry at `position`, has lost it, or may still get it.
+ * @param here the node's own position in its log
+ * @param idHere the id of the node's entry with that seq, or null if the node has none or did not read it
  */
 export function presenceOf(
   position: Position,
@@ -59,17 +62,23 @@ export function presenceOf(
   if (isForeign(log, here.log)) return presenceOfForeign(position, here, outline);
   const hasOtherId = id !== undefined && idHere !== null && id !== idHere;
   if (!hasOtherId && isInOutline(position, outline)) return seq <= here.head ? 'held' : 'pending';
+  // The receipt may be older than an erasure. Its entry then has the same id here, and an epoch that is
+  // higher by at most the number of erasures.
   const erasures = outline.formerLogs.length;
   if (erasures > 0 && id !== undefined && epoch !== undefined) {
     if (seq > here.head && seq <= (here.logHead ?? seq)) return 'pending';
     const shift = (reignRunAt(outline, seq)?.epoch ?? 0) - epoch;
     if (id === idHere && shift > 0 && shift <= erasures) return 'held';
   }
+  // Branches are compared before epochs, because a later branch can have lower epochs.
   if (log !== here.log) return extendsLog(here.log, log) ? 'lost' : 'pending';
   return seq <= here.commit || (epoch !== undefined && outline.lastEpoch > epoch) ? 'lost' : 'pending';
 }
 
-/** Whether the outline has the entry, durable or not. The logs' identities are not compared. */
+/**
+ * Whether the outline has a record with the position's seq, epoch and reign, durable or not. The entry's id
+ * and the log's identity are not compared.
+ */
 export function isInOutline({ seq, epoch, reign }: Position, outline: LogShape): boolean {
   if (seq === 0) return true;
   const run = reignRunAt(outline, seq);

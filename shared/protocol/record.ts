@@ -1,13 +1,17 @@
 /**
  * Encodes and decodes records, the elements of the stored log (Raft: log entries), which are numbered by
- * index. A record is an entry or a control record: *epoch*, the first record of a master's epoch (Raft:
- * no-op), *members*, a new configuration (Raft: configuration entry), *trim*, which gives up the beginning of
- * the log, or *format*. Control records take no seq and are not shown to readers.
+ * index. A record is either a client's entry or a control record. Control records take no seq, and readers do
+ * not see them. There are four kinds:
  *
- * A record is encoded once, as one line of JSON that begins with its seq and epoch. The store keeps
- * these bytes, a batch carries them and a reader gets them, so no step has to parse a message in
- * order to pass it on. JSON escapes line feeds and lone surrogates, so a line never contains a byte
- * 0x0A, and every string is read back equal.
+ * - `epoch` is the first record of a master's epoch (Raft: no-op).
+ * - `members` holds a new configuration (Raft: configuration entry).
+ * - `trim` deletes the beginning of the log.
+ * - `format` upgrades the log to format 3.
+ *
+ * A record is encoded once, as one line of JSON that begins with its seq and epoch. The store keeps these
+ * bytes, a batch carries them and a reader gets them, so no step has to parse a message in order to pass it
+ * on. JSON escapes line feeds and lone surrogates. A line therefore never contains the byte 0x0A, and every
+ * string is read back unchanged.
  */
 
 import { trimmedRange } from './bookkeeping';
@@ -25,53 +29,54 @@ export interface Voter {
   readonly store: string;
 }
 
-/** Opens an epoch. */
+/** Opens an epoch. `node` and `store` name the epoch's master, and `reign` is the epoch's random id. */
 export interface EpochControl {
   readonly control: 'epoch';
   readonly reign: string;
   readonly node: string;
   readonly store: string;
   /**
-   * An operator forced this epoch: it begins a branch. The mark is here as well as in the configuration that
-   * follows, because a write may be torn between the two.
+   * An operator forced this epoch, so it begins a branch. The configuration that follows has the same mark,
+   * but a crash may tear the write between the two records.
    */
   readonly forced?: true;
   /**
-   * The reigns of former branches that this branch follows, oldest first, though no node was left with a
-   * record of them. They stay in the identity, because nodes may have followed them. Left out: none.
+   * The reigns of earlier branches of which no node has a record left, oldest first. They stay in the
+   * identity, because nodes may have followed those branches. The field is absent if there are none.
    */
   readonly lost?: readonly string[];
   /**
-   * The log was restored from a backup at this time (ISO 8601), and none of its entries counts as older.
-   * Left out: it was not.
+   * The time (ISO 8601) at which the log was restored from a backup, if this epoch follows a restore. For
+   * retention by age, no entry counts as older than this time.
    */
   readonly restoredAt?: string;
   /**
-   * In the first record: the ids of the logs from which erasures have made this one, oldest first. Their resume
-   * tokens stay valid. Releases up to 0.5.0 ignore it.
+   * The ids of the logs from which this log was made by erasures (`rlog restore --erase`), oldest first.
+   * Resume tokens of those logs stay valid. Only the first record has the field, and releases up to 0.5.0
+   * ignore it.
    */
   readonly formerLogs?: readonly string[];
 }
 
 /**
- * From this record on, these are the voters and the members (Raft: the newest configuration in the
- * log applies, committed or not).
+ * A configuration, which sets the voters and the members from this record on. As in Raft, the newest
+ * configuration in the log applies, whether it is committed or not.
  */
 export interface MembersControl {
   readonly control: 'members';
   readonly voters: readonly Voter[];
-  /** The nodes beside the master that wrote the configuration. The cluster has one node more (nodes.ts). */
+  /** All nodes except the master that wrote the configuration. The cluster has one node more (nodes.ts). */
   readonly members: readonly string[];
   /**
-   * All nodes of a log that any of them may lead, that master included. The configuration then says the same
-   * under every master, so a change of master writes no configuration. Omitted where one node leads.
+   * All nodes, the master included, if any node may lead. The configuration then means the same under every
+   * master, so a failover need not write a new one. The field is absent if the roles are fixed.
    */
   readonly nodes?: readonly string[];
   /** An operator forced this configuration because a majority of the former one was lost for good. */
   readonly forced?: true;
   /**
-   * Nodes that an operator has removed, the newest last: neither the settings nor a join adds them
-   * again. Omitted for none.
+   * The nodes that an operator has removed, the newest last. Neither the settings nor a join adds them again.
+   * The field is absent if there are none.
    */
   readonly removed?: readonly string[];
 }
@@ -80,32 +85,32 @@ export interface MembersControl {
 export const REMOVED_MAX = 1_024;
 
 /**
- * Once this record is committed, no node has to keep the entries below `first`, and no reader sees
- * them. A later trim has no lower `first`.
+ * Once this record is committed, no node has to keep the entries below `first`, and no reader sees them.
+ * `first` never decreases from one trim to the next.
  */
 export interface TrimControl {
   readonly control: 'trim';
-  /** Seq of the first entry that is kept; one above the last entry when none is. */
+  /** The seq of the first entry that is kept. If no entry is kept, it is one above the last entry's seq. */
   readonly first: number;
   /**
-   * The ids that clients chose for entries below this seq are forgotten; never above `first`. Left out:
-   * none are.
+   * The ids that clients chose for the entries below this seq are forgotten. It is never above `first`. If it
+   * is absent, all ids are kept.
    */
   readonly idsFrom?: number;
   /**
-   * The bytes of the entries below this seq are to leave every disk at once; never above `first`. Left
-   * out: none are. Releases up to 0.3 ignore it.
+   * Every node must promptly remove the entries below this seq from its disk. It is never above `first`. If
+   * it is absent, nothing is purged. Releases up to 0.3 ignore it.
    */
   readonly purge?: number;
   /**
-   * The entries between this seq and `first` are bookkeeping (bookkeeping.ts). Left out: `first` - 1.
-   * Earlier releases ignore it.
+   * The entries between this seq and `first` are bookkeeping (bookkeeping.ts). The default is `first` - 1.
+   * Older releases ignore the field.
    */
   readonly lastInput?: number;
   readonly forced?: never;
 }
 
-/** The fields of a trim, with 1 for a bound that is left out. */
+/** The fields of a trim record, in which 1 stands for an absent `idsFrom` or `purge`. */
 export type TrimBounds = Required<Pick<TrimControl, 'first' | 'idsFrom' | 'purge'>> & {
   readonly lastInput?: number | undefined;
 };
@@ -118,7 +123,10 @@ export function trimControl({ first, idsFrom, purge, lastInput }: TrimBounds): T
 /** Format 3 adds units and streams. A log without a format record has format 2. */
 export type LogFormat = 2 | 3;
 
-/** Entries after this record may have the fields of format 3. Older nodes cannot decode it, and stop there. */
+/**
+ * Entries after this record may have the fields of format 3. A node of an older release cannot decode the
+ * record, and stops there.
+ */
 export interface FormatControl {
   readonly control: 'format';
   readonly format: 3;
@@ -128,12 +136,15 @@ export interface FormatControl {
 /** The content of a control record. */
 export type Control = EpochControl | MembersControl | TrimControl | FormatControl;
 
-/** A record with its position. `bytes` is the authority; the other fields are decoded from it. */
+/**
+ * A record with its index in the log. `bytes` is what is stored and sent, and the other fields except `index`
+ * are decoded from it.
+ */
 export interface LogRecord extends Pick<Entry, 'part' | 'stream' | 'version' | 'position'> {
   /** Position in the log: 1, 2, 3 … without gaps. */
   readonly index: number;
   readonly epoch: number;
-  /** The entry's seq; for a control record the seq of the last entry before it, 0 for none. */
+  /** The entry's seq. A control record has the seq of the last entry before it, or 0 if there is none. */
   readonly seq: number;
   /** The entry's id; null for a control record. */
   readonly id: string | null;
@@ -143,16 +154,16 @@ export interface LogRecord extends Pick<Entry, 'part' | 'stream' | 'version' | '
 }
 
 const encoder = new TextEncoder();
-// A byte order mark is kept, so that it is refused: otherwise two byte sequences of one record
-// would have two checksums.
+// The decoder keeps a byte order mark, so that the JSON parser refuses it. Otherwise one record could have
+// two encodings, with different checksums.
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** The record of an entry at `index`. */
+/** Encodes an entry as the record at `index`. */
 export function entryRecord(index: number, entry: Entry): LogRecord {
   return entryRecords(index, [entry])[0] as LogRecord;
 }
 
-/** The records of consecutive entries, the first at `index`. */
+/** Encodes consecutive entries as records, the first of them at `index`. */
 export function entryRecords(index: number, entries: readonly Entry[]): LogRecord[] {
   return encodeLines(entries).map((line, at) => recordOf(index + at, entries[at] as Entry, line));
 }
@@ -162,7 +173,7 @@ function recordOf(index: number, entry: EntryHead, bytes: Uint8Array): LogRecord
   return { index, epoch, seq, id, control: null, bytes, part, stream, version, position };
 }
 
-/** The record of a control at `position`, whose `seq` is that of the last entry before it. */
+/** Encodes a control record. `position.seq` is the seq of the last entry before it. */
 export function controlRecord(position: { index: number; epoch: number; seq: number }, control: Control): LogRecord {
   const bytes = encoder.encode(JSON.stringify({ seq: position.seq, epoch: position.epoch, ...control }));
   return { ...position, id: null, control, bytes };
@@ -173,7 +184,8 @@ export function controlRecord(position: { index: number; epoch: number; seq: num
  */
 export function decodeRecord(index: number, bytes: Uint8Array): LogRecord {
   const scanned = scanEntry(bytes);
-  // The parser reads control records, and says what is wrong with a bad line.
+  // The fast scanner accepts only entries. The JSON parser reads control records, and reports what is wrong
+  // with a bad line.
   const value: Fields = scanned ?? parseLine(index, bytes);
   const { seq, epoch } = value;
   if (!isCount(epoch) || epoch < 1) throw new RecordError(index, 'epoch is not a whole number of 1 or more');
@@ -200,14 +212,17 @@ function isPart(value: unknown): value is Part {
   return isCount(value[0]) && isCount(value[1]) && value[0] >= 1 && value[0] <= value[1];
 }
 
-/** The entry in a record's line. The line must come from a record that has been decoded. */
+/**
+ * Parses the entry in a record's line without validating it, so the line must already have been decoded once.
+ */
 export function entryOf(bytes: Uint8Array): Entry {
   return JSON.parse(decoder.decode(bytes)) as Entry;
 }
 
 /**
- * As `entryOf`, for code that reads many entries and not their headers. V8 creates a hidden class for
- * each header name that it has not seen, which makes such a line 50 times as slow to parse.
+ * Parses the entry in a valid line, but skips its headers. This is for code that reads many entries: V8
+ * creates a hidden class for each header name that it has not seen, which makes such a line 50 times as slow
+ * to parse.
  */
 export function entryWithoutHeadersOf(bytes: Uint8Array): Omit<Entry, 'headers'> {
   const span = headersSpan(bytes);
@@ -223,7 +238,10 @@ export class RecordError extends Error {
   }
 }
 
-/** A later version has written this control record: the log is good, and cannot be understood here. */
+/**
+ * A later release has written this control record. The log is not damaged, but this release cannot interpret
+ * it.
+ */
 export class UnknownControlError extends RecordError {
   constructor(index: number, control: unknown) {
     super(index, `this version does not know control records of the kind ${JSON.stringify(control)}`);

@@ -1,59 +1,60 @@
 /**
- * Encodes resume tokens and decides how a reader with a token continues. A token is the id of a
- * server-sent event: with it a reader continues at any node, and is told when entries that it has
- * were truncated.
+ * Encodes resume tokens, and decides how a reader with a token continues. A token is the id of a server-sent
+ * event. With it a reader can continue at any node, and learns if entries that it has read were truncated.
  *
  *     7-2.5.60c249b35917a53d.1f0e…_9a3c…      seq, then epoch, commit (both in base 36), reign, log
  *
- * A token names the last entry that the reader has: its seq and the reign that wrote it. A reign
- * gives each seq once, and two logs that share a record are equal up to it (Raft: log matching), so
- * the token names *everything* that the reader has. It also carries the log's identity, and the
- * commit known when it was made: entries up to it stay in this branch of the log for ever.
+ * A token names the last entry that the reader has, by its seq and the reign that wrote it. A reign assigns
+ * each seq once, and two logs that share a record are equal up to that record (Raft: log matching). The token
+ * therefore identifies *everything* that the reader has. It also carries the log's identity, and the seq that
+ * was known to be committed when the token was made. The entries up to that seq stay in this branch of the
+ * log for ever.
  *
- * What a node answers to a token, where P is the log of the reader and L that of the node:
+ * A node gives one of three answers: go on, wait, or *reset* to a seq N. After a reset, the reader drops its
+ * entries from N on and reads them again. Below, P is the log that the reader has read, and L is the node's
+ * log.
  *
- *     the node is blank                                      wait
- *     the identities are foreign to each other               reset to 1, other-log, unless an erasure
- *                                                            has made L of P (`presenceOfForeign`)
- *     L has the entry                                        go on: L and P are equal up to it, in
- *                                                            any branch
- *     L is of an earlier branch than P                       wait: the node has not yet learned of
- *                                                            the force
- *     L lacks the seq, and nothing shows that it is gone     wait: the node may lag
- *     the entry is *gone* from L, see below                  reset, cut
- *       but nothing shows that L has all that P committed    wait: L may be the one to be truncated
+ *     The node is blank.                                     wait
+ *     The identities are foreign to each other.              reset to 1 (`other-log`), unless an erasure
+ *                                                            made L from P (`presenceOfForeign`)
+ *     L has the entry, in whichever branch.                  go on: L and P are equal up to the entry
+ *     L is of an earlier branch than P.                      wait: the node has yet to learn of the force
+ *     L lacks the entry, but it is not known to be gone.     wait: the node may lag
+ *     The entry is gone, but L may lack committed entries.   wait: L may be the log that gets truncated
+ *     The entry is gone.                                     reset to N (`cut`)
  *
- * *Gone*: another entry has the seq, or L already holds a later epoch and ends below the seq.
- * Epochs only rise along a log, so the next record is of that epoch or a later one, and L cannot
- * get the entry unless it is truncated first. So a reader need not wait until the new history is as
- * long as the old one. In a later branch every entry that L lacks is gone: what a force keeps
- * precedes its record. Epochs are not compared there, because a restored log uses them again.
+ * The entry is *gone* if another entry has its seq, or if L has moved on to a later epoch below that seq.
+ * Epochs only rise along a log, so in the second case L cannot get the entry unless L is truncated first. A
+ * reader therefore need not wait until the new history is as long as the old one. In a later branch, every
+ * entry that L lacks is gone, because all that a force keeps precedes the force's record. Epochs are not
+ * compared there, because a restored log reuses them.
  *
- * The reset is to N, where L and P are equal below N:
- * - If L holds records of the token's reign, up to seq q: P has them too, because a reign writes
- *   its records in one order and P continues with it to a seq above q. So both are equal up to q,
- *   by log matching, and differ after it: N = q + 1. This assumes nothing about commit or branch.
- * - Otherwise, in the same branch: both sides know a part of the log to be committed, and committed
- *   records are the same everywhere. Once the node's commit reaches that of the token, L has the
- *   token's committed entries: N = commit + 1. Until then the reader waits, because such a node can
- *   hold the tail of a lost election that has nothing in common with P.
- * - Otherwise L is of a later branch. A force can give up committed entries, so the token's commit
- *   proves nothing: N = 1.
+ * N is chosen so that L and P are equal below it:
  *
- * In the first case, too, a node waits unless q or its commit reaches the token's commit. N would
- * be right, but a node that is about to be truncated would tell the reader to drop committed
- * entries.
+ * 1. L holds records of the token's reign, up to seq q. P has them too, because a reign writes its records in
+ *    one order, and P follows that reign beyond q. By log matching the logs are equal up to q, and they
+ *    differ after it, so N = q + 1. This assumes nothing about commits or branches.
+ * 2. L has no record of that reign, but is of the same branch. Committed records are the same everywhere.
+ *    Once the node's commit reaches the token's commit, L has the reader's committed entries, so N = the
+ *    token's commit + 1. Until then the reader waits, because the node may hold the tail of a lost election
+ *    that has nothing in common with P.
+ * 3. L is of a later branch. A force can give up committed entries, so the token's commit proves nothing, and
+ *    N = 1.
  *
- * An unnecessary wait costs time; a reset that is too early (both histories can still win) costs
- * another reset. The reader is correct in both cases: it holds what a node's log says, or was told
- * to drop it.
+ * In case 1 too, a node of the same branch waits until q or its own commit reaches the token's commit. N
+ * would be right without the wait, but a node that is about to be truncated would tell the reader to drop
+ * committed entries.
  *
- * A log that was trimmed has no entry below its first one. A reader that lacks some of those is reset to the
- * first one: `trimmed`. A reader whose entries were truncated, or that comes from another log, hears that
- * first, with the seq from which on it has to drop what it has, and then `trimmed`.
+ * An unnecessary wait costs time. A reset that comes too early, while both histories can still win, costs
+ * another reset. In both cases the reader stays correct: it holds what a node's log says, or was told to drop
+ * it.
  *
- * Without S6 (QUORUM_APPEND=false, two masters at once) commit proves less: the second kind of N
- * can then be too high.
+ * If entries that the reader lacks were trimmed, the reader is reset to the first retained entry (`trimmed`).
+ * A reader that also needs a reset for `cut` or `other-log` gets that reset first, so that it knows what to
+ * drop.
+ *
+ * With QUORUM_APPEND=false, two masters can lead at once, and committed records can change (invariant S6 of
+ * packages/simulator/checks/README.md does not hold). The N of case 2 can then be too high.
  */
 import { IDENTITY_LENGTH_MAX, type Identity, isForeign, isPrefixOf, logIdOf } from './identity';
 import type { LogOutline } from './log/outline';
@@ -85,7 +86,7 @@ export interface ResumePosition {
   readonly head: number;
   /** Highest seq that is known to be committed; not above `head`. */
   readonly commit: number;
-  /** Head of the master's log; null when it is not known. */
+  /** The highest seq of the master's log, or null if this node does not know it. */
   readonly logHead: number | null;
 }
 
@@ -96,8 +97,11 @@ export type LogShape = Pick<
 >;
 
 /**
- * `held`: the entry is visible here, or was trimmed. `lost`: this log has continued without it.
- * `pending`: it may still arrive, because this node lags or has yet to truncate its own tail.
+ * Says whether a node's log has an entry that a client has named.
+ *
+ * - `held`: the entry is visible here, or was trimmed.
+ * - `lost`: this log has continued without the entry.
+ * - `pending`: the entry may still arrive, because this node lags or has yet to truncate its own tail.
  */
 export type Presence = 'held' | 'lost' | 'pending';
 
@@ -106,12 +110,18 @@ export type ResumeVerdict =
   | { readonly verdict: 'wait' }
   /** `from` is the next seq that the reader lacks. */
   | { readonly verdict: 'goOn'; readonly from: number }
-  /** The reader drops every entry from `from` on, and goes on there, or at the first one that is kept. */
+  /**
+   * The reader drops every entry from `from` on. It continues there, or at the first retained entry if that
+   * is later.
+   */
   | { readonly verdict: 'reset'; readonly reason: ResetReason; readonly from: number };
 
 /**
- * `cut`: entries that the reader has were truncated. `other-log`: the node holds a foreign log.
- * `trimmed`: entries that the reader lacks are kept no longer.
+ * The reason for a reset.
+ *
+ * - `cut`: entries that the reader has were truncated.
+ * - `other-log`: the node holds a foreign log.
+ * - `trimmed`: entries that the reader lacks are no longer retained.
  */
 export type ResetReason = 'cut' | 'other-log' | 'trimmed';
 
@@ -119,19 +129,19 @@ export type ResetReason = 'cut' | 'other-log' | 'trimmed';
 export interface ReignRun {
   readonly epoch: number;
   readonly reign: string;
-  /** Seq of the last one. */
+  /** The seq of the last of these entries. */
   readonly last: number;
 }
 
 const WAIT: ResumeVerdict = { verdict: 'wait' };
 
-/** The part of a token after the seq, which is the same for every entry of a run. */
+/** Returns the part of a token after the seq, which is the same for every entry of a `ReignRun`. */
 export function tokenRest({ epoch, reign, commit, log }: Omit<ResumeToken, 'seq'>): string {
   const path = log.split('/').map(escaped).join('_');
   return `-${epoch.toString(36)}.${commit.toString(36)}.${escaped(reign)}.${path}`;
 }
 
-/** The text of a token: the id of an event. */
+/** Encodes a token as the id of a server-sent event. */
 export function tokenText(token: ResumeToken): string {
   return `${token.seq}${tokenRest(token)}`;
 }
@@ -140,7 +150,7 @@ const TEXT = /^[0-9]{1,15}$/;
 const TOKEN =
   /^([0-9]{1,15})-([0-9a-z]{1,10})\.([0-9a-z]{1,10})\.((?:[0-9A-Za-z]|~[0-9a-f]{4})*)\.((?:[0-9A-Za-z_]|~[0-9a-f]{4})*)$/;
 
-/** Parses a `Last-Event-ID`; null when it is neither a token nor a seq. */
+/** Parses a `Last-Event-ID`. Returns null if the text is neither a token nor a seq. */
 export function parseResumePoint(text: string): ResumePoint | null {
   if (TEXT.test(text)) return { kind: 'seq', seq: Number(text) };
   const [, seq, epoch, commit, reign, path] = TOKEN.exec(text) ?? [];
@@ -152,7 +162,7 @@ export function parseResumePoint(text: string): ResumePoint | null {
   return { kind: 'token', token: { ...numbers, reign: unescaped(reign), log } };
 }
 
-/** The run that contains the entry with this seq; null when there is no such entry. */
+/** Returns the run that contains the entry with this seq, or null if there is no such entry. */
 export function reignRunAt(outline: LogShape, seq: number): ReignRun | null {
   const index = outline.indexOf(seq);
   if (index === null) return null;
@@ -161,8 +171,8 @@ export function reignRunAt(outline: LogShape, seq: number): ReignRun | null {
 }
 
 /**
- * The token of a reader that has everything up to `seq`, which is 0 or the seq of an entry; null
- * for a blank log.
+ * Returns the token of a reader that has everything up to `seq`, which may be 0. Returns null if the node is
+ * blank or has no entry with this seq.
  */
 export function tokenAt(seq: number, { log, commit }: ResumePosition, outline: LogShape): ResumeToken | null {
   const run = seq === 0 ? { epoch: 0, reign: '' } : reignRunAt(outline, seq);
@@ -170,16 +180,17 @@ export function tokenAt(seq: number, { log, commit }: ResumePosition, outline: L
 }
 
 /**
- * How a reader with this token continues, by the rules at the head of this file. After `wait` the
- * caller asks again whenever the node's log, or what it knows of the log, has changed.
+ * Decides how a reader with this token continues, by the rules at the head of this file. After `wait`, the
+ * caller asks again whenever the node's log, or what the node knows of the log, has changed.
  */
 export function judge(token: ResumeToken, here: ResumePosition, outline: LogShape): ResumeVerdict {
   return afterTrims(judgeWhole(token, here, outline), here);
 }
 
 /**
- * A token of another log is lost, unless an erasure has made this log of that one. The restore changes the
- * epochs but keeps the reigns, and a reign gives each seq once. Every master has all restored entries.
+ * Decides whether this log has the entry that a token of a foreign log names. The entry is lost, unless an
+ * erasure (`rlog restore --erase`) made this log from that one. An erasure changes the epochs but keeps the
+ * reigns, and a reign assigns each seq once, so seq and reign still identify the entry.
  */
 export function presenceOfForeign(
   { seq, reign, log = '' }: Pick<ResumeToken, 'seq'> & Partial<ResumeToken>,
@@ -187,16 +198,21 @@ export function presenceOfForeign(
   outline: LogShape,
 ): Presence {
   if (!outline.formerLogs.includes(logIdOf(log))) return 'lost';
+  // Every master has all restored entries, so an entry beyond the master's head will not arrive.
   if (seq > head) return seq > (logHead ?? seq) ? 'lost' : 'pending';
   return seq === 0 || reignRunAt(outline, seq)?.reign === reign ? 'held' : 'lost';
 }
 
-/** The verdict for a log that has lost its beginning. The `from` of a reset may be below it. */
+/**
+ * Turns `goOn` into a reset if the reader's next entry was trimmed. A reset stays as it is, even if its
+ * `from` is below the first retained entry.
+ */
 function afterTrims(verdict: ResumeVerdict, { first }: ResumePosition): ResumeVerdict {
   if (verdict.verdict !== 'goOn' || verdict.from >= first) return verdict;
   return { verdict: 'reset', reason: 'trimmed', from: first };
 }
 
+/** Returns the verdict as if nothing had been trimmed. */
 function judgeWhole(token: ResumeToken, here: ResumePosition, outline: LogShape): ResumeVerdict {
   const { log, head, commit } = here;
   if (log === null) return WAIT;
@@ -208,7 +224,7 @@ function judgeWhole(token: ResumeToken, here: ResumePosition, outline: LogShape)
   if (!isSameBranch && isPrefixOf(log, token.log)) return WAIT;
   if (isSameBranch && !isGone(token, head, outline)) return WAIT;
   const shared = lastOfReign(token, outline);
-  // Records of the reign that are not visible yet will be in a moment.
+  // The log has records of the token's reign that are not visible yet, but will be in a moment.
   if (shared !== null && shared > head) return WAIT;
   if (isSameBranch && Math.max(shared ?? 0, commit) < token.commit) return WAIT;
   const parted = shared ?? (isSameBranch ? token.commit : 0);
@@ -216,7 +232,8 @@ function judgeWhole(token: ResumeToken, here: ResumePosition, outline: LogShape)
 }
 
 /**
- * How a reader that names only a seq continues: unchecked, unless the log does not reach that far.
+ * Decides how a reader that names only a seq continues. Its history cannot be checked, so it goes on unless
+ * the log does not reach that seq or its next entry was trimmed.
  */
 export function judgeSeq(seq: number, here: ResumePosition): ResumeVerdict {
   const { head, logHead } = here;
@@ -237,7 +254,7 @@ function isGone({ seq, epoch }: ResumeToken, head: number, outline: LogShape): b
 }
 
 /**
- * Seq up to which this log has what the token's reign wrote; null when it has no record of that
+ * Returns the seq at which the token's reign ends in this log, or null if the log has no record of that
  * reign.
  */
 function lastOfReign({ epoch, reign }: ResumeToken, outline: LogShape): number | null {
@@ -245,7 +262,10 @@ function lastOfReign({ epoch, reign }: ResumeToken, outline: LogShape): number |
   return end.index > 0 && end.epoch === epoch && outline.reignAt(end.index) === reign ? outline.seqAt(end.index) : null;
 }
 
-/** Reigns are hex; in any other text only letters and digits stay as they are. */
+/**
+ * Escapes every character except letters and digits as `~xxxx`. Reigns are hex, so they normally stay
+ * unchanged.
+ */
 function escaped(text: string): string {
   return text.replace(/[^0-9A-Za-z]/g, (unit) => `~${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }

@@ -6,14 +6,15 @@
 
 /** The limits of the delays; `delayMsMin` is not above `delayMsMax`. */
 export interface RetryPolicy {
-  /** Upper limit of the first delay, in milliseconds; each further one is twice as high. */
+  /** The upper limit of the first delay, in milliseconds. The limit doubles with each further attempt. */
   readonly delayMsMin: number;
   /** Upper limit of every delay, in milliseconds. */
   readonly delayMsMax: number;
 }
 
 /**
- * Delay before the next attempt in milliseconds: between half of the limit and the limit.
+ * Returns the delay before the next attempt, in milliseconds. It lies between half of this attempt's limit
+ * and the whole limit.
  *
  * @param attempt number of failed attempts since the last success, 1 or more
  * @param random a number in [0, 1), drawn by the caller

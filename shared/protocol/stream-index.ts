@@ -1,12 +1,16 @@
 /**
  * Defines the lookups of a stream index, and implements them in memory for the memory store and the
- * simulator. All positions in the log are record indexes.
+ * simulator. The index maps each stream to its *postings*: the record index and the version of each of its
+ * entries. Places in the log are given as record indexes, and a `position` is a consumer's position.
  */
 import { partitionPoint } from './partition-point';
 import type { LogRecord } from './record';
 import type { StreamPosting } from './stream';
 
-/** Record indexes, both ends inclusive. With `desc`, `limit` keeps the newest. */
+/**
+ * A range of record indexes, both ends inclusive. `limit` keeps the oldest entries with `asc`, and the newest
+ * with `desc`.
+ */
 export interface StreamRange {
   readonly from: number;
   readonly to: number;
@@ -17,13 +21,16 @@ export interface StreamRange {
 /** Lookups see every appended record, durable or not. */
 export interface StreamLookups {
   /**
-   * The stream's newest entry at or below `upToIndex`, even if it was dropped; null: none.
-   * `upToIndex` must not be below the log's base.
+   * Returns the stream's newest entry at or below `upToIndex`, even if the store has dropped it, or null if
+   * there is none. `upToIndex` must not be below the log's base.
    */
   streamAt(stream: string, upToIndex: number): StreamPosting | null;
-  /** The newest position in the stream, under the same rules; null: none. */
+  /**
+   * Returns the newest consumer position that the stream stores at or below `upToIndex`, even if the store
+   * has dropped that entry, or null if there is none. `upToIndex` must not be below the log's base.
+   */
   positionAt(stream: string, upToIndex: number): number | null;
-  /** The stream's entries in a range, which must begin above the log's base. */
+  /** Returns the stream's entries in a range, which must begin above the log's base. */
   streamPostings(stream: string, range: StreamRange): StreamPosting[];
 }
 
@@ -31,13 +38,16 @@ interface Indexed {
   readonly index: number;
 }
 
-/** A stream index in memory. Its size follows the retained entries, plus one posting for each stream. */
+/**
+ * A stream index in memory. It holds the postings of the retained entries, and of each stream's newest
+ * dropped entry.
+ */
 export class StreamIndex implements StreamLookups {
   /** Each list is ascending by index, and never empty. */
   private readonly versions = new Map<string, StreamPosting[]>();
   private readonly positions = new Map<string, (Indexed & { readonly position: number })[]>();
 
-  /** Adds the log's next record; one without a stream is ignored. */
+  /** Adds the log's next record. A record without a stream is ignored. */
   add({ index, stream, version, position }: Pick<LogRecord, 'index' | 'stream' | 'version' | 'position'>): void {
     if (stream === undefined || version === undefined) return;
     push(this.versions, stream, { index, version });
@@ -70,13 +80,16 @@ export class StreamIndex implements StreamLookups {
     }
   }
 
-  /** Keeps only each stream's newest version and position among the records up to `index`. */
+  /**
+   * Forgets the records up to `index`, except for each stream's newest version and newest position among
+   * them.
+   */
   dropUpTo(index: number): void {
     for (const lists of [this.versions, this.positions])
       for (const postings of lists.values()) postings.splice(0, countUpTo(postings, index) - 1);
   }
 
-  /** An independent index of the records up to `index`. */
+  /** Returns an independent copy of the index that covers the records up to `index`. */
   copyUpTo(index: number): StreamIndex {
     const copy = new StreamIndex();
     for (const [stream, postings] of this.versions) copy.versions.set(stream, [...postings]);

@@ -1,15 +1,16 @@
 /**
- * Decides what a read of one stream returns, from the store's stream index and the log's outline.
- * A read equals the filtered log, or reports that an entry which it would return was trimmed.
+ * Decides which entries a read of one stream returns, from the store's stream index and the log's outline.
+ * The index works with record indexes, and this file translates them to and from seqs. A read either returns
+ * the same as filtering the whole log would, or reports that one of those entries was trimmed.
  *
- * Versions have no gaps, so two lookups count the entries between two seqs. The size of an answer
- * is therefore known before any entry is read.
+ * Versions have no gaps, so two lookups suffice to count a stream's entries between two seqs. The size of an
+ * answer is therefore known before any entry is read.
  */
 import type { OutlineView } from './log/outline';
 import type { StreamPosting } from './stream';
 import type { StreamRange } from './stream-index';
 
-/** The stream index of a store, by record index. See `LogStore`. */
+/** The stream index of a store, which works with record indexes. `StreamLookups` describes the methods. */
 export interface StreamSource {
   readonly baseIndex: number;
   streamAt(stream: string, upToIndex: number): StreamPosting | null;
@@ -23,7 +24,7 @@ export interface ReadWindow {
   readonly end: number;
 }
 
-/** The newest entry of a stream; both are 0 when there is none. */
+/** The newest entry of a stream. Both fields are 0 if the stream has no entry. */
 interface StreamHead {
   readonly version: number;
   readonly seq: number;
@@ -32,25 +33,32 @@ interface StreamHead {
 /** The answer to `GET /streams/:name`. */
 export interface StreamSummary extends StreamHead {
   readonly stream: string;
-  /** Version of the first retained entry; `version` + 1 when there is none. */
+  /** The version of the first retained entry, or `version` + 1 if no entry is retained. */
   readonly firstVersion: number;
+  /** The newest position, if the stream is a consumer's. Otherwise it is null. */
   readonly position: number | null;
 }
 
-/** The page that a reader requests. `from` is the highest seq of a descending read. */
+/**
+ * The page that a reader requests. `from` is the lowest seq of an ascending read, and the highest seq of a
+ * descending read. Null means that the reader has set no bound.
+ */
 export interface PageRequest {
   readonly from: number | null;
   readonly limit: number | null;
   readonly order: StreamRange['order'];
 }
 
-/** The `count` entries of an answer: none is below seq `from`, and the newest has seq `to`. */
+/**
+ * Locates the `count` entries of an answer. No entry is below the seq `from`, and the newest has the seq
+ * `to`.
+ */
 export interface Page {
   readonly kind: 'range';
   readonly from: number;
   readonly to: number;
   readonly count: number;
-  /** `from` of the request for the next page; null on the last page. */
+  /** The `from` with which to request the next page, or null on the last page. */
   readonly next: number | null;
 }
 
@@ -63,20 +71,23 @@ interface Trimmed {
 export const EMPTY_PAGE: Page = { kind: 'range', from: 1, to: 0, count: 0, next: null };
 const UNWRITTEN: StreamHead = { version: 0, seq: 0 };
 
-/** The streams of one log, by seq. Methods throw what the index throws. */
+/** Looks up the streams of one log by seq. The methods pass on any error that the index throws. */
 export class StreamLookup {
   constructor(
     private readonly index: StreamSource,
     private readonly outline: Pick<OutlineView, 'indexOf' | 'seqAt'>,
   ) {}
 
-  /** The newest entry up to `seq`, even if trimmed. `seq` is visible or the last trimmed seq. */
+  /**
+   * Returns the stream's newest entry up to `seq`, even if that entry was trimmed. `seq` must be visible, or
+   * be the last trimmed seq.
+   */
   headAt(stream: string, seq: number): StreamHead {
     const posting = this.index.streamAt(stream, this.indexAt(seq));
     return posting === null ? UNWRITTEN : { version: posting.version, seq: this.outline.seqAt(posting.index) };
   }
 
-  /** @param head saves a lookup, if the caller knows it */
+  /** @param head the stream's head at the end of the window; a caller that knows it saves a lookup */
   summary(stream: string, window: ReadWindow, head: StreamHead = this.headAt(stream, window.end)): StreamSummary {
     const { version, seq } = head;
     const firstVersion = this.lastTrimmed(stream, window).version + 1;
@@ -89,8 +100,8 @@ export class StreamLookup {
   }
 
   /**
-   * The `from` of a read that begins at a version. It is 1 for a trimmed version whose seq is no
-   * longer known; for a future version it follows the stream's last entry.
+   * Returns the seq at which a read from `version` begins. For a future version, that is the seq after the
+   * stream's last entry. For a trimmed version whose seq is no longer known, it is 1.
    */
   startOf(stream: string, version: number, window: ReadWindow): number {
     const head = this.headAt(stream, window.end);
@@ -100,14 +111,17 @@ export class StreamLookup {
     return version === head.version ? head.seq : this.seqOfVersion(stream, version, { ...window, end: head.seq });
   }
 
-  /** The page of a finite read. */
+  /** Returns the page that answers a finite read, or `trimmed` if the page would include a trimmed entry. */
   select(stream: string, request: PageRequest, window: ReadWindow): Page | Trimmed {
     const page =
       request.order === 'asc' ? this.ascending(stream, request, window) : this.descending(stream, request, window);
     return page ?? { kind: 'trimmed', first: window.first, firstVersion: this.lastTrimmed(stream, window).version + 1 };
   }
 
-  /** The stream's head, and the seqs of up to `limit` entries from a version on; none if that was trimmed. */
+  /**
+   * Returns the stream's head, and the seqs of up to `limit` entries from `version` on. The list is empty if
+   * that version was trimmed or does not exist yet.
+   */
   seqsFrom(stream: string, version: number, limit: number, window: ReadWindow): { head: StreamHead; seqs: number[] } {
     const head = this.headAt(stream, window.end);
     if (version > head.version || version <= this.lastTrimmed(stream, window).version) return { head, seqs: [] };
@@ -117,7 +131,10 @@ export class StreamLookup {
     return { head, seqs: this.seqs(stream, { from: this.startOf(stream, version, window), to, limit, order: 'asc' }) };
   }
 
-  /** Seqs of the stream's entries. Empty if the store has dropped one of them, or the log ends below `to`. */
+  /**
+   * Returns the seqs of the stream's entries in `scan`, whose bounds are seqs here. The list is empty if the
+   * store has dropped one of those entries, or if the log ends below `scan.to`.
+   */
   seqs(stream: string, scan: StreamRange): number[] {
     const { index, outline } = this;
     const from = outline.indexOf(scan.from);
@@ -129,7 +146,7 @@ export class StreamLookup {
     return postings.map((posting) => outline.seqAt(posting.index));
   }
 
-  /** Null: trimmed. */
+  /** Returns null if the page would include a trimmed entry. */
   private ascending(stream: string, { from: asked, limit }: PageRequest, window: ReadWindow): Page | null {
     if (this.isTrimmedFrom(stream, asked ?? 1, window)) return null;
     const from = Math.max(asked ?? 1, window.first);
@@ -142,7 +159,10 @@ export class StreamLookup {
     return { kind: 'range', from, to, count: limit, next: to + 1 };
   }
 
-  /** Null: trimmed. Below the window the index knows only whether the stream had entries. */
+  /**
+   * Returns null if the page would include a trimmed entry. Below the window, the index knows only whether
+   * the stream had entries.
+   */
   private descending(stream: string, { from: asked, limit }: PageRequest, window: ReadWindow): Page | null {
     const { first, end } = window;
     const head = this.headAt(stream, Math.min(Math.max(asked ?? end, first - 1), end));
@@ -155,7 +175,10 @@ export class StreamLookup {
     return { kind: 'range', from, to: head.seq, count, next: from - 1 };
   }
 
-  /** Bisects a window that contains the version, so that the cost does not grow with a page's size. */
+  /**
+   * Returns the seq of a version, which must lie in the window. It uses binary search, so that the cost does
+   * not grow with the size of a page.
+   */
   private seqOfVersion(stream: string, version: number, { first, end }: ReadWindow): number {
     let [low, high] = [first, end];
     while (low < high) {
@@ -168,12 +191,18 @@ export class StreamLookup {
     return low;
   }
 
-  /** A node that catches up can know of a trim beyond its end. */
+  /**
+   * Returns the stream's newest trimmed entry. The lookup stops at `end`, because a node that is catching up
+   * can know of a trim beyond the end of its own log.
+   */
   private lastTrimmed(stream: string, { first, end }: ReadWindow): StreamHead {
     return first === 1 ? UNWRITTEN : this.headAt(stream, Math.min(first - 1, end));
   }
 
-  /** The base can be a control record after the last dropped entry. */
+  /**
+   * Returns the record index of `seq`, but at least the base, below which the index allows no lookup. The
+   * base can be a control record that follows the last dropped entry.
+   */
   private indexAt(seq: number): number {
     return Math.max(this.outline.indexOf(seq) ?? 0, this.index.baseIndex);
   }

@@ -3,17 +3,24 @@
  * A consumer is a stream whose entries carry a position.
  */
 
-/** A name needs no escaping in a URL path, a JSON string, a metric label or a shell. */
+/**
+ * The pattern of a stream's name. Such a name needs no escaping in a URL path, a JSON string, a metric label
+ * or a shell.
+ */
 export const STREAM_NAME = /^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$/;
 export const HEADER_NAME = /^[a-z][a-z0-9._-]{0,63}$/;
 export const HEADERS_MAX = 32;
-/** Bytes of an entry's headers as JSON. */
+/** The most bytes that an entry's headers may have as JSON. */
 export const HEADERS_BYTES_MAX = 8 * 1024;
-/** Different streams in one atomic append: each costs an index lookup within one step of the core. */
+/**
+ * The most streams that one atomic append may write to. Each costs an index lookup within one step of the
+ * core.
+ */
 export const UNIT_STREAMS_MAX = 1_000;
 /**
- * A consumer adds a position entry to its user's output, so the last such entry of a unit counts against
- * none of the unit's limits. This many of its bytes are free: enough for the longest filter.
+ * A consumer adds a position entry to its handler's output, and that entry should not push the append over a
+ * limit. The last position entry of a unit is therefore exempt from the unit's limits, up to this many bytes.
+ * That is enough for the longest filter, which the entry's message holds.
  */
 export const POSITION_BYTES_MAX = 16 * 1024;
 
@@ -23,7 +30,7 @@ export interface StreamPosting {
   readonly version: number;
 }
 
-/** Checks a stream's name. Returns the fault, to follow the name of the field, or null. */
+/** Checks a stream's name. Returns the fault as a phrase that follows the field's name, or null. */
 export function streamNameFault(name: string): string | null {
   if (STREAM_NAME.test(name)) return null;
   return 'must have 1 to 128 characters from A-Z a-z 0-9 . _ : @ - and begin with a letter or digit';
@@ -31,7 +38,7 @@ export function streamNameFault(name: string): string | null {
 
 const encoder = new TextEncoder();
 
-/** Checks an entry's headers. Returns the fault, to follow the name of the field, or null. */
+/** Checks an entry's headers. Returns the fault as a phrase that follows the field's name, or null. */
 export function headersFault(headers: unknown): string | null {
   if (typeof headers !== 'object' || headers === null || Array.isArray(headers)) return 'must be an object of strings';
   const members = Object.entries(headers);
@@ -45,13 +52,17 @@ export function headersFault(headers: unknown): string | null {
     if (typeof value !== 'string') return `must have a string as the value of "${name}"`;
     length += value.length;
   }
-  // A value may be as large as the body, and is then not worth encoding.
+  // The lengths are checked first, because a value may be as large as the request's body and is then not
+  // worth encoding.
   return length <= HEADERS_BYTES_MAX && isWithinBytes(JSON.stringify(headers))
     ? null
     : `must have at most ${HEADERS_BYTES_MAX} bytes as JSON`;
 }
 
-/** A UTF-16 unit takes one to three bytes, so most texts need not be encoded. */
+/**
+ * Whether the text fits into `HEADERS_BYTES_MAX` as UTF-8. A UTF-16 unit takes one to three bytes, so the
+ * length alone decides for most texts.
+ */
 function isWithinBytes(json: string): boolean {
   if (json.length > HEADERS_BYTES_MAX) return false;
   return json.length * 3 <= HEADERS_BYTES_MAX || encoder.encode(json).length <= HEADERS_BYTES_MAX;

@@ -1,6 +1,6 @@
 /**
- * Names the exchanges and queues of a log. All names begin with LOG_NAME, so several logs can share
- * one broker.
+ * Defines the names and arguments of a log's RabbitMQ exchanges and queues. All names begin with LOG_NAME, so
+ * several logs can share one broker.
  */
 
 /**
@@ -15,24 +15,27 @@ export interface Topology {
   readonly entriesExchange: string;
   /** Durable queue with the backlog of one member. */
   entriesQueue(node: string): string;
-  /** Exclusive queue of the leader: the lock. */
+  /**
+   * The exclusive queue on which the master receives its members' messages. Holding this queue is the log's
+   * lock.
+   */
   readonly repliesQueue: string;
   /** Durable fanout exchange for vote requests and announcements. */
   readonly controlExchange: string;
   /**
-   * Exclusive queue of one live secondary; it keeps a second process from running under its node
-   * id.
+   * The exclusive queue on which one running node receives control messages. It also keeps a second process
+   * from running under the same node id.
    */
   controlQueue(node: string): string;
   /** Durable queue of appends that clients publish. */
   readonly appendsQueue: string;
-  /** Durable queue of those among them that can never be appended. */
+  /** Durable queue of the published appends that can never be appended. */
   readonly rejectedAppendsQueue: string;
-  /** Stream of the committed entries. */
+  /** The RabbitMQ stream to which the master publishes the committed entries. */
   readonly committedStream: string;
 }
 
-/** The names for the log with this LOG_NAME. */
+/** Returns the names for the log with this LOG_NAME. */
 export function topologyOf(log: string): Topology {
   return {
     entriesExchange: `${log}.entries`,
@@ -47,8 +50,8 @@ export function topologyOf(log: string): Topology {
 }
 
 /**
- * Types of a member's queue, the default first. The other queues are exclusive to a connection,
- * which RabbitMQ offers for classic queues only.
+ * The types that the members' queues and the two queues of appends can have, the default first. The lock and
+ * the control queues are exclusive to a connection, which RabbitMQ offers for classic queues only.
  */
 export const QUEUE_TYPES = ['classic', 'quorum'] as const;
 
@@ -57,13 +60,14 @@ export type QueueType = (typeof QUEUE_TYPES)[number];
 type QueueArguments = Readonly<Record<string, string | number | boolean>>;
 
 /**
- * What one type of queue needs beside the arguments of every member's queue.
+ * The additional arguments that each type of queue needs.
  *
- * Version 1 of classic queues, which RabbitMQ up to 3.13 has by default, keeps a backlog in memory.
+ * A classic queue asks for version 2. Version 1, which is the default up to RabbitMQ 3.13, keeps a backlog in
+ * memory.
  *
- * The delivery limit is a large number because every other way to ask for no limit loses messages
- * in some release: without the argument 4.3 drops a message after 20 redeliveries, and with −1 3.10
- * drops it at the first. Classic queues have no limit.
+ * A quorum queue gets a huge delivery limit, because every other way to ask for no limit loses messages in
+ * some release. Without the argument, 4.3 drops a message after 20 redeliveries. With −1, 3.10 drops it at
+ * the first redelivery. Classic queues have no delivery limit.
  */
 const ARGUMENTS_OF_TYPE: Readonly<Record<QueueType, QueueArguments>> = {
   classic: { 'x-queue-version': 2 },
@@ -71,8 +75,8 @@ const ARGUMENTS_OF_TYPE: Readonly<Record<QueueType, QueueArguments>> = {
 };
 
 /**
- * Arguments of the queue of every member; the same on RabbitMQ 3.10 and 4.x. `queueMaxBytes` limits
- * the backlog in bytes.
+ * Returns the arguments of a member's queue, which are the same on RabbitMQ 3.10 and 4.x. `queueMaxBytes`
+ * limits the backlog.
  */
 export function entriesQueueArguments(type: QueueType, queueMaxBytes: number): QueueArguments {
   return {
@@ -85,37 +89,41 @@ export function entriesQueueArguments(type: QueueType, queueMaxBytes: number): Q
 }
 
 /**
- * Arguments of the queue of appends. A classic one has none, so that a client may declare it too, in
- * the plainest way, and publish before the first master has started.
+ * Returns the arguments of the queue of appends. A classic queue has none, so that a client can declare it
+ * too without knowing any arguments, and can publish before the first master has started.
  */
 export function appendsQueueArguments(type: QueueType): QueueArguments {
   return type === 'classic' ? {} : { 'x-queue-type': type, ...ARGUMENTS_OF_TYPE[type] };
 }
 
-/** Bytes of rejected appends that are kept; the oldest go first. */
+/**
+ * The most bytes that the queue of rejected appends keeps. Beyond that, the broker drops the oldest messages.
+ */
 export const REJECTED_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Arguments of the queue of rejected appends. */
 export function rejectedAppendsQueueArguments(type: QueueType): QueueArguments {
   return { 'x-queue-type': type, 'x-max-length-bytes': REJECTED_BYTES_MAX, ...ARGUMENTS_OF_TYPE[type] };
 }
 
-/** What a stream keeps; null: no bound. */
+/** The retention limits of the committed stream. Null means no limit. */
 export interface StreamBounds {
-  /** As RabbitMQ writes it: a number and one of Y, M, D, h, m, s. */
+  /** The age in RabbitMQ's notation: a number followed by Y, M, D, h, m or s. */
   readonly maxAge: string | null;
   readonly maxBytes: number | null;
 }
 
-/** RabbitMQ's own size of a segment, without bounds. */
+/** RabbitMQ's default size of a segment, which a stream without limits keeps. */
 const SEGMENT_BYTES_MAX = 500_000_000;
-/** Small enough that a quiet log fills some within a day or a week. */
+/**
+ * The segment size with an age limit. It is small enough that a quiet log fills some segments within a day or
+ * a week.
+ */
 const AGED_SEGMENT_BYTES = 16_000_000;
 const SEGMENTS_KEPT_MIN = 8;
 
 /**
- * Arguments of a stream. RabbitMQ removes whole segments, and never the last one, so a bounded
- * stream has small ones.
+ * Returns the arguments of the committed stream. RabbitMQ removes only whole segments, and never the last
+ * one, so a stream with a retention limit gets small segments.
  */
 export function streamArguments({ maxAge, maxBytes }: StreamBounds): QueueArguments {
   const segmentBytes = Math.min(

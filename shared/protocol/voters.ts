@@ -16,16 +16,16 @@ export function includesVoter(voters: readonly Voter[], voter: Voter): boolean {
 }
 
 /**
- * Whether the voters for which `holds` returns true are a majority of the configuration. Never for an empty
- * configuration.
+ * Whether the voters for which `holds` returns true are a majority of the configuration. An empty
+ * configuration has no majority.
  */
 export function isMajority(voters: readonly Voter[], holds: (voter: Voter) => boolean): boolean {
   return voters.length > 0 && voters.filter(holds).length >= majority(voters.length);
 }
 
 /**
- * The highest index that a majority of the configuration holds, where `indexOf` gives what a voter holds; 0
- * for an empty configuration.
+ * Returns the highest index that a majority of the configuration holds, or 0 for an empty configuration.
+ * `indexOf` returns the index up to which one voter holds the log.
  */
 export function majorityIndex(voters: readonly Voter[], indexOf: (voter: Voter) => number): number {
   if (voters.length === 0) return 0;

@@ -1,24 +1,24 @@
 /**
- * Defines the write concern (Kafka: acks): how many nodes, the master included, must hold an entry
- * before its client is answered. n is the number of nodes (members + 1), m = ⌊n/2⌋ + 1 their
- * majority.
+ * Defines the write concern (Kafka: acks): how many nodes, the master included, must hold an entry before its
+ * client is answered. In this file, n is the number of nodes: the members plus the master.
  */
 
-/** As a client asks for it: a number from 1 to n, `"majority"` (m) or `"all"` (n). */
+/** A write concern as a client states it: a number from 1 to n, `"majority"` (⌊n/2⌋ + 1) or `"all"` (n). */
 export type WriteConcern = number | 'majority' | 'all';
 
-/** Number of nodes of a log with this many secondaries, the master included. */
+/** Returns n for a log with this many secondaries. */
 export function nodeCount(members: number): number {
   return members + 1;
 }
 
-/** The smallest number of nodes such that any two sets of that size, out of n, share a node. */
+/** Returns the smallest number of nodes such that any two sets of that size, out of n, share a node. */
 export function majority(n: number): number {
   return Math.floor(n / 2) + 1;
 }
 
 /**
- * The number of nodes that a concern requires out of n. It may exceed n, which the caller refuses.
+ * Returns how many of the n nodes must hold the entry. A numeric write concern may exceed n, and the caller
+ * then refuses the append.
  */
 export function requiredAcks(writeConcern: WriteConcern, n: number): number {
   if (writeConcern === 'all') return n;
@@ -27,8 +27,8 @@ export function requiredAcks(writeConcern: WriteConcern, n: number): number {
 }
 
 /**
- * Parses a write concern from a query or a variable: a whole number of 1 or more, `majority` or
- * `all`; null for any other text.
+ * Parses a write concern from a query parameter or an environment variable: a whole number of 1 or more,
+ * `majority` or `all`. Returns null for any other text.
  */
 export function parseWriteConcern(text: string): WriteConcern | null {
   if (text === 'majority' || text === 'all') return text;

@@ -1,4 +1,7 @@
-/** The bytes before each member's value in an entry's line, in the order of the line. */
+/**
+ * Lists the bytes that precede each member's value in an entry's JSON line, in the order of the line.
+ * writer.ts writes these bytes, and scanner.ts expects them.
+ */
 import type { Entry, EveryField } from '../entry';
 
 const encoder = new TextEncoder();

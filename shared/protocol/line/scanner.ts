@@ -1,7 +1,10 @@
 /**
- * Validates an entry's line as JSON and as UTF-8, and extracts the few members that a node needs,
- * without decoding the message. It accepts every line of writer.ts, and only lines in which
- * `JSON.parse` finds the same values.
+ * Reads an entry's JSON line without decoding its message. A node needs only a few members of each entry that
+ * it stores, replicates or filters.
+ *
+ * `scanEntry` also validates the whole line as JSON and as UTF-8. It accepts every line that writer.ts
+ * produces, and accepts a line only if `JSON.parse` would find the same values in it. The other functions
+ * expect a valid line, and stop before the message.
  */
 import type { Entry, Part } from '../entry';
 import { KEYS } from './keys';
@@ -20,11 +23,18 @@ const LETTER_U = 0x75;
 const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
 
-/** An offset beyond any line, at which every further step fails too. */
+/**
+ * The offset that marks a failed scan. It lies beyond any line, so every further step fails too, and one
+ * check at the end suffices.
+ */
 const FAILED = 2 ** 29;
 
 const decoder = new TextDecoder();
 
+/**
+ * Returns a lookup table that holds 1 for each byte whose character matches the pattern, and 0 for the
+ * others.
+ */
 function byteSet(pattern: RegExp): Uint8Array {
   return Uint8Array.from({ length: 256 }, (_, byte) => Number(pattern.test(String.fromCharCode(byte))));
 }
@@ -34,10 +44,15 @@ const PLAIN = byteSet(/(?!["\\])[ -\x7f]/);
 const ESCAPED = byteSet(/["\\/bfnrt]/);
 const HEX = byteSet(/[0-9a-f]/i);
 
-/** An argument list for `String.fromCharCode` of each length that an id or a stream's name can have. */
+/**
+ * Reusable argument lists for `String.fromCharCode`, one for each length that an id or a stream's name can
+ * have.
+ */
 const CHAR_CODES = Array.from({ length: 129 }, (_, length) => Array.from({ length }, () => 0));
 
-/** Null when the line is not an entry as writer.ts encodes it. */
+/**
+ * Validates the line and extracts its head. Returns null if the line is not an entry as writer.ts encodes it.
+ */
 export function scanEntry(bytes: Uint8Array): EntryHead | null {
   const line = new Cursor(bytes);
   const seq = line.after(KEYS.seq).count();
@@ -59,8 +74,8 @@ export function scanEntry(bytes: Uint8Array): EntryHead | null {
 export type EntryFields = Pick<Entry, 'seq' | 'stream' | 'version' | 'type' | 'position'>;
 
 /**
- * The fields of the valid line at offset `start`; its message is not read. Null when the line does
- * not begin as writer.ts encodes it.
+ * Extracts the fields of the valid line at offset `start`, without reading its message. Returns null if the
+ * line does not begin as writer.ts encodes it.
  */
 export function scanFields(bytes: Uint8Array, start: number): EntryFields | null {
   const line = new Cursor(bytes);
@@ -79,8 +94,9 @@ export function scanFields(bytes: Uint8Array, start: number): EntryFields | null
 }
 
 /**
- * A class has a V8 shape of its own. A literal shares it with unrelated ones that begin with `seq`, and its
- * first use can then cost more than the scan of the line.
+ * This is a class so that its instances have a V8 shape of their own. An object literal would share its shape
+ * with unrelated literals that begin with `seq`, and the first read of a field could then cost more than the
+ * scan of the line.
  */
 class Fields implements EntryFields {
   constructor(
@@ -92,7 +108,10 @@ class Fields implements EntryFields {
   ) {}
 }
 
-/** The offsets of the member `headers` with the comma before it. Null: the line has none where writer.ts puts it. */
+/**
+ * Returns the byte range of the member `headers`, including the comma before it. Returns null if the line has
+ * no headers where writer.ts puts them.
+ */
 export function headersSpan(bytes: Uint8Array): { readonly start: number; readonly end: number } | null {
   const line = beforeHeaders(bytes, 0);
   const start = line.at;
@@ -102,8 +121,8 @@ export function headersSpan(bytes: Uint8Array): { readonly start: number; readon
 }
 
 /**
- * The value of a header in the valid line at offset `start`; undefined if it has none. Null when the
- * line does not begin as writer.ts encodes it.
+ * Returns the value of one header in the valid line at offset `start`, or undefined if the entry lacks that
+ * header. Returns null if the line does not begin as writer.ts encodes it.
  */
 export function scanHeader(bytes: Uint8Array, start: number, name: string): string | undefined | null {
   const line = beforeHeaders(bytes, start);
@@ -127,6 +146,10 @@ function beforeHeaders(bytes: Uint8Array, start: number): Cursor {
   return line;
 }
 
+/**
+ * Steps through a line. No method throws on unexpected bytes: `at` becomes `FAILED`, and results are then
+ * meaningless.
+ */
 class Cursor {
   at = 0;
 
@@ -142,6 +165,7 @@ class Cursor {
     return true;
   }
 
+  /** Skips the key, which must come next. */
   after(key: Uint8Array): this {
     if (!this.skip(key)) this.at = FAILED;
     return this;
@@ -151,6 +175,7 @@ class Cursor {
     this.at = byteAt(this.bytes, this.at) === byte ? this.at + 1 : FAILED;
   }
 
+  /** Reads a whole number of 0 or more. */
   count(): number {
     const { bytes, at: start } = this;
     let count = 0;
@@ -181,7 +206,10 @@ class Cursor {
     this.at = stringEnd(this.bytes, this.at);
   }
 
-  /** @returns the value of the header `wanted`, which is the only one that is decoded */
+  /**
+   * Skips the object of headers. Returns the value of the header `wanted`, which is the only value that is
+   * decoded.
+   */
   skipHeaders(wanted?: string): string | undefined {
     let value: string | undefined;
     this.expect(OPEN_OBJECT);
@@ -199,12 +227,15 @@ class Cursor {
   }
 }
 
-/** 0 beyond the end, which is valid nowhere in a line. */
+/** Returns 0 beyond the end, because that byte is valid nowhere in a line. */
 function byteAt(bytes: Uint8Array, at: number): number {
   return at < bytes.length ? (bytes[at] as number) : 0;
 }
 
-/** The offset after the closing quote. */
+/**
+ * Validates a string whose content begins at `start`. Returns the offset after its closing quote, or
+ * `FAILED`.
+ */
 function stringEnd(bytes: Uint8Array, start: number): number {
   const { length } = bytes;
   const plain = PLAIN;
@@ -225,9 +256,13 @@ function escapeEnd(bytes: Uint8Array, start: number): number {
   return start + 6;
 }
 
-/** The smallest code point with so many continuation bytes; a smaller one is overlong (RFC 3629). */
+/**
+ * The smallest code point for each number of continuation bytes. A smaller one is an overlong encoding (RFC
+ * 3629).
+ */
 const POINT_MIN = [0, 0x80, 0x800, 0x10000] as const;
 
+/** Validates a multi-byte UTF-8 character. Returns the offset after it, or `FAILED`. */
 function characterEnd(bytes: Uint8Array, start: number): number {
   const first = bytes[start] as number;
   if (first < 0xc2 || first > 0xf4) return FAILED;
@@ -242,7 +277,10 @@ function characterEnd(bytes: Uint8Array, start: number): number {
   return point < POINT_MIN[following] || point > 0x10ffff || isSurrogate ? FAILED : start + following + 1;
 }
 
-/** Decodes a valid string, quotes included. For a short one, `TextDecoder` costs more than the whole scan. */
+/**
+ * Decodes a valid JSON string, whose range includes the quotes. A short ASCII string without escapes is
+ * copied by hand, because a call of `TextDecoder` would cost more than the whole scan.
+ */
 function decodeString(bytes: Uint8Array, start: number, end: number): string {
   const length = end - start - 2;
   const codes = CHAR_CODES[length] ?? [];

@@ -1,8 +1,8 @@
 /**
- * Encodes a batch of entries into one buffer. Each line is byte for byte what `JSON.stringify` and
- * UTF-8 would give, but escaping and encoding are one pass and create no intermediate string.
+ * Encodes entries as JSON lines. Each line is byte for byte what `JSON.stringify` and UTF-8 would give, but
+ * escaping and encoding take one pass and create no intermediate string of the message.
  *
- * The functions take an offset and return the offset after what they wrote.
+ * Each `write…` function takes an offset, and returns the offset after the bytes that it wrote.
  */
 import { contentLength, type Entry } from '../entry';
 import { KEYS } from './keys';
@@ -14,23 +14,23 @@ const BACKSLASH = 0x5c;
 const CLOSE_ARRAY = 0x5d;
 const CLOSE_OBJECT = 0x7d;
 
-/** Bytes of a UTF-16 unit at most: `\u0000`. */
+/** The most bytes that one UTF-16 unit can take in JSON, as in `\u0000`. */
 const UNIT_BYTES_MAX = 6;
-/** Bytes of a line besides its texts, at most. */
+/** The most bytes that a line has besides its texts: keys, numbers and punctuation. */
 const SYNTAX_BYTES_MAX = 256;
 /** Lines are written here and then copied out at their exact size. */
 const SCRATCH = new Uint8Array(256 * 1024);
 
 const encoder = new TextEncoder();
 
-/** The line of each entry. Neighbouring lines share their memory. */
+/** Returns the line of each entry. Neighbouring lines are views of one buffer. */
 export function encodeLines(entries: readonly Entry[]): Uint8Array[] {
   const lines: Uint8Array[] = [];
   while (lines.length < entries.length) encodeSome(entries, lines);
   return lines;
 }
 
-/** Adds the next lines, as many as fit into the scratch buffer, and at least one. */
+/** Encodes the next entries that `lines` lacks: as many as fit into the scratch buffer, and at least one. */
 function encodeSome(entries: readonly Entry[], lines: Uint8Array[]): void {
   const needed = bytesMaxOf(entries[lines.length] as Entry);
   const into = needed <= SCRATCH.length ? SCRATCH : new Uint8Array(needed);
@@ -90,6 +90,7 @@ function writeJson(into: Uint8Array, at: number, value: unknown): number {
 }
 
 function writeCount(into: Uint8Array, start: number, count: number): number {
+  // The loops below use 32-bit arithmetic, so any other number is left to `JSON.stringify`.
   if (count !== (count & 0x7fffffff)) return writeJson(into, start, count);
   let end = start + 1;
   for (let rest = count; rest >= 10; rest = (rest / 10) | 0) end += 1;
@@ -120,7 +121,7 @@ const CONTROL_ESCAPES = Array.from({ length: 0x20 }, (_, point) =>
 const ESCAPE_START = encoder.encode('\\u');
 const HEX_DIGITS = encoder.encode('0123456789abcdef');
 
-/** Writes a character that is not printable ASCII. */
+/** Writes a control character or a character beyond ASCII. */
 function writeCodePoint(into: Uint8Array, start: number, point: number): number {
   if (point < 0x20) return writeBytes(into, start, CONTROL_ESCAPES[point] as Uint8Array);
   if (point >= 0xd800 && point <= 0xdfff) return writeLoneSurrogate(into, start, point);

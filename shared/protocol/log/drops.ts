@@ -1,26 +1,33 @@
 /**
- * Decides when a node asks its store to drop trimmed records, and how thoroughly:
+ * Decides when a node asks its store to *drop* trimmed records, which deletes them from the disk. A trim
+ * itself only hides them. Dropping early has a cost: a lagging node that still needs the records must then
+ * take a snapshot.
  *
- * - Ordinarily it drops whole files, once no node that fetches from it needs them.
- * - Without free space it drops every trimmed record, and waits for nobody.
- * - A *purge* drops exactly the records below a seq. One that is in the log, because an operator asked
- *   for it, waits for nobody. One that is only announced, for RETENTION_AGE, waits for a while.
+ * - Normally the store drops only whole files, once no node that fetches from this one needs them.
+ * - If the disk has no free space, the store drops every trimmed record at once.
+ * - A *purge* drops exactly the records below a seq. An operator's purge is recorded in the log, and happens
+ *   at once. A purge for RETENTION_AGE is only announced by the master, and waits a limited time for lagging
+ *   nodes.
  */
 import type { OutlineView } from './outline';
 
-/** For how long an announced purge waits for a node that still fetches the records. */
+/** The longest time that an announced purge waits for a node that still needs the records. */
 const PURGE_WAIT_MS = 10 * 60_000;
 
-/** Drop the records up to `index`, as `LogStore.dropUpTo` does; then report `dropped`. */
+/** Asks the driver to drop the records up to `index` (`LogStore.dropUpTo`), and then to report `dropped`. */
 export interface DropEffect {
   readonly do: 'drop';
   readonly index: number;
+  /** The store must drop every record up to `index`, not only whole files. */
   readonly isExact?: true;
-  /** It does not wait for backups. */
+  /** The drop does not wait for backups. */
   readonly isUrgent?: true;
 }
 
-/** The store has dropped the records up to `baseIndex`. `exactIndex`: `index` of an exact drop. */
+/**
+ * Reports that the store has dropped the records up to `baseIndex`. After an exact drop, `exactIndex` is the
+ * `index` that was requested.
+ */
 export interface Dropped {
   readonly type: 'dropped';
   readonly baseIndex: number;
@@ -30,26 +37,38 @@ export interface Dropped {
 export interface DropParams {
   readonly now: number;
   readonly hasSpace: boolean;
-  /** Whether every node that fetches from this one holds the record; the others would need a snapshot. */
+  /**
+   * Whether every node that fetches from this one holds the record at `index`. A node that lacks a dropped
+   * record needs a snapshot.
+   */
   readonly isHeld: (index: number) => boolean;
 }
 
-/** What a node may drop: the entries below the seq `first`, up to the saved commit index. */
+/**
+ * The bounds of what a node may drop: only entries below the seq `first`, and only up to the saved commit
+ * index.
+ */
 interface Droppable {
   readonly first: number;
   readonly savedCommit: number;
 }
 
-/** The drops of one store, from one open to its close. */
+/** Tracks the drops of one store for as long as the store is open. */
 export class Drops {
-  /** No entry below this seq is in the store's folder. It starts at 1, so that each open repeats a purge. */
+  /**
+   * No entry below this seq is left in the store's folder. It starts at 1, so the purge is repeated each time
+   * the store is opened.
+   */
   purgedSeq = 1;
   /** The highest seq below which a master has announced a purge. */
   private announced = 1;
+  /** The highest index up to which a drop was requested. */
   private asked: number;
-  /** Seqs below which an exact drop was asked for, and an urgent one. */
+  /** The seq below which an exact drop was requested. */
   private exactSeq = 1;
+  /** The seq below which an urgent drop was requested. */
   private urgentSeq = 1;
+  /** The time at which an announced purge began to wait, or null if none waits. */
   private waitingSince: number | null = null;
 
   constructor(
@@ -63,12 +82,12 @@ export class Drops {
     this.announced = Math.max(this.announced, seq);
   }
 
-  /** The seq below which entries are to be purged. */
+  /** Returns the seq below which entries are to be purged, by a trim record or by an announcement. */
   purgeSeq({ first, savedCommit }: Droppable): number {
     return Math.min(Math.max(this.outline.purgeAt(savedCommit), this.announced), first);
   }
 
-  /** The drop that is due; null: none. */
+  /** Returns the drop that is due and notes it as requested. Returns null if no drop is due. */
   next(droppable: Droppable, params: DropParams): DropEffect | null {
     const { first, savedCommit } = droppable;
     if (first === 1) return null;
@@ -104,7 +123,10 @@ export class Drops {
     return { do: 'drop', index, isExact: true, ...(isUrgent && { isUrgent }) };
   }
 
-  /** With the control records before the entry `seq`. */
+  /**
+   * Returns the index of the record just before the entry `seq`, but at most `savedCommit`. A drop up to
+   * there includes the control records that precede that entry.
+   */
   private indexBefore(seq: number, savedCommit: number): number {
     return Math.min((this.outline.indexOf(seq) ?? Number.POSITIVE_INFINITY) - 1, savedCommit);
   }

@@ -1,32 +1,33 @@
 /**
- * Forms groups of records that are made durable with one sync (databases: group commit). While one
- * group is being written, the next one collects. It closes when the store is ready or at a size
- * bound. So low load pays no timer, and high load shares one sync.
+ * Forms groups of records that are made durable with one sync (databases: group commit). While one group is
+ * being written, new records collect for the next. That group is closed as soon as the store is ready, and is
+ * limited to the size of a batch. So under low load no record waits for a timer, and under high load many
+ * records share one sync.
  *
  *     collecting ──take()──▶ storing ──stored()──▶ durable
  *         └──────────────────────┴──dropAfter()──▶ forgotten (a failed write, a truncation)
  *
- * A `dropAfter` begins a new generation. A late completion of an older generation is ignored,
- * because other records may have its indexes now.
+ * Each `dropAfter` begins a new *generation*. If a write of an older generation completes late, it is
+ * ignored, because other records may have taken its indexes.
  */
 import { BATCH_BYTES_MAX, BATCH_RECORDS_MAX } from '../limits';
 import type { LogRecord } from '../record';
 
-/** Consecutive records for one write. `generation` names the write in its completion. */
+/** Consecutive records for one write. The event that reports the write's completion repeats `generation`. */
 export interface Group {
   readonly generation: number;
   readonly records: readonly LogRecord[];
 }
 
-/** The durable and the waiting records of one log. */
+/** Tracks which records of one log are durable, which are being written, and which wait. */
 export class GroupCommit {
-  /** Index of the last durable record; 0: none. */
+  /** The index of the last durable record, or 0 if there is none. */
   durableIndex: number;
   /** Bytes of the records that are not durable. */
   pendingBytes = 0;
   private generation = 0;
   private collecting: LogRecord[] = [];
-  /** Units of more than one record among the collected ones, ascending. */
+  /** The index ranges of the collected units that have more than one record, in ascending order. */
   private units: { readonly first: number; readonly last: number }[] = [];
   private storing: readonly LogRecord[] | null = null;
 
@@ -40,8 +41,7 @@ export class GroupCommit {
   }
 
   /**
-   * Adds records that become durable together or not at all: no group ends between them, even if
-   * the group is larger than its bound.
+   * Adds the records of a unit. They go into one group, even if that group then exceeds the size of a batch.
    */
   addUnit(records: readonly LogRecord[]): void {
     const [first, last] = [records[0], records.at(-1)];
@@ -50,7 +50,7 @@ export class GroupCommit {
     for (const record of records) this.add(record);
   }
 
-  /** The next group for the store; null while one is under way or nothing waits. */
+  /** Returns the next group for the store, or null if a group is being written or no record waits. */
   take(): Group | null {
     if (this.storing !== null || this.collecting.length === 0) return null;
     const size = this.withWholeUnit(groupSize(this.collecting));
@@ -60,8 +60,8 @@ export class GroupCommit {
   }
 
   /**
-   * The group under way is durable.
-   * @returns its records; empty when the completion is late
+   * Marks the group that was being written as durable.
+   * @returns the group's records, or an empty list if the write belongs to an older generation
    */
   stored(generation: number): readonly LogRecord[] {
     if (generation !== this.generation || this.storing === null) return [];
@@ -72,7 +72,7 @@ export class GroupCommit {
     return records;
   }
 
-  /** Forgets every record after `index`, durable or not. */
+  /** Forgets all records that are not durable, and the durable records after `index`. */
   dropAfter(index: number): void {
     this.generation += 1;
     this.storing = null;
@@ -82,17 +82,20 @@ export class GroupCommit {
     this.durableIndex = Math.min(this.durableIndex, index);
   }
 
-  /** Is every added record durable? */
+  /** Whether every added record is durable. */
   get isIdle(): boolean {
     return this.storing === null && this.collecting.length === 0;
   }
 
-  /** Is a completion of this generation still awaited? */
+  /** Whether a write of this generation still counts, which it does until the next `dropAfter`. */
   isCurrent(generation: number): boolean {
     return generation === this.generation;
   }
 
-  /** `size`, extended to the end of a unit that would be split there. */
+  /**
+   * Returns the group's size, extended if necessary so that the group does not end inside a unit. Also
+   * removes the group's units from `units`.
+   */
   private withWholeUnit(size: number): number {
     const start = this.collecting[0]?.index ?? 0;
     const end = start + size - 1;

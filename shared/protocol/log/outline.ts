@@ -1,10 +1,12 @@
 /**
- * Summarizes a log in memory, without its entries (Kafka: leader epoch cache). The outline has the
- * log's end, the start of each epoch, and the control records. These facts give the epoch and the
- * seq of every index, the configuration, and the position where two logs part.
+ * Summarizes a log in memory, without its entries (Kafka: leader epoch cache). The outline holds the log's
+ * last index, the start of each epoch, and the control records. That is enough to derive the epoch and the
+ * seq of every index, the configuration, and the position at which two logs diverge. A core can therefore
+ * decide all this without reading the store.
  *
- * Memory grows with control records (one per epoch, one per change of members), not with entries. The epoch
- * history follows KIP-101; `partingPoint` is the leader's half of KIP-595's truncation.
+ * Memory grows with the control records (epochs, configurations and trims), not with the entries. The epoch
+ * history follows KIP-101. `partingPoint` is the leader's half of KIP-595's truncation, and
+ * `truncationIndexFor` is the follower's half.
  */
 import { lastInputIn } from '../bookkeeping';
 import { branchOf, extendsLog, type Identity } from '../identity';
@@ -21,7 +23,7 @@ interface LogPosition {
   readonly reign: string;
 }
 
-/** The end of a log and the identity of that log; null: it has no record. */
+/** The end of a log. `log` is the identity of that log, or null if the log has no record. */
 export interface LogEnd extends LogPosition {
   readonly log: Identity | null;
 }
@@ -33,7 +35,10 @@ interface EpochEnd {
   readonly endIndex: number;
 }
 
-/** In a base, a trim that a later one supersedes. Only its position counts, in every release. */
+/**
+ * The placeholder for a trim record that a later trim supersedes. A store's base keeps only the index of such
+ * a record, which is all that any release needs of it.
+ */
 type SupersededTrim = { readonly control?: never; readonly forced?: never };
 
 interface ControlPosition {
@@ -48,15 +53,13 @@ interface EpochStart {
   readonly reign: string;
 }
 
-/**
- * A configuration and the index of its record; index 0 and null when the log has none.
- */
+/** A configuration and the index of its record. If the log has no configuration, they are null and 0. */
 interface MembersPosition {
   readonly index: number;
   readonly members: MembersControl | null;
 }
 
-/** All that an outline of a log knows, as plain values. */
+/** The content of an outline as plain values, which can be stored and sent. */
 export interface OutlineFacts {
   readonly lastIndex: number;
   readonly epochs: readonly EpochStart[];
@@ -65,38 +68,43 @@ export interface OutlineFacts {
 
 /** The outline of one log. Positions are indexes of records unless they say `seq`. */
 export class LogOutline {
-  /** Index of the last record; 0: the log is empty. */
+  /** The index of the last record, or 0 if the log is empty. */
   lastIndex = 0;
   /** Ascending by index and by epoch. */
   private epochs: EpochStart[] = [];
   /** Ascending by index. */
   private controls: ControlPosition[] = [];
-  /** Undefined: it has to be computed again. */
+  /** The cached result of `identity`. Undefined means that it must be recomputed. */
   private knownIdentity: Identity | null | undefined = null;
-  /** Asked for many times for each append, while trims pile up behind it. Undefined: as above. */
+  /**
+   * The newest configuration is cached, because each append reads it many times, and the search must pass all
+   * later trim records. Undefined means that it must be recomputed.
+   */
   private knownConfiguration: MembersPosition | undefined;
 
-  /** Index of the format record; null: none. */
+  /** The index of the format record, or null if the log has none. */
   formatIndex: number | null = null;
 
-  /** What it knows of the records after `after` and up to `index`, which is not above `lastIndex`. */
+  /**
+   * Returns the facts about the records after `after` and up to `index`, which must not be above `lastIndex`.
+   */
   factsUpTo(index: number, after = 0): OutlineFacts {
     const within = <Position extends { readonly index: number }>(positions: readonly Position[]): Position[] =>
       positions.slice(lastAtOrBelow(positions, after) + 1, lastAtOrBelow(positions, index) + 1);
     return { lastIndex: index, epochs: within(this.epochs), controls: within(this.controls) };
   }
 
-  /** Number of the control records up to `index`, which is not above `lastIndex`. */
+  /** Returns the number of control records up to `index`, which must not be above `lastIndex`. */
   controlCountAt(index: number): number {
     return index - this.seqAt(index);
   }
 
-  /** Number of the epochs that have a record up to `index`. */
+  /** Returns the number of epochs that have a record at or below `index`. */
   epochCountAt(index: number): number {
     return this.epochs.findLastIndex((start) => start.index <= index) + 1;
   }
 
-  /** Makes this outline that of the log with these facts. */
+  /** Replaces the content of this outline with the given facts. */
   restore({ lastIndex, epochs, controls }: OutlineFacts): void {
     this.lastIndex = lastIndex;
     this.epochs = [...epochs];
@@ -110,7 +118,7 @@ export class LogOutline {
     return this.epochs.at(-1)?.epoch ?? 0;
   }
 
-  /** Seq of the last entry; 0: none. */
+  /** The seq of the last entry, or 0 if there is none. */
   get lastSeq(): number {
     return this.lastIndex - this.controls.length;
   }
@@ -124,15 +132,18 @@ export class LogOutline {
   }
 
   /**
-   * Identity of the log by its records: the reign of the first one and the reigns of its forced
-   * configurations, those of lost branches included. Null for a log without records.
+   * The log's identity according to its records: the reign of the first record, followed by the reign of each
+   * force, including the forces of lost branches. Null for a log without records.
    */
   get identity(): Identity | null {
     if (this.knownIdentity === undefined) this.knownIdentity = this.makeOutIdentity();
     return this.knownIdentity;
   }
 
-  /** Does this record follow the last one in index, epoch and seq? */
+  /**
+   * Whether the record can be appended: its index and seq must continue the log, and its epoch must not be
+   * lower.
+   */
   isFollowedBy({ index, epoch, seq, control }: Pick<LogRecord, 'index' | 'epoch' | 'seq' | 'control'>): boolean {
     const expectedSeq = control === null ? this.lastSeq + 1 : this.lastSeq;
     return index === this.lastIndex + 1 && epoch >= this.lastEpoch && seq === expectedSeq;
@@ -170,7 +181,7 @@ export class LogOutline {
     this.knownConfiguration = undefined;
   }
 
-  /** The format at the end of the log; null: it has no configuration yet. */
+  /** The format at the end of the log, or null if the log has no configuration yet. */
   get format(): LogFormat | null {
     return this.newestConfiguration().members === null ? null : this.formatAt(this.lastIndex);
   }
@@ -180,25 +191,25 @@ export class LogOutline {
     return this.formatIndex !== null && this.formatIndex <= index ? 3 : 2;
   }
 
-  /** Epoch of the record at `index`, 0 at index 0; null beyond the end. */
+  /** Returns the epoch of the record at `index`. Returns 0 at index 0, and null beyond the end. */
   epochAt(index: number): number | null {
     if (index > this.lastIndex) return null;
     return this.epochs[lastAtOrBelow(this.epochs, index)]?.epoch ?? 0;
   }
 
-  /** Reign that wrote the record at `index`; '' at index 0 and beyond the end. */
+  /** Returns the reign that wrote the record at `index`. Returns '' at index 0 and beyond the end. */
   reignAt(index: number): string {
     if (index > this.lastIndex) return '';
     return this.epochs[lastAtOrBelow(this.epochs, index)]?.reign ?? '';
   }
 
-  /** Seq of the last entry at or below `index`; an index beyond the end counts as the end. */
+  /** Returns the seq of the last entry at or below `index`. An index beyond the end counts as the end. */
   seqAt(index: number): number {
     const within = Math.min(index, this.lastIndex);
     return within - (lastAtOrBelow(this.controls, within) + 1);
   }
 
-  /** Index of the entry with this seq; null when there is none. */
+  /** Returns the index of the entry with this seq, or null if there is no such entry. */
   indexOf(seq: number): number | null {
     if (seq < 1 || seq > this.lastSeq) return null;
     // The index is the seq plus the number of control records before the entry.
@@ -239,26 +250,28 @@ export class LogOutline {
     return { index: 0, members: null };
   }
 
-  /**
-   * Seq of the first entry that is kept by the trims up to `index`; 1 without one.
-   */
+  /** Returns the seq of the first entry that the trims up to `index` keep, or 1 if there is no trim. */
   firstSeqAt(index: number): number {
     return this.lastTrimAt(index)?.first ?? 1;
   }
 
-  /** Seq of the first entry whose id is still known after the trims up to `index`; 1: all are. */
+  /**
+   * Returns the seq of the first entry whose id is still known after the trims up to `index`, or 1 if all ids
+   * are known.
+   */
   idsFromAt(index: number): number {
     return this.lastTrimAt(index)?.idsFrom ?? 1;
   }
 
-  /** Seq below which the trims up to `index` purge the entries; 1: none does. */
+  /** Returns the seq below which the trims up to `index` purge the entries, or 1 if nothing is purged. */
   purgeAt(index: number): number {
     return this.lastTrimAt(index)?.purge ?? 1;
   }
 
   /**
-   * The highest seq below `seq` that may be input, by the trim records. They describe committed
-   * entries, so they count even while they are not committed themselves.
+   * Returns the highest seq below `seq` that may have been input for a consumer (bookkeeping.ts), according
+   * to the trim records. Uncommitted trim records count too, because the entries that they describe are
+   * committed.
    */
   lastInputBelow(seq: number): number {
     let lastInput = seq - 1;
@@ -271,25 +284,25 @@ export class LogOutline {
     return lastInput;
   }
 
-  /** The last epoch that an operator forced; null: none. */
+  /** The last epoch that an operator forced, or null if the log was never forced. */
   get forcedEpoch(): number | null {
     const position = this.forcedPositions().at(-1);
     return position === undefined ? null : this.epochAt(position.index);
   }
 
-  /** Time at which the log was last restored from a backup, in ISO 8601; null: it never was. */
+  /** The time (ISO 8601) at which the log was last restored from a backup, or null if it never was. */
   get restoredAt(): string | null {
     const times = this.controls.flatMap(({ control }) => (control.control === 'epoch' ? [control.restoredAt] : []));
     return times.findLast((time) => time !== undefined) ?? null;
   }
 
-  /** The node and store that bootstrapped the log, by its first record; null: no record names them. */
+  /** The node and store that bootstrapped the log, or null if the first record does not name them. */
   get bootstrapVoter(): Voter | null {
     const [first] = this.controls;
     return first?.index === 1 && first.control.control === 'epoch' ? first.control : null;
   }
 
-  /** As `EpochControl.formerLogs`. */
+  /** The ids of the logs from which this log was made by erasures (`rlog restore --erase`), oldest first. */
   get formerLogs(): readonly string[] {
     const control = this.controls[0]?.control;
     return (control?.control === 'epoch' && control.formerLogs) || [];
@@ -303,15 +316,18 @@ export class LogOutline {
     return names;
   }
 
-  /** Has this log the record at that position? Then the two logs are equal up to it. */
+  /**
+   * Whether this log has a record with that index, epoch and reign. If so, it is equal up to there to every
+   * other log that has the record (Raft: log matching).
+   */
   has({ index, epoch, reign }: LogPosition): boolean {
     return this.epochAt(index) === epoch && this.reignAt(index) === reign;
   }
 
   /**
-   * The last position at which this log can agree with another log that has a record at `position`.
-   * @returns null when the logs are equal up to `position`; else the end of the largest epoch here
-   *   that is not above `position.epoch` and not an equal number of another reign
+   * Finds the last position at which this log can agree with another log that has a record at `position`.
+   * @returns null if the logs are equal up to `position`. Otherwise it returns the end of this log's highest
+   * epoch that is not above `position.epoch`. An epoch with the same number but another reign is skipped.
    */
   partingPoint(position: LogPosition): EpochEnd | null {
     if (this.has(position)) return null;
@@ -322,8 +338,8 @@ export class LogOutline {
   }
 
   /**
-   * Index after which this log has to be truncated to agree with one that answered `diverged`: the
-   * follower's half of KIP-595's truncation.
+   * Returns the index after which this log must be truncated, given the `diverged` answer of another node.
+   * This is the follower's half of KIP-595's truncation.
    */
   truncationIndexFor({ endEpoch, endReign, endIndex }: EpochEnd): number {
     const own = this.endOfEpoch(endEpoch);
@@ -331,7 +347,10 @@ export class LogOutline {
     return own.reign === endReign ? Math.min(own.index, endIndex) : this.endOfEpoch(endEpoch - 1).index;
   }
 
-  /** The end of the largest epoch here that is not above `epoch`; index 0 when there is none. */
+  /**
+   * Returns the last record of this log's highest epoch that is not above `epoch`, or index 0 if there is no
+   * such epoch.
+   */
   endOfEpoch(epoch: number): LogPosition {
     for (let at = this.epochs.length - 1; at >= 0; at -= 1) {
       const start = this.epochs[at];
@@ -359,7 +378,7 @@ export class LogOutline {
       const lost = control.control === 'epoch' ? (control.lost ?? []) : [];
       return [...lost, this.reignAt(index)];
     });
-    // A forced epoch marks its first record and its configuration.
+    // A force marks both its epoch record and its configuration, so its reign can occur twice.
     return [...new Set(forced)].reduce(branchOf, first.reign);
   }
 
@@ -372,7 +391,7 @@ export class LogOutline {
   }
 }
 
-/** The facts as a base keeps them: each trim but the last one loses its fields. */
+/** Returns the facts as a store's base keeps them: every trim but the last is reduced to its index. */
 export function withoutSupersededTrims(facts: OutlineFacts): OutlineFacts {
   const last = facts.controls.findLast(({ control }) => control.control === 'trim');
   const controls = facts.controls.map((position) =>
@@ -381,7 +400,7 @@ export function withoutSupersededTrims(facts: OutlineFacts): OutlineFacts {
   return { ...facts, controls };
 }
 
-/** The facts of `base`, continued by those of `later` that follow it. */
+/** Returns the facts of `base`, followed by those facts of `later` that lie beyond the end of `base`. */
 export function continuedFacts(base: OutlineFacts, later: OutlineFacts): OutlineFacts {
   const isLater = ({ index }: { readonly index: number }): boolean => index > base.lastIndex;
   const epochs = base.epochs.concat(later.epochs.filter(isLater));
@@ -392,9 +411,9 @@ export function continuedFacts(base: OutlineFacts, later: OutlineFacts): Outline
 export type OutlineView = Omit<LogOutline, 'append' | 'restore' | 'truncateAfter'>;
 
 /**
- * Compares two logs by their ends, as Raft does (§5.4.1): is `ours` at least as up to date as
- * `theirs`? A later branch of a log is ahead of the branch that it began from, even in a lower
- * epoch. Foreign logs are not comparable, and neither is one epoch number of two reigns: the
+ * Whether `ours` is at least as up to date as `theirs`, by the ends of the two logs (Raft §5.4.1). A later
+ * branch is ahead of the branch that it began from, even if its epoch is lower. Foreign logs are not
+ * comparable, and neither are logs that end in the same epoch number with different reigns. For those the
  * answer is false both ways.
  */
 export function isAtLeastAsUpToDate(ours: LogEnd, theirs: LogEnd): boolean {

@@ -2,7 +2,10 @@
 import { type Control, controlRecord, type LogRecord } from '../record';
 import type { OutlineView } from './outline';
 
-/** A configuration has its optional fields in the order in which it gained them. The outline forgets that. */
+/**
+ * The orders that a configuration's optional fields can have in its stored line. The master writes them in
+ * the order in which it added them to the object, and the outline does not preserve that order.
+ */
 const FIELD_ORDERS: readonly (readonly string[])[] = [
   ['nodes', 'forced', 'removed'],
   ['nodes', 'removed', 'forced'],
@@ -13,8 +16,8 @@ const FIELD_ORDERS: readonly (readonly string[])[] = [
 ];
 
 /**
- * The possible encodings of the control records after `after` and up to `last`, each by index. Only a
- * checksum tells which is right.
+ * Yields each candidate encoding of the control records after `after` and up to `last`, as a map from index
+ * to record. The caller finds the right candidate by its checksum.
  */
 export function* rebuiltControls(outline: OutlineView, after: number, last: number): Generator<Map<number, LogRecord>> {
   const { controls } = outline.factsUpTo(last, after);

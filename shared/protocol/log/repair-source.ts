@@ -1,7 +1,9 @@
 /**
- * Answers the fetch of another node's repair. The record is committed, so any log that has its index, epoch and
- * reign has that very record, whatever this node's role, vote or lag. The answer proves nothing else: it repeats
- * the asker's epoch, and has no commit index.
+ * Answers the fetch with which another node asks for a copy of its damaged records (repair.ts).
+ *
+ * The wanted record is committed, so any log that has its index, epoch and reign holds the very same record.
+ * This node can therefore answer whatever its role, vote or lag. The answer must imply nothing else, so it
+ * repeats the asker's epoch and carries a commit index of 0.
  */
 import { isForeign } from '../identity';
 import { endOf, type MessageOf } from '../wire/messages';
@@ -16,7 +18,10 @@ export interface SourceFacts {
   readonly isSuspect: boolean;
 }
 
-/** Empty when another node is asked, or this one lacks the record. */
+/**
+ * Returns the effect that answers the fetch. Returns no effect if the fetch is meant for another node, or if
+ * this node is suspect or its log does not include the record.
+ */
 export function answerRepair(fetch: MessageOf<'fetch'>, to: string | null, facts: SourceFacts): FetchEffect[] {
   const { outline, baseIndex } = facts;
   const { epoch, reign, log, node, from, limit, expects, withChecksum = false } = fetch;
@@ -32,7 +37,7 @@ export function answerRepair(fetch: MessageOf<'fetch'>, to: string | null, facts
     commit: 0,
     ...(fetch.probe && { probed: facts.node }),
   } as const;
-  // Beyond the epoch the two logs may part.
+  // The answer stops at the end of the wanted record's epoch, because the two logs may diverge after it.
   const lastIndex = fetch.probe ? from - 1 : outline.endOfEpoch(expects.lastEpoch).index;
   return [{ do: 'serve', to: fetch.answerTo ?? to, node, header, lastIndex, limit, withChecksum }];
 }

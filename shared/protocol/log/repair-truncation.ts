@@ -1,11 +1,16 @@
-/** Tells what a log loses if a force truncates it at a hole. */
+/**
+ * Computes what a log loses if it is truncated at a *hole*, a range of damaged records. A force does that
+ * when no node has a copy of the records, and the master needs the result to plan the force.
+ */
 import type { MembersControl } from '../record';
 import type { OutlineView } from './outline';
 
 interface RepairTruncation {
-  /** The rest has a configuration under which its node may lead. */
+  /** Whether the remaining log has a configuration under which its node may lead. */
   readonly canRun: boolean;
-  /** The operators' changes that the truncation removes, in words. */
+  /**
+   * Descriptions of the operators' changes that the truncation would undo, such as "the trim before entry 9".
+   */
   readonly undone: string[];
 }
 
@@ -14,15 +19,16 @@ export interface Unrepaired {
   readonly node: string;
   readonly index: number;
   readonly seq: number;
-  /** The node's last entry if the record is abandoned, and its last one now. */
+  /** The seq of the node's last entry if the damaged record is abandoned. */
   readonly keptSeq: number;
+  /** The seq of the node's last entry at present. */
   readonly lastSeq: number;
   /**
-   * What a truncation at the hole would leave and undo. The key has this name in the wire message `fetch`.
-   * Releases up to 0.6.0 do not report it.
+   * The other effects of a truncation at the hole. The wire message `fetch` uses the same key. Releases up to
+   * 0.6.0 do not report it.
    */
   readonly cut?: RepairTruncation | undefined;
-  /** A trim before this seq would end all holes of the node. Left out: none is known to. */
+  /** A trim before this seq would remove all holes of the node. It is absent if no trim is known to do so. */
   readonly trimBefore?: number;
 }
 
@@ -33,7 +39,10 @@ export function lossOf(node: string, outline: OutlineView, keptIndex: number): L
   return { keptSeq: outline.seqAt(keptIndex), lastSeq: outline.lastSeq, cut: truncationOf(node, outline, keptIndex) };
 }
 
-/** Changes of the voters are left out, because every force replaces them. */
+/**
+ * Describes what a truncation after `keptIndex` would undo. Changes of the voters are not listed, because
+ * every force replaces the voters.
+ */
 function truncationOf(node: string, outline: OutlineView, keptIndex: number): RepairTruncation {
   const { lastIndex } = outline;
   const [kept, newest] = [outline.findConfiguration(keptIndex).members, outline.newestConfiguration().members];
@@ -49,6 +58,7 @@ function truncationOf(node: string, outline: OutlineView, keptIndex: number): Re
   return { canRun: true, undone };
 }
 
+/** Returns the nodes that `configuration` names and `other` does not. */
 function onlyIn(configuration: MembersControl, other: MembersControl): string[] {
   const known = other.nodes ?? [...other.members, ...other.voters.map(({ node }) => node)];
   return (configuration.nodes ?? configuration.members).filter((node) => !known.includes(node));

@@ -1,7 +1,8 @@
 /**
- * Decides how a node gets back what corruption has taken from its store, while it keeps its vote and its
- * later records ("Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018). It runs beside the
- * core of either role, and the store verifies whatever arrives.
+ * Decides how a node recovers data that corruption has destroyed in its store, while it keeps its vote and
+ * its later records ("Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018). The repair runs
+ * beside the core of either role. services/node/repairer.ts performs its effects, and the store verifies
+ * whatever arrives.
  *
  * | Damage | Remedy |
  * | --- | --- |
@@ -9,9 +10,13 @@
  * | Trimmed records that the indexes cover | They are dropped. |
  * | Index entries of trimmed records | The indexes come from another node's snapshot. |
  *
- * A *round* rereads the node's own disk, and then puts each question to each node, until the node is silent.
- * Rounds repeat without limit. Each fetch follows an answered probe, and only one is under way, so that a
- * narrow link carries the records once (as in gap-repair.ts).
+ * The repair works in *rounds*, which repeat without limit. A round first rereads the node's own disk,
+ * because a read error may have passed. Then it asks each other node for each missing piece (a `Question`). A
+ * node that does not answer is skipped for the rest of the round.
+ *
+ * Each question is first sent as a *probe*, which is a fetch whose answer has no records. The real fetch
+ * follows an answered probe, and only one fetch is under way at a time. A narrow link therefore carries the
+ * records only once. services/secondary/core/entries/gap-repair.ts uses the same technique.
  */
 import { BATCH_RECORDS_MAX } from '../limits';
 import { othersOf } from '../nodes';
@@ -24,18 +29,21 @@ import type { FetchEffect } from './replica-log';
 
 /** Consecutive committed records that a store cannot read. */
 export interface Hole {
-  /** End of the last whole unit before it. */
+  /**
+   * The index at which the last whole unit before the hole ends. Abandoning the hole truncates the log there.
+   */
   readonly keptIndex: number;
-  /** The first record that has not been fetched yet, and the last one. */
+  /** The index of the hole's first record that has not been fetched yet. */
   readonly next: number;
+  /** The index of the hole's last record. */
   readonly last: number;
-  /** The indexes have the ids and streams of its entries. */
+  /** Whether the store's id and stream indexes cover the hole's entries. */
   readonly isIndexed: boolean;
 }
 
-/** What a store lacks. */
+/** The data that a store has lost to corruption. */
 export interface Damage {
-  /** Ascending. */
+  /** The holes, in ascending order of index. */
   readonly holes: readonly Hole[];
   /** An index has lost entries of dropped records, and other nodes may have them. */
   readonly lacksIndex: boolean;
@@ -45,39 +53,49 @@ export const NO_DAMAGE: Damage = { holes: [], lacksIndex: false };
 
 /** The present state of the node. */
 export interface RepairFacts extends Damage, SourceFacts {
-  /** The epoch that it follows. */
+  /** The epoch that the node follows, and the identity of its log. */
   readonly sender: Sender;
   /** The saved commit index. */
   readonly commit: number;
-  /** Seq of the first entry that it retains. */
+  /** The seq of the first entry that the node retains. */
   readonly first: number;
   /** A snapshot is arriving, or being installed. */
   readonly isTakingSnapshot: boolean;
 }
 
 export type RepairEffect =
-  /** Send the fetch so that this node gets it. */
+  /** Send the fetch to `node`, by whichever route the role has. */
   | { readonly do: 'ask'; readonly node: string; readonly message: MessageOf<'fetch'> }
   /** Hand the records to the store, then tick. */
   | { readonly do: 'patch'; readonly records: readonly LogRecord[]; readonly prevChecksum: number | undefined }
-  /** Take the snapshot of this base, and replace the indexes by it. */
+  /**
+   * Fetch the snapshot of this base from the queue `to`, and replace the store's indexes with those of the
+   * snapshot.
+   */
   | { readonly do: 'takeIndexes'; readonly to: string; readonly baseIndex: number }
-  /** Set aside the records after this one, as an operator has ordered. */
+  /** Set aside the records after `keptIndex`, because an operator's force has abandoned a hole. */
   | { readonly do: 'setAside'; readonly keptIndex: number }
   | DropEffect
   | FetchEffect;
 
-/** The shortest time that a round takes. It doubles, but a read error that has passed ends within seconds. */
+/**
+ * The minimum duration of a round. It doubles from `first` to `longest`. The cap is low, so that the node
+ * notices within seconds when a read error has passed.
+ */
 const ROUND_MS = { first: 500, longest: 5_000 };
-/** An answer is awaited for the time of a round, up to this. */
+/** The timeout of a question is the duration of a round, but at most this limit. */
 const WAIT_MS_MAX = 2_000;
-/** For so long, the records of an unanswered fetch may still be on their way. */
+/** The time for which the records of an unanswered fetch may still be on their way. */
 const TRANSFER_MS = 30_000;
-/** After an operator's order the rounds continue for so long, which outlasts a lost or late answer. */
+/**
+ * After the order to abandon a record, the rounds continue for this time, which outlasts a lost or late
+ * answer.
+ */
 const LAST_CALL_MS = 5_000;
 
+/** One thing to ask the other nodes for: the records of a hole from the index `from` on, or their indexes. */
 interface Question {
-  /** Null: it asks for a node's base, to take its indexes. */
+  /** The hole, or null if the question asks for a node's base in order to take its indexes. */
   readonly hole: Hole | null;
   readonly from: number;
 }
@@ -87,25 +105,42 @@ interface Asked extends Question {
   readonly isProbe: boolean;
 }
 
-/** The repairs of one role. Times are milliseconds of the monotonic clock. */
+/** Runs the repair rounds of one node in one role. Times are milliseconds of the monotonic clock. */
 export class Repair {
-  /** A round has begun. The owner clears this, and rereads the holes before the next tick. */
+  /**
+   * Set when a round begins. The owner clears the flag when it rereads the holes, normally before the next
+   * tick.
+   */
   isRereadDue = false;
-  /** Of this round: the nodes that were silent, and each `from` with the node that was asked for it. */
+  /**
+   * The attempts of this round, as keys of three forms:
+   *
+   * - `NODE`: the node has left a question unanswered.
+   * - `FROM NODE`: the node was asked the question that begins at the index FROM.
+   * - `FROM NODE fetch`: the node was also sent the real fetch for that question.
+   */
   private readonly tried = new Set<string>();
   private roundMs = ROUND_MS.first;
-  /** The round's first tick. It follows the reread, which a failing disk may take seconds for. */
+  /**
+   * The time of the round's first tick, or null before it. The round is timed from there, because the reread
+   * that precedes the tick can take seconds on a failing disk.
+   */
   private roundAt: number | null = null;
-  /** The last question, until it is answered or overdue. */
+  /** The question that awaits an answer. It becomes null when the question is answered or times out. */
   private asked: Asked | null = null;
   private askedAt = 0;
-  /** The fetch whose records may be on their way; `arrived`: they are being written. */
+  /** The fetch whose records may be on their way, or `arrived` while they are being written, or null. */
   private transfer: (Asked & { readonly at: number }) | 'arrived' | null = null;
+  /** No hole is abandoned before this time, because a copy may still arrive. */
   private transferEndsAt = 0;
+  /** The highest index up to which the repair has requested a drop. */
   private droppedTo = 0;
-  /** The record that an operator gives up, unless the last rounds find it. */
+  /**
+   * The index of the record that an operator's force gives up unless the last rounds find a copy, or null.
+   */
   private abandoned: number | null = null;
 
+  /** Advances the round: times out the open question, and then asks the next one or ends the round. */
   tick(now: number, facts: RepairFacts): RepairEffect[] {
     const { holes, lacksIndex } = facts;
     this.roundAt ??= now;
@@ -119,6 +154,8 @@ export class Repair {
       this.transfer = null;
       return this.beginRound(ROUND_MS.first);
     }
+    // A hole that needs no copy is removed by dropping the trimmed records, unless that would drop a wanted
+    // hole too.
     const [trimmed, wanted] = [trimmedIndexOf(facts), wantedHoles(facts)];
     if (trimmed > this.droppedTo && wanted.length < holes.length && wanted.every(({ next }) => next > trimmed)) {
       this.droppedTo = trimmed;
@@ -132,12 +169,12 @@ export class Repair {
     return this.endRound(now, facts);
   }
 
-  /** A copy may still come, or could not be written yet: nothing is abandoned for so long. */
+  /** Postpones abandoning a hole for `ms`, because a copy may still arrive or could not be written yet. */
   expectCopy(now: number, ms = TRANSFER_MS): void {
     this.transferEndsAt = Math.max(this.transferEndsAt, now + ms);
   }
 
-  /** @returns null when the message is for the core */
+  /** Handles a message that may belong to a repair. Returns null if the message is for the core instead. */
   receive(now: number, message: WireMessage, replyTo: string | null, facts: RepairFacts): RepairEffect[] | null {
     const { asked } = this;
     if (message.type === 'fetch') return message.repair === undefined ? null : answerRepair(message, replyTo, facts);
@@ -148,13 +185,15 @@ export class Repair {
       [this.abandoned, this.asked] = [message.index, asked?.isProbe === false ? asked : null];
       return this.beginRound(this.roundMs);
     }
-    // The core would take these two for answers about the end of its log.
+    // A `diverged` or `trimmed` that answers a question must not reach the core, which would take it for an
+    // answer about the end of its log.
     if (message.type === 'diverged' && asked !== null && message.endIndex < asked.from) return [];
     if (message.type !== 'trimmed' || asked === null || message.baseIndex < asked.from) return null;
     this.asked = null;
     if (!asked.isProbe) this.transfer = null;
     if (asked.hole === null) return takeIndexes(replyTo, message.baseIndex, facts);
-    // The store indexes the records after the new base from its log, so that base lies behind every trimmed hole.
+    // The store rebuilds the indexes after the new base from its own log, so no trimmed hole may lie above
+    // that base.
     const trimmed = facts.holes.findLast(({ last }) => last <= trimmedIndexOf(facts));
     const baseIndex = Math.max(message.baseIndex, trimmed?.last ?? 0);
     return asked.hole.last <= baseIndex && !asked.hole.isIndexed ? takeIndexes(replyTo, baseIndex, facts) : [];
@@ -167,7 +206,7 @@ export class Repair {
     facts: RepairFacts,
   ): RepairEffect[] | null {
     const asked = this.asked?.from === prevIndex + 1 ? this.asked : null;
-    // A late answer is as good.
+    // An answer to a question that has timed out is just as useful.
     const question = asked ?? questionsOf(facts).find(({ from }) => from === prevIndex + 1);
     if (question === undefined) return probed === undefined ? null : [];
     if (probed !== undefined && question.hole !== null) {
@@ -183,7 +222,10 @@ export class Repair {
     return asked?.isProbe === true ? this.ask(now, { ...asked, isProbe: false }, facts) : [];
   }
 
-  /** The node has answered a probe. */
+  /**
+   * Sends the real fetch to a node that has answered a probe, unless the records of an earlier fetch may
+   * still arrive.
+   */
   private fetch(now: number, asked: Asked, facts: RepairFacts): RepairEffect[] {
     const { transfer } = this;
     if (transfer === 'arrived') return [];
@@ -191,7 +233,8 @@ export class Repair {
       this.transfer = { ...asked, at: now };
       return this.ask(now, asked, facts);
     }
-    // Its records would have come before this answer, so they are lost, and it is the next node's turn.
+    // If the earlier fetch went to the same node, its records would have arrived before this answer. So they
+    // are lost, and the next node may be asked.
     if (transfer.node === asked.node) this.transfer = null;
     this.expectCopy(now);
     return [];
@@ -208,6 +251,10 @@ export class Repair {
     return [];
   }
 
+  /**
+   * Runs when no question is left. Sets aside an abandoned hole if that is due, or else begins the next round
+   * once this one has lasted long enough.
+   */
   private endRound(now: number, facts: RepairFacts): RepairEffect[] {
     const { abandoned } = this;
     if (facts.isTakingSnapshot) return [];
@@ -229,16 +276,23 @@ export class Repair {
   }
 }
 
-/** The holes that a trim has not ended. Dropping one without its index entries would free its ids and versions. */
+/**
+ * Returns the holes that need a copy. A trimmed hole needs none, unless the indexes lack its entries:
+ * dropping it then would let their ids and stream versions be used again.
+ */
 export function wantedHoles(facts: RepairFacts): readonly Hole[] {
   return facts.holes.filter(({ last, isIndexed }) => !isIndexed || last > trimmedIndexOf(facts));
 }
 
+/** Returns the index up to which the records are both trimmed and committed, or 0 if nothing is trimmed. */
 function trimmedIndexOf({ outline, first, commit }: RepairFacts): number {
   return first === 1 ? 0 : Math.min((outline.indexOf(first) ?? Number.POSITIVE_INFINITY) - 1, commit);
 }
 
-/** Ascending. The retained end of a hole is a question of its own, because no node may have its beginning. */
+/**
+ * Returns the questions of a round, in ascending order. If a hole is partly trimmed, its retained end is a
+ * separate question, because the other nodes may all have dropped its beginning.
+ */
 function questionsOf(facts: RepairFacts): Question[] {
   const questions: Question[] =
     facts.lacksIndex && !facts.isTakingSnapshot ? [{ hole: null, from: facts.baseIndex }] : [];
@@ -256,7 +310,10 @@ function peersOf({ outline, node }: RepairFacts): string[] {
   return [...new Set(all)].filter((each) => each !== node);
 }
 
-/** It expects only the first record that it asks for, so that a node whose log ends inside the hole helps too. */
+/**
+ * Builds the probe or fetch for a question. `expects` names only the first wanted record, so that a node
+ * whose log ends inside the hole can help too.
+ */
 function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): MessageOf<'fetch'> {
   const { outline, sender, baseIndex } = facts;
   const positionAt = (index: number) => ({ index, epoch: outline.epochAt(index) ?? 0, reign: outline.reignAt(index) });
@@ -276,7 +333,10 @@ function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): Mess
   };
 }
 
-/** A base above the commit index is for later, or for the core, which takes the whole snapshot. */
+/**
+ * Requests the indexes of another node's snapshot, unless its base is above the commit index. Such a snapshot
+ * has to wait, or is left to the core, which installs it as a whole.
+ */
 function takeIndexes(to: string | null, baseIndex: number, facts: RepairFacts): RepairEffect[] {
   return to === null || baseIndex > facts.commit || facts.isTakingSnapshot
     ? []

@@ -1,27 +1,28 @@
 /**
- * Keeps a node's own copy of the log. Both roles use it, and no other code changes a log.
+ * Tracks a node's own copy of the log: which records it has, and which of them are durable, committed and
+ * trimmed. The cores of both roles change their log only through this class. It does no I/O, but adds effects
+ * for the store to the caller's list `out`.
  *
  *     append ──▶ collecting ──flush──▶ storing ──stored──▶ durable
  *                    └──────────┬─────────┴───────────────────┘
  *                               ├─ dropUnstored: a write failed; durable records stay
  *                               └─ truncateFor: the log is truncated to follow another node's log
  *
- * It owns the outline (epochs and control records), the group commit, the checksum trail and the
- * commit index. All positions are indexes of records unless they say `Seq`; 0 is "nothing yet".
- * Invariants:
+ * The class owns the outline (epochs and control records), the group commit, the checksum trail and the
+ * commit index. Positions are record indexes unless their name says `Seq`, and 0 means "nothing yet". The
+ * *visible head* is the last durable record that is not part of an incomplete unit (units.ts). These
+ * invariants hold:
  *
  * - `durableIndex` ≤ `outline.lastIndex`, and they are equal exactly when `isIdle`.
- * - `commitIndex` is learned up to `outline.lastIndex`, so it may be above `durableIndex`. It falls
- *   only with a failed write, and never below `durableCommitIndex`.
- * - No record at or below `durableCommitIndex` is ever removed.
- * - The visible head and `commitIndex` lie between units (units.ts), or at the base: a trim may
- *   split a unit.
+ * - `commitIndex` can rise up to `outline.lastIndex`, so it may be above `durableIndex`. It falls only after
+ *   a failed write, and never below `durableCommitIndex`.
+ * - No record at or below `durableCommitIndex` is ever truncated.
+ * - The visible head and `commitIndex` lie between units, or at the base, because a trim may split a unit.
  * - Checksums are known at durable indexes only.
- * - `firstSeq` never falls, and within a branch `firstVisibleSeq` survives restarts: a trim counts once
- *   the hard state has its point, or a commit index that covers its record.
+ * - `firstSeq` never falls, and within a branch `firstVisibleSeq` survives restarts. To that end, a trim
+ *   takes effect only when the saved hard state has its trim point, or a commit index that covers its record.
  *
- * Sources: Raft §5.3 (log matching, commitIndex); KIP-595 (`diverged`, and the truncation that
- * answers it).
+ * Sources: Raft §5.3 (log matching, commitIndex); KIP-595 (`diverged`, and the truncation that answers it).
  */
 import { trimmedRange } from '../bookkeeping';
 import type { HardState } from '../hard-state';
@@ -37,17 +38,17 @@ import { wholeIndexAt } from './units';
 
 /** An effect of a change of the log. */
 export type LogEffect =
-  /** Make the records durable in order; then `stored` or `storeFailed` names this generation. */
+  /** Make the records durable in order, and then report `stored` or `storeFailed` with this generation. */
   | ({ readonly do: 'store' } & Group)
   /** Remove every record after `index`, before any later `store`. No event reports completion. */
   | { readonly do: 'truncate'; readonly index: number }
   | DropEffect
   /**
-   * Take the snapshot of this base from the node behind the queue `to` (null: the master), unless it is
-   * under way; then report `snapshotTaken`.
+   * Fetch the snapshot of this base from the node behind the queue `to`, or from the master if `to` is null.
+   * Then report `snapshotTaken`. Nothing happens if that transfer is already under way.
    */
   | { readonly do: 'takeSnapshot'; readonly to: string | null; readonly baseIndex: number }
-  /** Begin the log anew with the snapshot that was taken: the process has to start again for that. */
+  /** Replace the log with the snapshot that was fetched. The node has to reopen its store for that. */
   | { readonly do: 'installSnapshot' }
   /** The head or the commit index that readers see has changed. */
   | { readonly do: 'visible' }
@@ -56,7 +57,10 @@ export type LogEffect =
 /** An answer to a fetch. `to` is the queue that the fetch named. */
 export type FetchEffect =
   | { readonly do: 'send'; readonly to: string; readonly message: WireMessage }
-  /** Send the records `header.prevIndex` + 1 … `lastIndex`, at most one batch of `limit`. */
+  /**
+   * Send one batch of at most `limit` records, which begins after `header.prevIndex` and ends no later than
+   * `lastIndex`.
+   */
   | {
       readonly do: 'serve';
       readonly to: string;
@@ -71,12 +75,12 @@ export type FetchEffect =
 /** An `entries` message without its records. */
 export type BatchHeader = Omit<MessageOf<'entries'>, 'records'>;
 
-/** An effects list that takes at least the log's effects: a core's own list is one. */
+/** A list that accepts the log's effects. Each core passes its own list, which also holds other effects. */
 interface LogEffects {
   push(...effects: LogEffect[]): unknown;
 }
 
-/** A run of entries by their seqs, both ends included. */
+/** A range of seqs, both ends included. */
 export interface SeqRange {
   readonly from: number;
   readonly to: number;
@@ -84,9 +88,12 @@ export interface SeqRange {
 
 /** The result of a `diverged` answer. */
 interface Truncation {
-  /** True: it asked for the removal of a committed record, so nothing was changed. */
+  /** Whether the truncation would have removed a committed record. If so, nothing was changed. */
   readonly isRefused: boolean;
-  /** For traces: the seq at the truncation point, the last seq before it, and the caller's own facts. */
+  /**
+   * The fields for a trace: the last seq that is kept, the last seq before the truncation, and the caller's
+   * own fields.
+   */
   readonly facts: Trace['facts'];
 }
 
@@ -96,15 +103,17 @@ interface ReplicaLogStart {
   readonly outline: LogOutline;
   /** Running CRC-32 of all records' bytes. */
   readonly checksum: number;
-  /** `part` of the last record; left out: it has none, or was dropped. */
+  /** The `part` of the last record. It is absent if that record is in no unit, or was dropped. */
   readonly lastPart?: LogRecord['part'];
   /** The saved commit index; a store that lost records may hold fewer. */
   readonly commit: number;
   /** The saved trim point. */
   readonly trimmed?: HardState['trimmed'];
-  /** Last record that the store has dropped from the beginning of the log; left out: none. */
+  /**
+   * The index of the last record that the store has dropped from the beginning of the log. The default is 0.
+   */
   readonly baseIndex?: number;
-  /** The store drops nothing: it is lost with the process, and could not take a snapshot. */
+  /** Whether the store is in memory. Such a store drops no records, and cannot install a snapshot. */
   readonly isInMemory?: boolean;
 }
 
@@ -116,11 +125,11 @@ export class ReplicaLog {
   private readonly groups: GroupCommit;
   private readonly trail: ChecksumTrail;
   private committed: number;
-  /** `outline.lastIndex` without an incomplete unit. */
+  /** The last index, durable or not, that is not part of an incomplete unit. */
   private wholeIndex: number;
-  /** `durableIndex` without an incomplete unit. */
+  /** The visible head: the last durable index that is not part of an incomplete unit. */
   private visibleIndex: number;
-  /** The base at the start if it may lie inside a unit; otherwise 0. */
+  /** The base at the node's start if it may lie inside a unit, and otherwise 0. Only format 3 has units. */
   private readonly unalignedBase: number;
   private removals = 0;
   private removed: SeqRange | null = null;
@@ -129,7 +138,7 @@ export class ReplicaLog {
   /** Commit index of the last hard state that is durable. */
   private savedCommit: number;
   private readonly dropsRecords: boolean;
-  /** This node needs a snapshot, and cannot take one. */
+  /** Whether this node has logged that it needs a snapshot and cannot install one. */
   private isStuck = false;
 
   constructor({ outline, checksum, lastPart, commit, trimmed, baseIndex = 0, isInMemory = false }: ReplicaLogStart) {
@@ -163,30 +172,37 @@ export class ReplicaLog {
     return { index, epoch: shape.epochAt(index) ?? 0, reign: shape.reignAt(index), log: shape.identity };
   }
 
-  /** Seq of the last durable entry outside an incomplete unit: up to here readers see the log. */
+  /** The seq of the visible head, up to which readers see the log. */
   get durableSeq(): number {
     return this.shape.seqAt(this.visibleIndex);
   }
 
-  /** Seq of the last entry, durable or not, that this node would keep as a master. */
+  /**
+   * The seq of the last entry, durable or not, that this node would keep as a master. An elected master
+   * truncates an incomplete unit.
+   */
   get wholeSeq(): number {
     return this.shape.seqAt(this.wholeIndex);
   }
 
-  /** Raft's commitIndex: index of the last record that is known to be committed; 0: none. */
+  /** The index of the last record that is known to be committed (Raft: commitIndex), or 0 if none is. */
   get commitIndex(): number {
     return this.committed;
   }
 
   /**
-   * The commit index for other nodes. After a snapshot it is only the base, and a node that retains
-   * the start of that unit would show part of it as committed.
+   * The commit index that this node tells other nodes. Just after a snapshot, the commit index is the base,
+   * which may lie inside a unit. A node that retains the start of that unit would show a part of it as
+   * committed, so 0 is sent until the commit index has passed the base.
    */
   get advertisedCommit(): number {
     return this.committed > this.unalignedBase ? this.committed : 0;
   }
 
-  /** `commitIndex`, at most the visible head: the index to save. Records up to it are never truncated. */
+  /**
+   * The commit index, limited to the visible head. The hard state saves this index, and the records up to it
+   * are never truncated.
+   */
   get durableCommitIndex(): number {
     return Math.min(this.committed, this.visibleIndex);
   }
@@ -196,58 +212,80 @@ export class ReplicaLog {
     return this.shape.seqAt(this.durableCommitIndex);
   }
 
-  /** Number of the epochs after the first that have committed a record. */
+  /** The number of epochs that have committed a record, not counting the first epoch. */
   get masterChanges(): number {
     return Math.max(0, this.shape.epochCountAt(this.durableCommitIndex) - 1);
   }
 
-  /** Seq of the first entry that readers see; one above `durableSeq` when they see none. */
+  /**
+   * The seq of the first entry that readers see, or `durableSeq` + 1 if they see none. It can be above
+   * `firstSeq`, because the trim point hides entries before this node may give them up.
+   */
   get firstVisibleSeq(): number {
     return Math.max(this.firstSeq, Math.min(this.trimPoint.firstSeqOf(this.shape.identity), this.durableSeq + 1));
   }
 
-  /** Seq of the first entry that this copy retains, by its base, its trim records and the trim point. */
+  /**
+   * The seq of the first entry that this node retains, according to its base, its trim records and
+   * `followTrimPoint`.
+   */
   get firstSeq(): number {
     return this.first;
   }
 
-  /** The field `first` of announcements and votes. */
+  /**
+   * The fields `first` and `lastInput` for announcements and votes. Both are absent if nothing is trimmed.
+   */
   get saidFirst(): { readonly first?: number; readonly lastInput?: number } {
     const first = Math.max(this.first, this.shape.firstSeqAt(this.durableCommitIndex));
     return first > 1 ? trimmedRange({ first, lastInput: this.lastInputBelow(first) }) : {};
   }
 
-  /** The highest seq below `seq` that may have been input, by the trim records and the trim point. */
+  /**
+   * Returns the highest seq below `seq` that may have been input for a consumer (bookkeeping.ts), according
+   * to the trim records and the trim point.
+   */
   lastInputBelow(seq: number): number {
     return Math.min(this.shape.lastInputBelow(seq), this.trimPoint.lastInputBelow(seq, this.shape.identity));
   }
 
-  /** Seq of the first entry that is kept by the trim records which the hard state calls committed. */
+  /** The seq of the first entry that is kept by the trim records up to the saved commit index. */
   get recordedFirstSeq(): number {
     return this.shape.firstSeqAt(this.savedCommit);
   }
 
-  /** Seq below which those records purge the entries. */
+  /** The seq below which the trim records up to the saved commit index purge the entries. */
   get recordedPurgeSeq(): number {
     return this.shape.purgeAt(this.savedCommit);
   }
 
-  /** Seq below which entries are to be purged; 1: none are. */
+  /**
+   * The seq below which entries are to be purged, by a trim record or an announcement. It is 1 if nothing is.
+   */
   get purgeSeq(): number {
     return this.drops.purgeSeq({ first: this.first, savedCommit: this.savedCommit });
   }
 
-  /** Last record that the store has dropped from the beginning of the log; 0: none. */
+  /**
+   * The index of the last record that the store has dropped from the beginning of the log, or 0 if none was
+   * dropped.
+   */
   get baseIndex(): number {
     return this.base;
   }
 
-  /** Number of truncations. While it is the same, each record keeps its index. */
+  /**
+   * The number of truncations so far, including those after a failed write. As long as it is unchanged, each
+   * index still names the same record.
+   */
   get truncations(): number {
     return this.removals;
   }
 
-  /** The entries that were last truncated to follow another node's log; null: none since the start. */
+  /**
+   * The entries that were last truncated, to follow another node's log or as an incomplete unit. Null if that
+   * has not happened since the start.
+   */
   get lastTruncation(): SeqRange | null {
     return this.removed;
   }
@@ -257,23 +295,31 @@ export class ReplicaLog {
     return this.groups.pendingBytes;
   }
 
-  /** Is every record durable? */
+  /** Whether every record is durable. */
   get isIdle(): boolean {
     return this.groups.isIdle;
   }
 
-  /** @returns the running CRC-32 of the records' bytes up to `index`; null where it is not known */
+  /**
+   * Returns the running CRC-32 of the records' bytes up to `index`, or null if it is not known at that index.
+   */
   checksumAt(index: number): number | null {
     return this.trail.at(index);
   }
 
-  /** Is the record before the batch (Raft's prevLogIndex, prevLogTerm) the last one of this log? */
+  /**
+   * Whether the batch continues this log: the record before it (Raft: prevLogIndex, prevLogTerm) is this
+   * log's last one.
+   */
   isFollowedBy({ prevIndex, prevEpoch, prevReign }: Omit<BatchHeader, keyof Sender>): boolean {
     const { index, epoch, reign } = this.shape.last;
     return prevIndex === index && prevEpoch === epoch && prevReign === reign;
   }
 
-  /** Index up to which a follower holds whole units: its `applied` omits an incomplete one. */
+  /**
+   * Returns the index up to which the sender of an ack holds whole units. The ack's `index` may lie inside a
+   * unit, but its `applied` omits an incomplete unit, so the difference in seqs is subtracted.
+   */
   wholeIndexOf({ index, applied }: Pick<MessageOf<'ack'>, 'index' | 'applied'>): number {
     return index - Math.max(this.shape.seqAt(index) - applied, 0);
   }
@@ -284,7 +330,10 @@ export class ReplicaLog {
     this.groups.add(record);
   }
 
-  /** Appends records that become durable together or not at all. Throws as `append` does. */
+  /**
+   * Appends the records of a unit, which are written in one group. Throws if a record does not follow the
+   * last one.
+   */
   appendUnit(records: readonly LogRecord[]): void {
     for (const record of records) this.extend(record);
     this.groups.addUnit(records);
@@ -297,9 +346,10 @@ export class ReplicaLog {
   }
 
   /**
-   * The group under way is durable.
-   * @param checksum running CRC-32 at its last record
-   * @returns its records; empty for a late completion, which changes nothing
+   * Marks the group that was being written as durable.
+   * @param checksum the running CRC-32 at the group's last record
+   * @returns the group's records. If the log was truncated since the write began, the list is empty and
+   * nothing changes.
    */
   recordStored(generation: number, checksum: number): readonly LogRecord[] {
     const records = this.groups.stored(generation);
@@ -313,14 +363,16 @@ export class ReplicaLog {
     return records;
   }
 
-  /** Is a completion or a failure of this generation still awaited? */
+  /**
+   * Whether the result of a write of this generation still counts, which it does until the next truncation.
+   */
   isCurrent(generation: number): boolean {
     return this.groups.isCurrent(generation);
   }
 
   /**
-   * A write failed: removes the records that are not durable, and forgets that they are committed. A
-   * force may put other records in their places.
+   * Removes the records that are not durable, after a write has failed. The commit index falls with them,
+   * because a force may put other records in their places.
    */
   dropUnstored(): void {
     this.truncateAfter(this.durableIndex);
@@ -328,9 +380,9 @@ export class ReplicaLog {
   }
 
   /**
-   * Every record up to `index` is committed. It must lie between units; an index beyond the last
-   * whole unit counts as the end of that unit.
-   * @returns false when that was known
+   * Raises the commit index to `index`, which must lie between units. An index beyond this log's last whole
+   * unit counts as the end of that unit.
+   * @returns whether the commit index has risen
    */
   recordCommit(index: number): boolean {
     const known = Math.min(index, this.wholeIndex);
@@ -339,22 +391,25 @@ export class ReplicaLog {
     return true;
   }
 
-  /** The hard state with this commit index is durable: the trims up to it count. */
+  /**
+   * Notes that a hard state with this commit index is durable, so the trim records up to that index take
+   * effect.
+   */
   recordCommitSaved(index: number, out: LogEffects): void {
     this.savedCommit = Math.max(this.savedCommit, Math.min(index, this.durableCommitIndex));
     this.beginAt(this.recordedFirstSeq, out);
   }
 
   /**
-   * Gives up the committed entries below the saved trim point. Only for a log that is known to be a
-   * prefix of the one that set the point: another may hold the only copy of its entries.
+   * Gives up the committed entries below the saved trim point. Call it only if this log is known to be a
+   * prefix of the log that set the point. Any other log may hold the only copy of its entries.
    */
   followTrimPoint(out: LogEffects): void {
     const point = this.trimPoint.firstSeqOf(this.shape.identity);
     this.beginAt(Math.min(point, this.shape.seqAt(this.savedCommit) + 1), out);
   }
 
-  /** Drops what was trimmed, if that is due. */
+  /** Asks the store to drop trimmed records, if a drop is due (drops.ts). */
   drop(params: DropParams, out: LogEffects): void {
     const effect = this.dropsRecords
       ? this.drops.next({ first: this.first, savedCommit: this.savedCommit }, params)
@@ -368,9 +423,10 @@ export class ReplicaLog {
   }
 
   /**
-   * The node that was asked for the next records has dropped them: they were trimmed. Only a snapshot
-   * helps; `out` gets the effect that takes it, or once the reason why this node cannot.
-   * @param from as in the effect
+   * Handles the answer `trimmed`: the node that was asked for the next records has dropped them, so this node
+   * needs a snapshot. Adds the effect that fetches the snapshot. A memory store cannot install one, and logs
+   * an error once.
+   * @param from the queue of the node that has the snapshot, or null for the master
    */
   takeSnapshot({ baseIndex }: MessageOf<'trimmed'>, from: string | null, out: LogEffects): void {
     if (!this.isIdle || this.shape.lastIndex >= baseIndex) return;
@@ -380,8 +436,8 @@ export class ReplicaLog {
   }
 
   /**
-   * Can this log be replaced by one that begins with the snapshot of these records? It has to end
-   * within them, and to agree with them there: so all that it gives up was trimmed.
+   * Whether this log may be replaced by the snapshot. The log must end before the snapshot does, and its last
+   * record must be in the snapshot's outline. Everything that the node gives up has then been trimmed.
    */
   isWithin(snapshot: OutlineView): boolean {
     const { last } = this.shape;
@@ -409,7 +465,10 @@ export class ReplicaLog {
     return { isRefused: false, facts };
   }
 
-  /** Truncates an incomplete unit at the end. Only for an elected master, whose log is durable. */
+  /**
+   * Truncates an incomplete unit at the end of the log. Only an elected master calls this, and its log must
+   * be durable.
+   */
   truncateIncompleteUnit(out: LogEffects): void {
     const { wholeIndex: index, durableSeq: afterSeq } = this;
     const { lastIndex, lastSeq } = this.shape;
@@ -420,18 +479,18 @@ export class ReplicaLog {
     out.push(trace('warn', 'log.unit-truncated', { afterSeq, lastSeq }), { do: 'truncate', index });
   }
 
-  /** Header of a batch that follows `prevIndex` and is sent by `sender`. */
+  /** Returns the header of a batch that follows `prevIndex` and is sent by `sender`. */
   header(prevIndex: number, sender: Sender): BatchHeader {
     const [prevEpoch, prevReign] = [this.shape.epochAt(prevIndex) ?? 0, this.shape.reignAt(prevIndex)];
     return { type: 'entries', ...sender, prevIndex, prevEpoch, prevReign, commit: this.advertisedCommit };
   }
 
   /**
-   * Answers a fetch: with durable records, or with the position where the two logs part (the
-   * leader's half of KIP-595).
-   * @param asked `to`: the queue for the answer; `sender`, `store`: those of this node
-   * @returns null when the fetch expects another store, or a log that goes further than this one's
-   *   durable end: a log that has lost records is no evidence of what is committed
+   * Answers a fetch with durable records, with `trimmed` if the store has dropped them, or with the position
+   * at which the two logs diverge (the leader's half of KIP-595).
+   * @param asked `to` is the queue for the answer, and `sender` and `store` describe this node
+   * @returns null if the fetch expects another store, or a log that goes beyond this node's durable end. A
+   * log that has lost records is no evidence of what is committed.
    */
   answerFetch(
     fetch: MessageOf<'fetch'>,
@@ -453,7 +512,10 @@ export class ReplicaLog {
     return `${this.shape} commit ${this.committed} ${this.groups}`;
   }
 
-  /** Has this store the log that the candidate expects, durably and as far as its end was named? */
+  /**
+   * Whether this node has the store that a candidate expects, and its durable log reaches at least the
+   * expected end.
+   */
   private meets(expected: NonNullable<MessageOf<'fetch'>['expects']>, store: string): boolean {
     return store === expected.store && isAtLeastAsUpToDate(this.durableEnd, endOf(expected));
   }
@@ -469,7 +531,10 @@ export class ReplicaLog {
     this.wholeIndex = Math.max(this.wholeIndex, wholeIndexAt(record));
   }
 
-  /** `index` is the durable end, or lies between units as the end of an epoch does. */
+  /**
+   * Removes the records after `index`. The index must be the durable end, or lie between units, as the end of
+   * an epoch does.
+   */
   private truncateAfter(index: number): void {
     if (index < this.durableCommitIndex)
       throw new Error(`a truncation after ${index} would remove committed records up to ${this.durableCommitIndex}`);

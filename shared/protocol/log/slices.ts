@@ -1,10 +1,16 @@
 /** Divides a large write into slices that are synced one by one, so that a slow disk shows progress. */
 import { BATCH_BYTES_MAX } from '../limits';
 
-/** A full batch is a little larger than its limit, and must not cost a second sync. */
+/**
+ * The largest slice. It exceeds `BATCH_BYTES_MAX`, because a full batch is a little larger than that limit
+ * and must not cost a second sync.
+ */
 export const SLICE_BYTES_MAX = 1.5 * BATCH_BYTES_MAX;
 
-/** The slices are of equal size, except that the last may be smaller. */
+/**
+ * Returns the number and size of the slices for a write. They are of equal size, except that the last may be
+ * smaller.
+ */
 export function slicesOf(bytes: number): { readonly count: number; readonly sliceBytes: number } {
   const count = Math.max(1, Math.ceil(bytes / SLICE_BYTES_MAX));
   return { count, sliceBytes: Math.ceil(bytes / count) };

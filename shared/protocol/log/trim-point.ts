@@ -1,11 +1,12 @@
 /**
- * Keeps the newest trim that a node knows of (Kafka: the leader's log start offset). Entries below
- * the point are committed and given up. The master announces it, and each node saves it with its hard
- * state.
+ * Keeps the *trim point*, the first seq that the newest known trim retains (Kafka: the leader's log start
+ * offset). The entries below the point are committed and trimmed. The master announces the point, and each
+ * node saves it with its hard state.
  *
- * A trim record follows the entries that it trims, so a node that lags, or whose disk is full, gets it late
- * or never. The point reaches such a node at once: it hides the entries, and drops those that it holds. A
- * master also moves the point without a record, for retention and while no majority has space for the record.
+ * Trim records alone would not be enough. A trim record follows the entries that it trims, so a node that
+ * lags, or whose disk is full, gets the record late or never. The announcement reaches such a node at once,
+ * and the node then hides the entries and drops those that it holds. A master also moves the point without a
+ * record: for retention, and while no majority has space for the record.
  *
  * The point does not apply to a later branch, because a force may have lost the trim and reused its seqs.
  */
@@ -13,7 +14,10 @@ import { lastInputIn, trimmedRange } from '../bookkeeping';
 import type { HardState } from '../hard-state';
 import { type Identity, isPrefixOf } from '../identity';
 
-/** The trim point of one node. */
+/**
+ * The trim point of one node. A point is `known` as soon as the node learns it, but takes effect only once it
+ * is `saved`.
+ */
 export class TrimPoint {
   private known: HardState['trimmed'];
 
@@ -25,29 +29,35 @@ export class TrimPoint {
     return this.known?.log === this.saved?.log && this.known?.first === this.saved?.first;
   }
 
-  /** Its field of the hard state. */
+  /** The field `trimmed` for the next hard state, or an empty object if no point is known. */
   get toSave(): Pick<HardState, 'trimmed'> {
     return this.known === undefined ? {} : { trimmed: this.known };
   }
 
-  /** The first seq that readers may see of records with this identity. */
+  /**
+   * Returns the first seq that readers may see in a log with this identity, or 1 if no saved point applies to
+   * that log.
+   */
   firstSeqOf(identity: Identity | null): number {
     return this.saved !== undefined && isPrefixOf(identity, this.saved.log) ? this.saved.first : 1;
   }
 
-  /** The highest seq below `seq` that may have been input in the log with this identity, by the saved point. */
+  /**
+   * Returns the highest seq below `seq` that may have been input for a consumer (bookkeeping.ts), according
+   * to the saved point. The point counts only if it is of exactly this branch.
+   */
   lastInputBelow(seq: number, identity: Identity | null): number {
     return lastInputIn(this.isOf(identity) ? this.saved : undefined, seq);
   }
 
-  /** Was the saved point set by a master of exactly this branch? */
+  /** Whether the saved point was set by a master of exactly this branch. */
   isOf(identity: Identity | null): boolean {
     return this.saved?.log === identity;
   }
 
   /**
-   * The log has given up the entries below `first`.
-   * @returns true when that is news, which has to be saved
+   * Notes that the log `log` has trimmed the entries below `first`.
+   * @returns true if that changes the known point, which the caller then has to save
    */
   learn(log: Identity | null, first = 1, lastInput?: number): boolean {
     if (log === null || first <= (this.known?.log === log ? this.known.first : 1)) return false;
@@ -55,7 +65,7 @@ export class TrimPoint {
     return true;
   }
 
-  /** @returns true when the point has moved */
+  /** Notes that this hard state is durable. Returns true if that has moved the saved point. */
   recordSaved({ trimmed }: HardState): boolean {
     const { saved } = this;
     if (trimmed === undefined || (trimmed.log === saved?.log && trimmed.first <= saved.first)) return false;

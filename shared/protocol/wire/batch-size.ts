@@ -1,21 +1,25 @@
 /**
- * How large the message of a batch is: its records, two bytes around each, and a header of bounded
- * size. The records that fit into a message can so be chosen before it is encoded.
+ * Computes an upper bound of the size of a batch's wire message: the records, a separator for each, and a
+ * header of bounded size. A sender can thus choose the records that fit into a message before it encodes the
+ * message.
  */
 import { IDENTITY_LENGTH_MAX } from '../identity';
 import type { LogRecord } from '../record';
 
-/** Bytes of a batch beside its records, at most: the log's identity, two reigns, some numbers. */
+/** The most bytes that a batch has besides its records: the log's identity, two reigns and some numbers. */
 export const BATCH_HEADER_BYTES_MAX = IDENTITY_LENGTH_MAX + 1024;
-/** Bytes around each record. */
+/** The comma and the line feed that follow a record. */
 const SEPARATOR_BYTES = 2;
 
-/** Bytes of the message that carries a record of `recordBytes` bytes alone, at most. */
+/** Returns the most bytes that a message with a single record of `recordBytes` bytes can have. */
 export function messageBytesOf(recordBytes: number): number {
   return BATCH_HEADER_BYTES_MAX + recordBytes + SEPARATOR_BYTES;
 }
 
-/** The first of these records that fit together into a message of `bytesMax` bytes; may be none. */
+/**
+ * Returns the longest prefix of `records` that fits into a message of `bytesMax` bytes. The prefix may be
+ * empty.
+ */
 export function fittingRecords(records: readonly LogRecord[], bytesMax: number): readonly LogRecord[] {
   let bytes = BATCH_HEADER_BYTES_MAX;
   const tooMany = records.findIndex((record) => {

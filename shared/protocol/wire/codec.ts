@@ -1,17 +1,18 @@
 /**
- * Encodes and decodes wire messages as JSON, so that a person can read the content of a queue. The
- * AMQP `type` property names the kind.
+ * Encodes and decodes wire messages as JSON, so that a person can read the content of a queue. The AMQP
+ * `type` property names the kind of message.
  *
- * A batch has a line feed around each record, which JSON allows and no record contains. The
- * receiver cuts out the bytes of the records unchanged, and stores and serves these very bytes.
+ * In a batch, each record is on a line of its own. JSON allows line feeds between values, and no record
+ * contains one. The receiver can therefore cut out each record's bytes unchanged, and it stores and serves
+ * these very bytes.
  *
  *     {"epoch":3,"reign":"…","prevIndex":4,"prevEpoch":3,"commit":4,"records":[
  *     {"seq":4,"epoch":3,"id":"…","ts":"…","message":"…"},
  *     {"seq":5,"epoch":3,"id":"…","ts":"…","message":"…"}
  *     ]}
  *
- * A body that does not parse, or contradicts itself, is a `WireError`: the receiver counts it and
- * drops it.
+ * Decoding throws a `WireError` if a body does not parse or contradicts itself. The receiver counts such a
+ * message and drops it.
  */
 
 import { z } from 'zod';
@@ -36,9 +37,12 @@ export class WireError extends Error {
   }
 }
 
-/** Well above what any release sends; a broker can be set to deliver up to 512 MiB. */
+/**
+ * The largest body that is decoded. It is well above what any release sends, but a broker can be configured
+ * to deliver up to 512 MiB.
+ */
 const RECEIVED_BYTES_MAX = 2 * MESSAGE_BYTES_MAX;
-/** A fault is logged, and a schema reports one for each bad element. */
+/** The text of a schema error is cut to this length, because it is logged and lists every bad element. */
 const FAULT_LENGTH_MAX = 2_000;
 
 const LINE_FEED = 0x0a;
@@ -64,7 +68,7 @@ const entriesHeader = z.object({
   records: z.array(z.never()),
 });
 
-/** The body of a wire message. */
+/** Encodes the AMQP body of a wire message. The message's `type` is not part of the body. */
 export function encodeWire(message: WireMessage): Uint8Array {
   if (message.type === 'entries') return encodeEntries(message);
   const { type: _, ...body } = message;
@@ -87,7 +91,9 @@ export function decodeWire(type: unknown, body: Uint8Array): WireMessage {
   return { type, ...parsed.data } as WireMessage;
 }
 
-/** A message of release 0.1.0 has an epoch and no log. */
+/**
+ * Turns a schema error into a `WireError`. A message that has an epoch but no log comes from release 0.1.0.
+ */
 function faultOf(value: unknown, error: z.ZodError): WireError {
   const isObject = typeof value === 'object' && value !== null;
   const isOutdated = isObject && 'epoch' in value && !('log' in value);
@@ -148,8 +154,8 @@ function decodeLine(index: number, bytes: Uint8Array): LogRecord {
 }
 
 /**
- * Throws unless epochs never fall and never exceed the sender's, entries continue the seqs, and
- * control records take none.
+ * Throws a `WireError` unless the batch is consistent. Epochs must not fall or exceed the sender's epoch,
+ * each entry must have the next seq, and a control record must repeat the seq before it.
  */
 function checkSequence(prev: { index: number; epoch: number }, epoch: number, records: readonly LogRecord[]): void {
   let lastEpoch = prev.epoch;

@@ -1,6 +1,9 @@
 /**
- * Defines the wire messages between nodes: their kinds and fields. docs/internals/protocol.md says
- * which kind goes where; codec.ts encodes them.
+ * Defines the kinds and fields of the wire messages between nodes. codec.ts encodes them, and
+ * docs/internals/protocol.md explains how they are used.
+ *
+ * The comment on each kind names its route as "sender → destination". There, `replies` is the master's queue,
+ * and `control` is the exchange that broadcasts to all nodes (topology.ts).
  */
 import { z } from 'zod';
 import { IDENTITY_LENGTH_MAX, type Identity } from '../identity';
@@ -17,8 +20,8 @@ const httpUrl = z.string().max(2048);
 const voter = z.object({ node, store });
 
 /**
- * The epoch that a node follows (Raft: currentTerm): the pair is its name. 0 and '' for a node that has
- * adopted none yet.
+ * Identifies an epoch (Raft: term) by its number and its random reign. A node that has adopted no epoch yet
+ * uses 0 and ''.
  */
 export interface EpochId {
   readonly epoch: number;
@@ -28,13 +31,13 @@ export interface EpochId {
 /** The fields of every message: the epoch that it is sent in, and the log of that epoch. */
 export interface Sender extends EpochId {
   /**
-   * Identity of the sender's log; null when the sender is blank. A message without the field is of
+   * The identity of the sender's log, or null if the sender is blank. A message without the field comes from
    * an older release, and is dropped.
    */
   readonly log: Identity | null;
 }
 
-/** Characters of a piece of a snapshot. */
+/** The most base64 characters in one chunk of a snapshot. */
 const PIECE_LENGTH_MAX = 4 * 1024 * 1024;
 
 const reign = z.string().max(64);
@@ -42,26 +45,29 @@ const log = z.string().min(1).max(IDENTITY_LENGTH_MAX).nullable();
 const sender = { epoch: position, reign, log };
 
 /**
- * The end of the sender's log. `lastLog` is the identity of its records, which may lag behind
- * `log`.
+ * The end of the sender's log. `lastLog` is the identity according to the sender's records. It can be an
+ * earlier branch than `log`, if the sender has learned of a force but does not have the force's record yet.
  */
 const end = { lastIndex: position, lastEpoch: position, lastReign: reign, lastLog: log, lastSeq: position };
 
-/** Whether the log in the sender's store is lost with its process (store-kind.ts): `memory`, or not. */
+/** `memory` if the sender's log is lost when its process exits, and otherwise `disk` (store-kind.ts). */
 const storeKind = z.enum(['disk', 'memory']);
 
-/** The sender could become the master: PROMOTABLE, and its disk takes entries. Left out: it could not. */
+/** Present if the sender could become the master: it is PROMOTABLE, and its disk has space for entries. */
 const canLead = z.literal(true).optional();
 /**
- * The sender can follow a log that was trimmed: it understands trim records, and its disk takes a
- * snapshot. Releases up to 0.2 do not say so.
+ * Present if the sender can follow a trimmed log: it understands trim records, and its store can install a
+ * snapshot. Releases up to 0.2 omit the field.
  */
 const knowsTrims = z.literal(true).optional();
-/** The sender can follow a log of format 3. Left out: it runs an older release. */
+/** Present if the sender can follow a log of format 3. Older releases omit the field. */
 const knowsStreams = z.literal(true).optional();
-/** Seq of the first entry that the sender retains. Left out: 1, or an earlier release. */
+/** The seq of the first entry that the sender retains. It is absent if that is 1, and in older releases. */
 const first = position.optional();
-/** The entries between this seq and `first` were bookkeeping. Left out: none are known to be. */
+/**
+ * The entries between this seq and `first` were bookkeeping (bookkeeping.ts). It is absent if none are known
+ * to be.
+ */
 const lastInput = position.optional();
 /**
  * The field `cut` tells what a force would truncate besides entries (log/repair-truncation.ts). Releases up
@@ -70,14 +76,14 @@ const lastInput = position.optional();
 const cut = z.object({ canRun: z.boolean(), undone: z.array(z.string().max(255)) }).optional();
 
 /**
- * The zod schema of each kind except `entries`. `head`, `applied`, `lastSeq`, `differsAt`, `purge` and
- * `purged` are seqs, `limit` is a number of records, the other positions indexes or epochs by their
- * name.
+ * The zod schema of each kind except `entries`. The fields `head`, `applied`, `first`, `lastInput`,
+ * `differsAt`, `purge`, `purged` and those that end in `Seq` are seqs. `from`, `commit` and the fields with
+ * `index` in their name are record indexes.
  */
 export const wireSchemas = {
   /**
-   * secondary → replies. The sender holds this epoch's log up to `index`. Acks are cumulative, so
-   * the next one makes up for a lost one. `applied` is a seq.
+   * secondary → replies. The sender durably holds this epoch's log up to `index`, and its readers see the
+   * entries up to the seq `applied`. Acks are cumulative, so the next one makes up for a lost one.
    */
   ack: z.object({
     ...sender,
@@ -85,12 +91,12 @@ export const wireSchemas = {
     store,
     index: position,
     applied: position,
-    /** Of the announcement that this message answers; left out: it answers none. */
+    /** The `round` of the announcement that this ack answers. It is absent if the ack answers none. */
     round: position.optional(),
   }),
   /**
-   * secondary → replies, every interval. Also an ack: `index` is 0 while the log is not yet checked
-   * against this epoch's.
+   * secondary → replies, at every heartbeat interval. A heartbeat also serves as an ack. Its `index` is 0
+   * until the sender has checked its log against that of this epoch's master.
    */
   heartbeat: z.object({
     ...sender,
@@ -98,23 +104,32 @@ export const wireSchemas = {
     store,
     index: position,
     applied: position,
-    /** Not read. A master of an earlier build drops a heartbeat without it, so it is sent as 0. */
+    /**
+     * No receiver uses this field. It is sent as 0, because a master of an older release drops a heartbeat
+     * without it.
+     */
     buffered: position.optional(),
     httpUrl,
     /** Running CRC-32 of the records' bytes up to `index`, where it is known. */
     checksum: position.optional(),
     /**
-     * Seq of the sender's first entry that differs from the master's, when it has found one; it has
-     * stopped applying.
+     * The seq of the sender's first entry that differs from the master's, if the sender has found one. The
+     * sender has then stopped replicating.
      */
     differsAt: position.optional(),
-    /** The sender's disk takes no further entries. */
+    /** The sender's disk has no space for further entries. */
     full: z.literal(true).optional(),
-    /** While disks are full: the sender's commit index. A new master may not know it, and needs it to trim. */
+    /**
+     * The sender's commit index, sent only while disks are full. A new master may not know the commit index,
+     * and needs it to trim.
+     */
     commit: position.optional(),
-    /** No entry below this seq is in the sender's folder. Left out: 1, or an earlier release. */
+    /**
+     * No entry below this seq is left in the sender's folder. It is absent if that seq is 1, and in older
+     * releases.
+     */
     purged: position.optional(),
-    /** Repeats a join's `memory`, because the join may be lost. */
+    /** A node with a memory store repeats the `storeKind` of its join here, because the join may be lost. */
     storeKind: storeKind.optional(),
     canLead,
     knowsTrims,
@@ -122,11 +137,14 @@ export const wireSchemas = {
   }),
   /** secondary → replies, at start, after each reconnect and when a new epoch is announced. */
   join: z.object({ ...sender, ...end, node, store, storeKind, httpUrl, canLead, knowsTrims, knowsStreams }),
-  /** secondary → replies, when it stops in order: Unhealthy at once, still a member. */
+  /**
+   * secondary → replies, on a graceful shutdown. The node counts as Unhealthy at once, but stays a member.
+   */
   leave: z.object({ ...sender, node }),
   /**
-   * A node without some records → a node that has them (Kafka: Fetch): send records from `from` on.
-   * The sender's record before `from` is of `lastEpoch` and `lastReign`.
+   * any node → a node that has the records (Kafka: Fetch). Asks for up to `limit` records from the index
+   * `from` on. `lastEpoch` and `lastReign` describe the sender's record before `from`, so that the receiver
+   * can detect divergence.
    */
   fetch: z.object({
     ...sender,
@@ -136,28 +154,32 @@ export const wireSchemas = {
     lastReign: reign,
     limit: position.min(1),
     /**
-     * Only a node with this very store, whose log still ends there or later, answers: that another
-     * log lacks a record proves nothing.
+     * If present, a node answers only if it has this very store, and its log still reaches this end. Any
+     * other log proves nothing by lacking a record.
      */
     expects: z.object({ ...end, store }).optional(),
     /**
-     * The sender's copy is damaged, and only `node` answers, from any store and epoch (log/repair-source.ts).
-     * A force would keep the sender's entries up to `keptSeq`, of `lastSeq`. Releases up to 0.5.0 go by `expects`.
+     * Present if the sender's copy of the records is damaged. Only `node` answers, whatever its store and
+     * epoch (log/repair-source.ts). The sender's entries end at `lastSeq`, and a force would keep those up to
+     * `keptSeq`. Releases up to 0.5.0 ignore the field, and go by `expects`.
      */
     repair: z.object({ node, keptSeq: position, lastSeq: position, cut }).optional(),
     /** The answer is to carry `prevChecksum`. */
     withChecksum: z.literal(true).optional(),
     /**
-     * The answer is to carry no records. It takes the path of the records, so it arrives after those that
-     * are on their way. Releases up to 0.4.0 answer with records.
+     * Asks for an answer without records. The answer takes the same route as records do, so it arrives after
+     * any that are still on their way. Releases up to 0.4.0 answer with records.
      */
     probe: z.literal(true).optional(),
-    /** The queue for the records, on which they delay no other message. Left out: the reply_to. */
+    /**
+     * A separate queue for the records, so that they delay no other message. The default is the AMQP
+     * reply_to.
+     */
     answerTo: z.string().min(1).max(255).optional(),
   }),
   /**
-   * Answer to a fetch when the logs differ: the sender's log has `endEpoch` up to `endIndex`
-   * (KIP-595: diverging epoch).
+   * The answer to a fetch if the two logs differ. In the sender's log, the last epoch that they may share is
+   * `endEpoch`, and it ends at `endIndex` (KIP-595: diverging epoch).
    */
   diverged: z.object({ ...sender, endEpoch: position, endReign: reign, endIndex: position }),
   /**
@@ -165,9 +187,15 @@ export const wireSchemas = {
    * node that asked needs a snapshot.
    */
   trimmed: z.object({ ...sender, baseIndex: position }),
-  /** A node that needs the snapshot of this base → a node that has it: send the piece at `offset`. */
+  /**
+   * a node that needs a snapshot → a node that has it. Asks for the chunk at `offset` of this base's
+   * snapshot.
+   */
   copy: z.object({ ...sender, baseIndex: position, offset: position }),
-  /** Answer to `copy`. `size`: of the whole snapshot; `crc`: CRC-32 of the bytes, which are in base64. */
+  /**
+   * The answer to `copy`. `bytes` is the chunk in base64, `crc` is the chunk's CRC-32, and `size` is the size
+   * of the whole snapshot.
+   */
   copied: z.object({
     ...sender,
     baseIndex: position,
@@ -177,8 +205,8 @@ export const wireSchemas = {
     bytes: z.base64().max(PIECE_LENGTH_MAX),
   }),
   /**
-   * master → control, every interval and at once after a start (Raft: empty AppendEntries).
-   * `commit` and `headIndex` are indexes, `head` is a seq.
+   * master → control, periodically and at once after a start. It is the master's heartbeat (Raft: empty
+   * AppendEntries). `commit` and `headIndex` are indexes, and `head` is a seq.
    */
   announce: z.object({
     ...sender,
@@ -188,51 +216,61 @@ export const wireSchemas = {
     commit: position,
     first,
     lastInput,
-    /** The entries below this seq are to be purged (log/drops.ts). Left out: none. */
+    /**
+     * The entries below this seq are to be purged (log/drops.ts). It is absent if nothing is to be purged.
+     */
     purge: position.optional(),
     /**
-     * Too few voters have free space, so the master accepts no appends. The entries that it has accepted may
-     * be stored in the reserve of a full disk.
+     * Too few voters have free space, so the master accepts no appends. A member with a full disk may use its
+     * reserve to store the entries that the master has already accepted.
      */
     useReserve: z.literal(true).optional(),
-    /** Nodes that an operator has removed; this message tells them. */
+    /** The nodes that an operator has removed. They learn of their removal from this field. */
     removed: z.array(node).max(REMOVED_MAX),
     httpUrl,
     /** Running CRC-32 of the records' bytes up to `headIndex`, where it is known. */
     checksum: position.optional(),
     /**
-     * The members that may report ready without a vote. Left out: all may, because the master is of an
-     * earlier release or runs with QUORUM_APPEND=false.
+     * The members that may report ready although they have no vote. If the field is absent, all members may:
+     * the master is of an older release, or runs with QUORUM_APPEND=false.
      */
     learners: z.array(voter).max(1024).optional(),
-    /** The master ends its leadership now, and this node is to lead next (Raft thesis §3.10: TimeoutNow). */
+    /** The master steps down now, and the named node is to lead next (Raft thesis §3.10: TimeoutNow). */
     successor: node.optional(),
-    /** All nodes of this log are promotable, so a master beside them never leads. Otherwise it is absent. */
+    /**
+     * Present if all nodes of this log are promotable. A standby master with a fixed role then never leads.
+     */
     equal: z.literal(true).optional(),
     /**
-     * A linearizable read waits: whoever follows this epoch answers at once, with an ack that has this
-     * number. Nodes that do not know the field do not answer.
+     * Present while a linearizable read waits. Each node that follows this epoch answers at once, with an ack
+     * that repeats this number. Nodes of a release without the field do not answer.
      */
     round: position.optional(),
     /**
-     * The master cannot commit: it hears no majority, or its disk finishes no write. This announcement
-     * restarts no election timer, except as `storing` says.
+     * The master cannot commit, because it hears no majority or its disk finishes no write. This announcement
+     * restarts no election timer, unless `storing` applies.
      */
     stalled: z.literal(true).optional(),
     /**
-     * Only the disk is in the way: it has completed no sync for `ms`, with up to `bytes` in it. That
-     * restarts the timer of a node whose own disk is not much faster.
+     * Present if the master is stalled only by its disk, which has completed no sync for `ms`. The pending
+     * sync has at most `bytes`. A node whose own disk is not much faster still restarts its election timer.
      */
     storing: z.object({ ms: position, bytes: position.max(SLICE_BYTES_MAX) }).optional(),
-    /** The master has a large request and may pause, so an election timeout below the default is raised to it. */
+    /**
+     * The master is handling a large request and may pause, so the receiver raises a short election timeout
+     * to the default.
+     */
     busy: z.literal(true).optional(),
   }),
   /**
-   * promotable secondary → control: would the voters take part in an election (Raft thesis §9.6)?
-   * `round` is random, and the answers repeat it. Releases up to 0.4.0 leave out the end of their log.
+   * promotable secondary → control. Asks whether the voters would take part in an election (Raft thesis
+   * §9.6). `round` is random, and the answers repeat it. Releases up to 0.4.0 omit `end`.
    */
   prevote: z.object({ ...sender, node, round: position, end: z.object(end).optional() }),
-  /** Answer to `prevote`. `granted`: the sender has not heard a master lately either, and is no better successor. */
+  /**
+   * The answer to `prevote`. It is granted if the voter has not heard a master lately either, and would not
+   * be a better successor itself.
+   */
   prevoted: z.object({ ...sender, node, store, round: position, granted: z.boolean() }),
   /** master → control: Raft's RequestVote. */
   claim: z.object({ ...sender, ...end, node, store }),
@@ -251,15 +289,21 @@ export const wireSchemas = {
     first,
     lastInput,
     canLead,
-    /** A vote may be all that a master hears of a node before it bootstraps a log. */
+    /**
+     * A vote carries this field too, because it may be all that a master hears of a node before it bootstraps
+     * a log.
+     */
     knowsStreams,
   }),
   /**
-   * master → one secondary: it came back with less than it had acked, so it must become another
-   * store.
+   * master → one secondary. The secondary has come back with fewer records than it had acked, so it must take
+   * a new store id.
    */
   renew: z.object({ ...sender, node, store }),
-  /** master → control, during a force: a node that finds no copy of this damaged record sets aside its log from there. */
+  /**
+   * master → control, during a force. A node that finds no copy of its damaged record at `index` sets aside
+   * its log from that record's unit on.
+   */
   abandon: z.object({ ...sender, index: position }),
 } as const;
 
@@ -274,21 +318,21 @@ type PlainMessage = {
  */
 export interface EntriesMessage extends Sender {
   readonly type: 'entries';
-  /** Index before the first record; 0 at the start of the log. */
+  /** The index before the first record, which is 0 at the start of the log. */
   readonly prevIndex: number;
-  /** Epoch of the record at `prevIndex`; 0 at 0. */
+  /** The epoch of the record at `prevIndex`, or 0 at the start of the log. */
   readonly prevEpoch: number;
-  /** Reign of the record at `prevIndex`; '' at 0. */
+  /** The reign of the record at `prevIndex`, or '' at the start of the log. */
   readonly prevReign: string;
-  /** The master's commit index when the message was sent. */
+  /** The sender's commit index when the message was sent. It is 0 in the answer to a repair. */
   readonly commit: number;
   readonly records: readonly LogRecord[];
   /**
-   * Running CRC-32 of the sender's records up to `prevIndex`; only in the answer to a fetch that
-   * asked for it.
+   * The running CRC-32 of the sender's records up to `prevIndex`. It is present only in the answer to a fetch
+   * with `withChecksum`.
    */
   readonly prevChecksum?: number;
-  /** Only in the answer to the probe of a repair: the node that answers. */
+  /** The name of the node that answers. It is present only in the answer to a repair's probe. */
   readonly probed?: string;
 }
 
@@ -297,11 +341,11 @@ export type WireMessage = PlainMessage | EntriesMessage;
 type WireType = WireMessage['type'];
 /** The wire message of one kind. */
 export type MessageOf<Type extends WireType> = Extract<WireMessage, { readonly type: Type }>;
-/** What a node sends to all nodes at once. */
+/** The messages about leadership that a node broadcasts on the control exchange. */
 export type ControlMessage = MessageOf<'announce' | 'claim' | 'prevote'>;
-/** That, or a message of a repair. */
+/** Every message that can be broadcast: those about leadership, and those of a repair. */
 export type Broadcast = ControlMessage | MessageOf<'fetch' | 'abandon'>;
-/** What a master takes from a member, or from a node that wants to be one. */
+/** The messages that a master receives from a member, or from a node that wants to become one. */
 export type MemberMessage = MessageOf<'ack' | 'heartbeat' | 'join' | 'leave' | 'fetch' | 'vote'>;
 
 /** Whether both name the same epoch: the number and the reign. */
@@ -309,23 +353,26 @@ export function isSameEpoch(a: EpochId, b: EpochId): boolean {
   return a.epoch === b.epoch && a.reign === b.reign;
 }
 
-/** Whether the sender can follow a log of format 3; null: this kind of message does not say. */
+/** Whether the sender can follow a log of format 3. Returns null if this kind of message does not say. */
 export function senderKnowsStreams(message: WireMessage): boolean | null {
   const isSaid = message.type === 'heartbeat' || message.type === 'join' || message.type === 'vote';
   return isSaid ? message.knowsStreams === true : null;
 }
 
-/** Names the queue for the records in a fetch. Other messages stay as they are; so does a fetch with null. */
+/**
+ * Returns a fetch with its `answerTo` set. Returns the message unchanged if it is no fetch, or if `answerTo`
+ * is null.
+ */
 export function withAnswerQueue<Message extends WireMessage>(message: Message, answerTo: string | null): Message {
   return message.type === 'fetch' && answerTo !== null ? { ...message, answerTo } : message;
 }
 
-/** The end of a log, from the fields of a message. */
+/** Converts the `last…` fields of a message to a `LogEnd`. */
 export function endOf({ lastIndex, lastEpoch, lastReign, lastLog }: Omit<SaidEnd, 'lastSeq'>): LogEnd {
   return { index: lastIndex, epoch: lastEpoch, reign: lastReign, log: lastLog };
 }
 
-/** The end of a log, as the fields of a message. */
+/** Converts a `LogEnd` to the `last…` fields of a message. */
 export function saidEnd({ index, epoch, reign, log }: LogEnd, lastSeq: number): SaidEnd {
   return { lastIndex: index, lastEpoch: epoch, lastReign: reign, lastLog: log, lastSeq };
 }
