@@ -36,14 +36,15 @@ export interface Position {
   readonly log?: Identity;
 }
 
-const OF_RECEIPT = /^([1-9][0-9]{0,14}):([0-9]{1,15})?(?::(.+))?$/;
+const RECEIPT_POSITION = /^([1-9][0-9]{0,14}):([0-9]{1,15})?(?::(.+))?$/;
 
 /** Returns null if the text has none of the three forms. */
 export function parsePosition(text: string): Position | null {
   const point = parseResumePoint(text);
   if (point !== null) return point.kind === 'token' ? point.token : { seq: point.seq };
-  const [, seq, epoch, id] = OF_RECEIPT.exec(text) ?? [];
-  if (id === undefined ? epoch === undefined : idFault(id) !== null) return null;
+  const [, seq, epoch, id] = RECEIPT_POSITION.exec(text) ?? [];
+  const isReceipt = id === undefined ? epoch !== undefined : idFault(id) === null;
+  if (!isReceipt) return null;
   return { seq: Number(seq), ...(epoch !== undefined && { epoch: Number(epoch) }), ...(id !== undefined && { id }) };
 }
 
@@ -72,7 +73,9 @@ export function presenceOf(
   }
   // Branches are compared before epochs, because a later branch can have lower epochs.
   if (log !== here.log) return extendsLog(here.log, log) ? 'lost' : 'pending';
-  return seq <= here.commit || (epoch !== undefined && outline.lastEpoch > epoch) ? 'lost' : 'pending';
+  const isSeqCommitted = seq <= here.commit;
+  const hasLaterEpoch = epoch !== undefined && outline.lastEpoch > epoch;
+  return isSeqCommitted || hasLaterEpoch ? 'lost' : 'pending';
 }
 
 /**

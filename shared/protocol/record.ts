@@ -199,11 +199,12 @@ export function decodeRecord(index: number, bytes: Uint8Array): LogRecord {
   }
   const { part, stream, version, position } = value;
   if (part !== undefined && !isPart(part)) throw new RecordError(index, 'part is not a place in a unit');
-  const isValid =
+  const hasValidStreamFields =
     stream === undefined
       ? version === undefined && position === undefined
       : isString(stream) && isCount(version) && version > 0 && (position === undefined || isCount(position));
-  if (!isValid) throw new RecordError(index, 'stream, version and position do not describe an entry of a stream');
+  if (!hasValidStreamFields)
+    throw new RecordError(index, 'stream, version and position do not describe an entry of a stream');
   return recordOf(index, value as EntryHead, bytes);
 }
 
@@ -292,8 +293,8 @@ function decodeControl(index: number, value: Fields): Control {
     lastInput,
     format,
   } = value as Record<string, unknown>;
-  const isNamed = typeof reign === 'string' && typeof node === 'string' && typeof store === 'string';
-  if (control === 'epoch' && isNamed && isList(lost, isString)) {
+  const namesMaster = typeof reign === 'string' && typeof node === 'string' && typeof store === 'string';
+  if (control === 'epoch' && namesMaster && isList(lost, isString)) {
     return {
       control,
       reign,
@@ -305,11 +306,11 @@ function decodeControl(index: number, value: Fields): Control {
       ...(isList(formerLogs, isString) && { formerLogs: [...formerLogs] }),
     };
   }
-  const isListed = isList(members, isString) && isList(removed, isString);
+  const hasNodeLists = isList(members, isString) && isList(removed, isString);
   if (
     control === 'members' &&
     isList(voters, isVoter) &&
-    isListed &&
+    hasNodeLists &&
     (nodes === undefined || isList(nodes, isString))
   ) {
     return {

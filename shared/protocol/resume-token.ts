@@ -146,13 +146,13 @@ export function tokenText(token: ResumeToken): string {
   return `${token.seq}${tokenRest(token)}`;
 }
 
-const TEXT = /^[0-9]{1,15}$/;
+const BARE_SEQ = /^[0-9]{1,15}$/;
 const TOKEN =
   /^([0-9]{1,15})-([0-9a-z]{1,10})\.([0-9a-z]{1,10})\.((?:[0-9A-Za-z]|~[0-9a-f]{4})*)\.((?:[0-9A-Za-z_]|~[0-9a-f]{4})*)$/;
 
 /** Parses a `Last-Event-ID`. Returns null if the text is neither a token nor a seq. */
 export function parseResumePoint(text: string): ResumePoint | null {
-  if (TEXT.test(text)) return { kind: 'seq', seq: Number(text) };
+  if (BARE_SEQ.test(text)) return { kind: 'seq', seq: Number(text) };
   const [, seq, epoch, commit, reign, path] = TOKEN.exec(text) ?? [];
   if (seq === undefined || epoch === undefined || commit === undefined || reign === undefined || path === undefined)
     return null;
@@ -184,7 +184,7 @@ export function tokenAt(seq: number, { log, commit }: ResumePosition, outline: L
  * caller asks again whenever the node's log, or what the node knows of the log, has changed.
  */
 export function judge(token: ResumeToken, here: ResumePosition, outline: LogShape): ResumeVerdict {
-  return afterTrims(judgeWhole(token, here, outline), here);
+  return afterTrims(judgeUntrimmed(token, here, outline), here);
 }
 
 /**
@@ -213,7 +213,7 @@ function afterTrims(verdict: ResumeVerdict, { first }: ResumePosition): ResumeVe
 }
 
 /** Returns the verdict as if nothing had been trimmed. */
-function judgeWhole(token: ResumeToken, here: ResumePosition, outline: LogShape): ResumeVerdict {
+function judgeUntrimmed(token: ResumeToken, here: ResumePosition, outline: LogShape): ResumeVerdict {
   const { log, head, commit } = here;
   if (log === null) return WAIT;
   const foreign = isForeign(token.log, log) ? presenceOfForeign(token, here, outline) : null;
@@ -223,12 +223,12 @@ function judgeWhole(token: ResumeToken, here: ResumePosition, outline: LogShape)
   const isSameBranch = log === token.log;
   if (!isSameBranch && isPrefixOf(log, token.log)) return WAIT;
   if (isSameBranch && !isGone(token, head, outline)) return WAIT;
-  const shared = lastOfReign(token, outline);
+  const reignEndSeq = lastOfReign(token, outline);
   // The log has records of the token's reign that are not visible yet, but will be in a moment.
-  if (shared !== null && shared > head) return WAIT;
-  if (isSameBranch && Math.max(shared ?? 0, commit) < token.commit) return WAIT;
-  const parted = shared ?? (isSameBranch ? token.commit : 0);
-  return { verdict: 'reset', reason: 'cut', from: Math.min(parted, token.seq - 1) + 1 };
+  if (reignEndSeq !== null && reignEndSeq > head) return WAIT;
+  if (isSameBranch && Math.max(reignEndSeq ?? 0, commit) < token.commit) return WAIT;
+  const lastCommonSeq = reignEndSeq ?? (isSameBranch ? token.commit : 0);
+  return { verdict: 'reset', reason: 'cut', from: Math.min(lastCommonSeq, token.seq - 1) + 1 };
 }
 
 /**

@@ -66,7 +66,8 @@ export class StreamIndex implements StreamLookups {
 
   streamPostings(stream: string, { from, to, limit, order }: StreamRange): StreamPosting[] {
     const postings = this.versions.get(stream) ?? [];
-    const [start, end] = [countUpTo(postings, from - 1), countUpTo(postings, to)];
+    const start = countUpTo(postings, from - 1);
+    const end = countUpTo(postings, to);
     if (order === 'asc') return postings.slice(start, Math.min(end, start + limit));
     return postings.slice(Math.max(start, end - limit), end).reverse();
   }

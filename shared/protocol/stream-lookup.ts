@@ -125,7 +125,9 @@ export class StreamLookup {
   seqsFrom(stream: string, version: number, limit: number, window: ReadWindow): { head: StreamHead; seqs: number[] } {
     const head = this.headAt(stream, window.end);
     if (version > head.version || version <= this.lastTrimmed(stream, window).version) return { head, seqs: [] };
-    const [from, to, count] = [window.first, head.seq, head.version - version + 1];
+    const from = window.first;
+    const to = head.seq;
+    const count = head.version - version + 1;
     // Counting back from the head needs no search for the first seq.
     if (count <= limit) return { head, seqs: this.seqs(stream, { from, to, limit: count, order: 'desc' }).reverse() };
     return { head, seqs: this.seqs(stream, { from: this.startOf(stream, version, window), to, limit, order: 'asc' }) };
@@ -180,7 +182,8 @@ export class StreamLookup {
    * not grow with the size of a page.
    */
   private seqOfVersion(stream: string, version: number, { first, end }: ReadWindow): number {
-    let [low, high] = [first, end];
+    let low = first;
+    let high = end;
     while (low < high) {
       const middle = Math.floor((low + high) / 2);
       const head = this.headAt(stream, middle);

@@ -44,7 +44,8 @@ export class GroupCommit {
    * Adds the records of a unit. They go into one group, even if that group then exceeds the size of a batch.
    */
   addUnit(records: readonly LogRecord[]): void {
-    const [first, last] = [records[0], records.at(-1)];
+    const first = records[0];
+    const last = records.at(-1);
     if (first === undefined || last === undefined) return;
     if (last.index > first.index) this.units.push({ first: first.index, last: last.index });
     for (const record of records) this.add(record);

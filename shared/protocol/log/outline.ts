@@ -136,7 +136,7 @@ export class LogOutline {
    * force, including the forces of lost branches. Null for a log without records.
    */
   get identity(): Identity | null {
-    if (this.knownIdentity === undefined) this.knownIdentity = this.makeOutIdentity();
+    if (this.knownIdentity === undefined) this.knownIdentity = this.computeIdentity();
     return this.knownIdentity;
   }
 
@@ -332,8 +332,8 @@ export class LogOutline {
   partingPoint(position: LogPosition): EpochEnd | null {
     if (this.has(position)) return null;
     const end = this.endOfEpoch(position.epoch);
-    const isOther = end.epoch === position.epoch && end.reign !== position.reign;
-    const { epoch, reign, index } = isOther ? this.endOfEpoch(position.epoch - 1) : end;
+    const isOtherReign = end.epoch === position.epoch && end.reign !== position.reign;
+    const { epoch, reign, index } = isOtherReign ? this.endOfEpoch(position.epoch - 1) : end;
     return { endEpoch: epoch, endReign: reign, endIndex: index };
   }
 
@@ -371,7 +371,7 @@ export class LogOutline {
     return null;
   }
 
-  private makeOutIdentity(): Identity | null {
+  private computeIdentity(): Identity | null {
     const [first] = this.epochs;
     if (first === undefined) return null;
     const forced = this.forcedPositions().flatMap(({ index, control }) => {

@@ -45,9 +45,11 @@ export function lossOf(node: string, outline: OutlineView, keptIndex: number): L
  */
 function truncationOf(node: string, outline: OutlineView, keptIndex: number): RepairTruncation {
   const { lastIndex } = outline;
-  const [kept, newest] = [outline.findConfiguration(keptIndex).members, outline.newestConfiguration().members];
+  const kept = outline.findConfiguration(keptIndex).members;
+  const newest = outline.newestConfiguration().members;
   if (kept === null || newest === null || kept.removed?.includes(node) === true) return { canRun: false, undone: [] };
-  const [first, purge] = [outline.firstSeqAt(lastIndex), outline.purgeAt(lastIndex)];
+  const first = outline.firstSeqAt(lastIndex);
+  const purge = outline.purgeAt(lastIndex);
   const undone = [
     ...onlyIn(newest, kept).map((added) => `the addition of member ${added}`),
     ...(newest.removed ?? []).flatMap((each) => (kept.removed?.includes(each) ? [] : `the removal of member ${each}`)),

@@ -154,10 +154,12 @@ export class Repair {
       this.transfer = null;
       return this.beginRound(ROUND_MS.first);
     }
+    const trimmed = trimmedIndexOf(facts);
+    const wanted = wantedHoles(facts);
+    const hasUnwantedHole = wanted.length < holes.length;
     // A hole that needs no copy is removed by dropping the trimmed records, unless that would drop a wanted
     // hole too.
-    const [trimmed, wanted] = [trimmedIndexOf(facts), wantedHoles(facts)];
-    if (trimmed > this.droppedTo && wanted.length < holes.length && wanted.every(({ next }) => next > trimmed)) {
+    if (trimmed > this.droppedTo && hasUnwantedHole && wanted.every(({ next }) => next > trimmed)) {
       this.droppedTo = trimmed;
       return [{ do: 'drop', index: trimmed, isExact: true, isUrgent: true }];
     }
@@ -182,7 +184,8 @@ export class Repair {
     if (message.log !== facts.sender.log) return null;
     if (message.type === 'abandon' && this.abandoned === null) {
       if (peersOf(facts).length > 0) this.expectCopy(now, LAST_CALL_MS);
-      [this.abandoned, this.asked] = [message.index, asked?.isProbe === false ? asked : null];
+      this.abandoned = message.index;
+      this.asked = asked?.isProbe === false ? asked : null;
       return this.beginRound(this.roundMs);
     }
     // A `diverged` or `trimmed` that answers a question must not reach the core, which would take it for an
@@ -246,7 +249,8 @@ export class Repair {
 
   private beginRound(roundMs: number): RepairEffect[] {
     if (this.tried.size > 0) this.tried.clear();
-    [this.roundAt, this.roundMs] = [null, roundMs];
+    this.roundAt = null;
+    this.roundMs = roundMs;
     this.isRereadDue = true;
     return [];
   }
@@ -269,7 +273,8 @@ export class Repair {
   }
 
   private ask(now: number, asked: Asked, facts: RepairFacts): RepairEffect[] {
-    [this.asked, this.askedAt] = [asked, now];
+    this.asked = asked;
+    this.askedAt = now;
     this.tried.add(`${asked.from} ${asked.node}`);
     if (!asked.isProbe) this.tried.add(`${asked.from} ${asked.node} fetch`);
     return [{ do: 'ask', node: asked.node, message: fetchOf(asked, facts) }];
@@ -317,7 +322,8 @@ function peersOf({ outline, node }: RepairFacts): string[] {
 function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): MessageOf<'fetch'> {
   const { outline, sender, baseIndex } = facts;
   const positionAt = (index: number) => ({ index, epoch: outline.epochAt(index) ?? 0, reign: outline.reignAt(index) });
-  const [previous, first] = [positionAt(from - 1), positionAt(from)];
+  const previous = positionAt(from - 1);
+  const first = positionAt(from);
   const store = outline.newestConfiguration().members?.voters.find((voter) => voter.node === node)?.store ?? 'none';
   const last = Math.min(hole?.last ?? from, outline.endOfEpoch(first.epoch).index);
   const keptIndex = Math.max(hole?.keptIndex ?? outline.lastIndex, baseIndex);
@@ -325,7 +331,9 @@ function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): Mess
     type: 'fetch',
     ...sender,
     node: facts.node,
-    ...{ from, lastEpoch: previous.epoch, lastReign: previous.reign },
+    from,
+    lastEpoch: previous.epoch,
+    lastReign: previous.reign,
     limit: Math.min(last - from + 1, BATCH_RECORDS_MAX),
     expects: { store, ...saidEnd({ ...first, log: outline.identity }, outline.seqAt(from)) },
     repair: { node, ...lossOf(facts.node, outline, keptIndex) },
@@ -338,7 +346,6 @@ function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): Mess
  * has to wait, or is left to the core, which installs it as a whole.
  */
 function takeIndexes(to: string | null, baseIndex: number, facts: RepairFacts): RepairEffect[] {
-  return to === null || baseIndex > facts.commit || facts.isTakingSnapshot
-    ? []
-    : [{ do: 'takeIndexes', to, baseIndex }];
+  if (to === null || baseIndex > facts.commit || facts.isTakingSnapshot) return [];
+  return [{ do: 'takeIndexes', to, baseIndex }];
 }

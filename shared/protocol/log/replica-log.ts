@@ -121,6 +121,7 @@ interface ReplicaLogStart {
 export class ReplicaLog {
   readonly trimPoint: TrimPoint;
   readonly drops: Drops;
+  /** The outline, which the getter `outline` hands out read-only. */
   private readonly shape: LogOutline;
   private readonly groups: GroupCommit;
   private readonly trail: ChecksumTrail;
@@ -131,7 +132,7 @@ export class ReplicaLog {
   private visibleIndex: number;
   /** The base at the node's start if it may lie inside a unit, and otherwise 0. Only format 3 has units. */
   private readonly unalignedBase: number;
-  private removals = 0;
+  private truncationCount = 0;
   private removed: SeqRange | null = null;
   private first: number;
   private base: number;
@@ -279,7 +280,7 @@ export class ReplicaLog {
    * index still names the same record.
    */
   get truncations(): number {
-    return this.removals;
+    return this.truncationCount;
   }
 
   /**
@@ -397,7 +398,7 @@ export class ReplicaLog {
    */
   recordCommitSaved(index: number, out: LogEffects): void {
     this.savedCommit = Math.max(this.savedCommit, Math.min(index, this.durableCommitIndex));
-    this.beginAt(this.recordedFirstSeq, out);
+    this.advanceFirstSeq(this.recordedFirstSeq, out);
   }
 
   /**
@@ -406,7 +407,7 @@ export class ReplicaLog {
    */
   followTrimPoint(out: LogEffects): void {
     const point = this.trimPoint.firstSeqOf(this.shape.identity);
-    this.beginAt(Math.min(point, this.shape.seqAt(this.savedCommit) + 1), out);
+    this.advanceFirstSeq(Math.min(point, this.shape.seqAt(this.savedCommit) + 1), out);
   }
 
   /** Asks the store to drop trimmed records, if a drop is due (drops.ts). */
@@ -481,7 +482,8 @@ export class ReplicaLog {
 
   /** Returns the header of a batch that follows `prevIndex` and is sent by `sender`. */
   header(prevIndex: number, sender: Sender): BatchHeader {
-    const [prevEpoch, prevReign] = [this.shape.epochAt(prevIndex) ?? 0, this.shape.reignAt(prevIndex)];
+    const prevEpoch = this.shape.epochAt(prevIndex) ?? 0;
+    const prevReign = this.shape.reignAt(prevIndex);
     return { type: 'entries', ...sender, prevIndex, prevEpoch, prevReign, commit: this.advertisedCommit };
   }
 
@@ -520,7 +522,7 @@ export class ReplicaLog {
     return store === expected.store && isAtLeastAsUpToDate(this.durableEnd, endOf(expected));
   }
 
-  private beginAt(first: number, out: LogEffects): void {
+  private advanceFirstSeq(first: number, out: LogEffects): void {
     if (first <= this.first) return;
     this.first = first;
     out.push(trace('info', 'log.trimmed', { first }), { do: 'visible' });
@@ -538,7 +540,7 @@ export class ReplicaLog {
   private truncateAfter(index: number): void {
     if (index < this.durableCommitIndex)
       throw new Error(`a truncation after ${index} would remove committed records up to ${this.durableCommitIndex}`);
-    this.removals += 1;
+    this.truncationCount += 1;
     this.visibleIndex = Math.min(this.visibleIndex, index);
     this.wholeIndex = this.visibleIndex;
     this.shape.truncateAfter(index);

@@ -22,9 +22,9 @@ export function messageBytesOf(recordBytes: number): number {
  */
 export function fittingRecords(records: readonly LogRecord[], bytesMax: number): readonly LogRecord[] {
   let bytes = BATCH_HEADER_BYTES_MAX;
-  const tooMany = records.findIndex((record) => {
+  const firstExcess = records.findIndex((record) => {
     bytes += record.bytes.length + SEPARATOR_BYTES;
     return bytes > bytesMax;
   });
-  return tooMany < 0 ? records : records.slice(0, tooMany);
+  return firstExcess < 0 ? records : records.slice(0, firstExcess);
 }

@@ -132,8 +132,8 @@ function decodeLines(body: Uint8Array, start: number, prevIndex: number): LogRec
   for (let end = body.indexOf(LINE_FEED, from); end >= 0; end = body.indexOf(LINE_FEED, from)) {
     // There is a comma between two records and nowhere else; otherwise the body would not be JSON.
     const hasComma = body[end - 1] === COMMA;
-    if (hasComma === (end === lastEnd))
-      throw new WireError(`record ${prevIndex + records.length + 1} ends its line wrongly`);
+    const isLast = end === lastEnd;
+    if (hasComma === isLast) throw new WireError(`record ${prevIndex + records.length + 1} ends its line wrongly`);
     const line = new Uint8Array(buffer, byteOffset + from, (hasComma ? end - 1 : end) - from);
     records.push(decodeLine(prevIndex + records.length + 1, line));
     from = end + 1;
