@@ -38,8 +38,8 @@
  *    Once the node's commit reaches the token's commit, L has the reader's committed entries, so N = the
  *    token's commit + 1. Until then the reader waits, because the node may hold the tail of a lost election
  *    that has nothing in common with P.
- * 3. L is of a later branch. A force can give up committed entries, so the token's commit proves nothing, and
- *    N = 1.
+ * 3. L has no record of that reign, and is of a later branch. A force can give up committed entries, so the
+ *    token's commit proves nothing, and N = 1.
  *
  * In case 1 too, a node of the same branch waits until q or its own commit reaches the token's commit. N
  * would be right without the wait, but a node that is about to be truncated would tell the reader to drop
