@@ -1,6 +1,7 @@
 /**
- * Defines the requests of clients and every outcome they can have. Outcomes are values: none of
- * them is thrown.
+ * Defines a client's append requests and every outcome that they can have. The HTTP and AMQP adapters build
+ * the requests, and admission/admission.ts decides them. An outcome is a value and is not thrown, even if it
+ * is a failure.
  */
 
 import type { NewEntry } from '#protocol/entry';
@@ -9,53 +10,62 @@ import type { ResumeToken } from '#protocol/resume-token';
 import type { WriteConcern } from '#protocol/write-concern';
 import type { MemberStatus } from './members/failure-detector';
 
-/** A client asks for one new entry. */
+/** A request to append one entry. */
 export interface AppendRequest extends NewEntry, AppendParams {}
 
-/** What an append asks for, besides its entries. */
+/** The parameters of an append, apart from its entries. */
 export interface AppendParams {
   readonly writeConcern: WriteConcern;
-  /** Null: the client waits without a bound. */
+  /** How long the client waits for its write concern, in milliseconds. Null means no limit. */
   readonly timeoutMs: number | null;
-  /** Append only if the last entry has this seq, 0 for no entry. Null or left out: in any case. */
+  /**
+   * The seq that the log's last entry must have, or 0 to require a log without entries. If it is null or
+   * absent, the append has no such condition.
+   */
   readonly expectedSeq?: number | null;
-  /** X-Request-Id of the request, for the history of the entry. */
+  /** The request's `X-Request-Id`, which is shown in the history of the entry. */
   readonly requestId?: string;
   readonly order?: RequestOrder | undefined;
-  /** Append only if the log holds all of these. */
+  /**
+   * Resume tokens whose entries must all be in the log. Otherwise the append is refused
+   * (admission/history.ts).
+   */
   readonly holds?: readonly ResumeToken[] | undefined;
-  /** Of an atomic bulk append, in the order of their lines. */
+  /** The checks of an atomic bulk append, in the order of their lines. */
   readonly checks?: readonly Check[] | undefined;
 }
 
-/** A condition on a stream that writes nothing to it. */
+/** A condition on the version of a stream. It is a line of an atomic append, but writes no entry. */
 export interface Check {
   readonly stream: string;
-  /** Counting the entries before it; 0: never written. */
+  /** The version that the stream must have after the earlier entries of this append, or 0 for no entry. */
   readonly expectedVersion: number;
-  /** Number of entries before it in its append. */
+  /** The number of entries that precede the check in its append. */
   readonly at: number;
-  /** In its request, from 1. */
+  /** The check's line number in the request, from 1. */
   readonly line: number;
 }
 
 /** The last version that an append gave each stream that it wrote. */
 export type StreamVersions = ReadonlyMap<string, number>;
 
-/** The position of a request among those of its producer (admission/producers.ts). */
+/**
+ * The position of a request among the requests of its producer. It lets the master keep overlapping requests
+ * in order (admission/producers.ts).
+ */
 export interface RequestOrder {
   readonly producer: string;
-  /** From 1, and higher for each request, also for a retry. */
+  /** The number of the request. It starts at 1 and rises with each request, including retries. */
   readonly request: number;
-  /** The request that has to be accepted first; 0: none. */
+  /** The number of the request that must be accepted first, or 0 if there is none. */
   readonly after: number;
-  /** No line is appended behind one that this request did not append. */
+  /** If a line of this request is not appended, no later line may be appended either. */
   readonly isFailStop: boolean;
-  /** Earlier lines of this request were decided in an earlier turn. Left out: none were. */
+  /** Set if the request is split over several turns of the event loop, and this part is not the first. */
   readonly isContinued?: true;
-  /** The adapter refused a line of this request, which the core never sees. Left out: none. */
+  /** Set if the adapter has rejected a line of this request. The core never sees that line. */
   readonly hasInvalidLine?: true;
-  /** An entry that has to be in the log still; null: none. */
+  /** An entry that must still be in the log, or null if the producer names none. */
   readonly follows: { readonly seq: number; readonly epoch: number } | null;
 }
 
@@ -63,13 +73,13 @@ export interface RequestOrder {
 export interface MissingNode {
   readonly id: string;
   readonly status: MemberStatus;
-  /** Whole milliseconds since its last message; null: never heard. */
+  /** The time since the node's last message, in whole milliseconds, or null if it was never heard. */
   readonly lastSeenMs: number | null;
-  /** It has announced its stop; left out: it has not. */
+  /** Set if the node has announced a graceful shutdown. */
   readonly left?: true;
 }
 
-/** Why an append was refused; clients see it as the problem's name. */
+/** The reason why an append was refused. Clients see it as the name of the problem. */
 export type Refusal =
   | 'no-quorum'
   | 'recovering'
@@ -85,34 +95,37 @@ export type Refusal =
   | 'shutting-down'
   | 'deposed';
 
-/** Why nobody waits any more for the write concern of an entry that is in the log. */
+/** The reason why the wait for an appended entry ended before its write concern was met. */
 export type Unresolved = 'write-concern-timeout' | 'shutting-down' | 'deposed' | 'trimmed';
 
-/** The log is not as the append requires (admission/conditions.ts): nothing was appended. */
-export type UnmetCondition = (
-  | { readonly outcome: 'not-upgraded' }
-  | {
-      readonly outcome: 'wrong-expected-seq';
-      /** Seq of the last entry, which readers may not see yet; 0: none. */
-      readonly head: number;
-    }
-  | {
-      readonly outcome: 'wrong-expected-version';
-      readonly stream: string;
-      /** The version that `line` had to expect, counting earlier lines. */
-      readonly version: number;
-      /** Seq of the stream's last entry in the log; 0: none. */
-      readonly seq: number;
-      /** The first entry of the append whose condition failed, from 1. */
-      readonly line: number;
-      /** A check failed, and `line` is that of the `Check`. */
-      readonly isCheck?: true;
-    }
-  | { readonly outcome: 'position-ahead'; readonly commit: number }
-) & {
-  /** As for `refused`. */
-  readonly stored?: 'unknown';
-};
+/** The outcome of an append whose condition failed (admission/conditions.ts). Nothing was appended. */
+export type UnmetCondition =
+  /** The append uses a feature of format 3, such as streams, but the log has format 2. */
+  (
+    | { readonly outcome: 'not-upgraded' }
+    | {
+        readonly outcome: 'wrong-expected-seq';
+        /** The seq of the log's last entry, which readers may not see yet, or 0 if there is none. */
+        readonly head: number;
+      }
+    | {
+        readonly outcome: 'wrong-expected-version';
+        readonly stream: string;
+        /** The version that `line` should have expected. It counts the earlier lines of the append. */
+        readonly version: number;
+        /** The seq of the stream's last entry in the log, or 0 if there is none. */
+        readonly seq: number;
+        /** The number, from 1, of the first entry whose condition failed. */
+        readonly line: number;
+        /** Set if the failed condition is a `Check`. `line` is then the line of that check. */
+        readonly isCheck?: true;
+      }
+    /** An entry stores a consumer's position that is above the committed seq. */
+    | { readonly outcome: 'position-ahead'; readonly commit: number }
+  ) & {
+    /** Set if an earlier attempt may have stored the entries (see `Refused.stored`). */
+    readonly stored?: 'unknown';
+  };
 
 const UNMET_CONDITIONS: Readonly<Record<UnmetCondition['outcome'], true>> = {
   'not-upgraded': true,
@@ -125,23 +138,23 @@ export function isUnmetCondition(ended: { readonly outcome: string }): ended is 
   return ended.outcome in UNMET_CONDITIONS;
 }
 
-/** Nothing was appended. */
+/** The master does not accept the request in its present state. Nothing was appended. */
 export interface Refused {
   readonly outcome: 'refused';
   readonly problem: Refusal;
-  /** Sentences for people: the reason, and what would end it. */
+  /** A text for people, which gives the reason and says what would end the refusal. */
   readonly detail: string;
   readonly retryAfterS: number;
   readonly quorum: { readonly required: number; readonly alive: number };
   readonly missing: readonly MissingNode[];
   /**
-   * An earlier attempt may have stored the entry: its id was in this node's log, or another
-   * node may be the master. Left out: the entry is in no log.
+   * Set if an earlier attempt may have stored the entry: its id was in this node's log, or another node may
+   * be the master. If the field is absent, the entry is in no log.
    */
   readonly stored?: 'unknown';
 }
 
-/** Seqs of the first and the last entry of an append. */
+/** The seqs of the first and the last entry of an append. */
 interface Seqs {
   readonly first: number;
   readonly seq: number;
@@ -149,21 +162,21 @@ interface Seqs {
 
 /** The entries that a client waited for. */
 interface Awaited extends Seqs {
-  /** All of them were in the log when the client asked for them. */
+  /** All entries were already in the log when the request arrived, as after a retry. */
   readonly repeated: boolean;
   readonly w: number;
-  /** Nodes known to hold all of them. */
+  /** The nodes that are known to hold all the entries. */
   readonly acks: readonly string[];
 }
 
 /**
- * How an append of one or more entries ends, or a wait for a write concern. `id` is that of the last
- * entry, and `lines` count the append's entries from 1. An outcome without `Seqs` appended nothing.
+ * The outcome of an append, or of a later wait for a write concern. `id` is the id of the last entry, and
+ * `lines` number the append's entries from 1. An outcome that does not include `Seqs` appended nothing.
  */
 export type Outcome =
-  /** `versions` is left out if there are none, or some are known no longer. */
+  /** The write concern is met. `versions` is absent if there are none, or if some are no longer known. */
   | ({ readonly outcome: 'acknowledged'; readonly versions?: StreamVersions } & Awaited)
-  /** The write concern was not met in time. */
+  /** The entries were appended, but the wait ended before the write concern was met. */
   | ({
       readonly outcome: 'unresolved';
       readonly problem: Unresolved;
@@ -171,68 +184,78 @@ export type Outcome =
       readonly stored: true | 'unknown';
     } & Awaited)
   /**
-   * All entries were appended before, and trimmed since. `compared`: the texts are the same; false:
-   * nothing was kept to compare some of them with.
+   * An earlier attempt appended all the entries, and they have been trimmed since. `compared` is true if
+   * their texts are known to match, and false if nothing was kept to compare some of them with.
    */
   | ({ readonly outcome: 'trimmed'; readonly id: string; readonly compared: boolean } & Seqs)
   | Refused
   | UnmetCondition
-  /** `stored`: an earlier attempt appended the entries. */
+  /** `w` exceeds the number of nodes. `stored` is set if an earlier attempt appended the entries. */
   | { readonly outcome: 'unsatisfiable'; readonly w: number; readonly nodes: number; readonly stored?: true }
   | ({ readonly outcome: 'id-conflict' } & IdConflict)
-  /** Ids of the generated form that this log has not given. */
+  /** These lines have ids that look like generated ids, but this log has not generated them. */
   | { readonly outcome: 'id-reserved'; readonly lines: readonly number[] }
-  /** Only these ids are known. `idsFrom`: ids below this seq have expired, maybe the others too. */
+  /**
+   * The ids of these lines are in the log, but the other lines are new. `idsFrom` is set if the other ids may
+   * merely have expired: the ids of the entries below that seq are forgotten.
+   */
   | { readonly outcome: 'ids-known'; readonly lines: readonly number[]; readonly idsFrom?: number }
-  /** No message of `bytesMax` bytes, which the broker takes, could carry these entries. */
+  /** Each of these entries is too large for a message of `bytesMax` bytes, which is the broker's limit. */
   | { readonly outcome: 'too-large'; readonly lines: readonly number[]; readonly bytesMax: number }
   /** The entries and checks name more than `UNIT_STREAMS_MAX` streams. */
   | { readonly outcome: 'too-many-streams' };
 
-/** The ids of these lines belong to other messages, the first to the entry `seq`. */
+/**
+ * The ids of these lines already belong to entries with other content. `seq` is the entry that has the id of
+ * the first line.
+ */
 export interface IdConflict {
   readonly lines: readonly number[];
   readonly seq: number;
-  /** One of those entries was erased or trimmed. A new id could bring an erased message back. */
+  /**
+   * Set if one of those entries was erased or trimmed. A retry with a new id could then bring an erased
+   * message back.
+   */
   readonly removed?: true;
-  /** The append repeats the entries with these seqs, but for what was erased. */
+  /** Set if the append repeats the entries in this range of seqs, apart from content that was erased. */
   readonly erased?: { readonly first: number; readonly last: number };
 }
 
 export type OutcomeOf<Name extends Outcome['outcome']> = Extract<Outcome, { readonly outcome: Name }>;
 
-/** An outcome that clients get as a problem. */
+/** An outcome that is reported to the client as an error. */
 export type Failure = Exclude<Outcome, { readonly outcome: 'acknowledged' | 'trimmed' }>;
 
-/** A client asks later for a stronger write concern of the entry `seq`. */
+/** A request to wait until the existing entry `seq` meets a stronger write concern. */
 export interface ConcernRequest extends Pick<AppendRequest, 'writeConcern' | 'timeoutMs'> {
   readonly seq: number;
 }
 
-/** The first entries of an append, encoded in earlier steps (admission/draft.ts). */
+/** The first entries of a large append, which earlier steps have already encoded (admission/draft.ts). */
 export interface Encoded {
   readonly records: readonly LogRecord[];
-  /** Those whose id the client chose. */
+  /** The records whose id the client chose, by that id. */
   readonly byId: Map<string, LogRecord>;
 }
 
 /**
- * Consecutive units of a request, with equal parameters. A unit is appended whole or not at all, and has one
- * outcome. Units of one entry share a run so that they cost no object and no event each.
+ * Consecutive units of one request that have the same parameters. A unit is appended whole or not at all, and
+ * has one outcome. Units of a single entry are grouped into a run, so that they do not need an object and an
+ * event each.
  */
 export interface UnitRun extends AppendParams {
-  /** Number of its first unit in the request, from 0. */
+  /** The number of the run's first unit in the request, from 0. */
   readonly at: number;
-  /** At least one. */
+  /** The entries of the run. There is at least one. */
   readonly entries: readonly NewEntry[];
-  /** The entries are one unit, and no id is given twice. False: each entry is a unit. */
+  /** If true, the entries form one unit and no id occurs twice. If false, each entry is a unit. */
   readonly isBulk: boolean;
 }
 
-/** Learns how the units of one request end. */
+/** Receives the outcomes of the units of one request. */
 export interface UnitListener {
-  /** The units `at` … `at + count - 1` have ended so. Called once for each unit, in any order. */
+  /** Reports the outcome of `count` units, starting at `at`. Each unit is reported once, in any order. */
   onOutcome(at: number, count: number, outcome: Outcome): void;
-  /** What became of some units cannot be told. */
+  /** Reports an error that leaves the outcome of some units unknown. */
   failed(error: unknown): void;
 }

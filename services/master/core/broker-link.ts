@@ -1,30 +1,32 @@
 /**
- * Keeps the state of the connection to the broker and of the lock, as the driver last reported it.
+ * Tracks a master's connection to the broker and its lock, as the driver last reported them.
  *
- *     down ──the lock is free──▶ up ──the connection is lost, the lock is released──▶ down
+ *     down ──the lock is free──▶ up ──the connection is lost, or the lock is released──▶ down
  *       └────another process has it────▶ locked out ──the lock is free──▶ up
  *
- * The lock avoids contested elections. Safety comes from epochs and votes. A promotable node also has
- * a control connection, which needs no lock.
+ * The lock is an exclusive queue. It only avoids contested elections, while safety comes from epochs and
+ * votes. A promotable node also has a control connection, which needs no lock.
  */
 import type { Identity } from '#protocol/identity';
 
-/** A master that leads while this one does not. */
+/** The master that was heard to lead while this node is locked out. */
 export interface LockOwner {
   readonly node: string;
-  /** URL of its HTTP adapter. */
+  /** The URL of that master's HTTP API. */
   readonly httpUrl: string;
-  /** The log in which that master leads; null: its messages do not name one. */
+  /** The log that this other master leads, or null if its messages name none. */
   readonly log: Identity | null;
   /** True if any node of that log may lead. Otherwise only its masters may. */
   readonly isAllPromotable?: true | undefined;
 }
 
-/** The link of one master to the broker. */
 export class BrokerLink {
-  /** Times that this process has taken the lock, each on another connection. */
+  /** The number of times that this process has taken the lock, each time on a new connection. */
   locksTaken = 0;
-  /** Numbers the batches. A confirm can outlive the leader that published its batch. */
+  /**
+   * The counter for batch ids. All leaderships share it, because the confirm of a batch can arrive after the
+   * leadership that published the batch has ended.
+   */
   readonly batchIds = { next: 1 };
   private isUp = false;
   private isControlUp = false;
@@ -39,7 +41,7 @@ export class BrokerLink {
     return this.isUp || this.isControlUp;
   }
 
-  /** Wire messages can be exchanged without the lock. */
+  /** Whether the control connection may be used. After this node has released the lock, it may not. */
   get hasControl(): boolean {
     return this.isControlUp && !this.released;
   }
@@ -48,12 +50,14 @@ export class BrokerLink {
     return this.isLockedOut;
   }
 
-  /** The broker blocks publishers: its memory or disk alarm is on. */
+  /** Whether the broker blocks publishers, because its memory or disk alarm is on. */
   get blocked(): boolean {
     return this.isBlocked;
   }
 
-  /** Why there is no session, in the broker's words; null: there is one, or nothing was said. */
+  /**
+   * The broker's reason for giving this node no session, or null if there is a session or no known reason.
+   */
   get trouble(): string | null {
     return this.why;
   }
@@ -62,21 +66,22 @@ export class BrokerLink {
     return this.isUp && !this.isLockedOut;
   }
 
-  /** The master that has the lock instead, as last heard; null: none was heard. */
+  /** The master that was last heard while this node was locked out, or null if none was heard. */
   get owner(): LockOwner | null {
     return this.heard;
   }
 
-  /** Another process has the lock and stands for election, or leads. */
+  /** Whether this node is locked out, and has heard another node campaign or lead. */
   get hasRival(): boolean {
     return this.isLockedOut && this.rivalHeard;
   }
 
-  /** This node has released the lock, and has not taken it again. */
+  /** Whether this node has released the lock, and has not taken it again. */
   get hasReleased(): boolean {
     return this.released;
   }
 
+  /** Records that this node has taken the lock. */
   becomeUp(): void {
     this.locksTaken += 1;
     this.isUp = true;
@@ -100,7 +105,7 @@ export class BrokerLink {
     this.isControlUp = isUp;
   }
 
-  /** Releases the lock. The driver later reports `up` or `locked`. */
+  /** Records that this node releases the lock. The driver later reports `up` or `locked`. */
   giveUpLock(): void {
     this.isUp = false;
     this.released = true;
@@ -119,7 +124,7 @@ export class BrokerLink {
     this.rivalHeard = true;
   }
 
-  /** A node requests votes, or announces an epoch, while another process has the lock. */
+  /** Records that another node has requested votes while this node is locked out. */
   recordRival(): void {
     this.rivalHeard = true;
   }

@@ -1,14 +1,16 @@
 /** Defines what a master counts since its process started, for `/health` and `/metrics`. */
 export interface Counters {
-  /** Batches that the broker refused. All unconfirmed records are published again after each. */
+  /**
+   * The batches whose publish failed, so that all unconfirmed records had to be published again. A nack
+   * causes no resend, and is not counted.
+   */
   resends: number;
-  /** Elections in which this node was the candidate, one that is under way included. */
+  /** The elections in which this node was the candidate, including one that is still under way. */
   electionsStarted: number;
-  /** Elections that made this node the master. */
+  /** The elections that made this node the master. */
   electionsWon: number;
 }
 
-/** Counters at 0. */
 export function noCounts(): Counters {
   return { resends: 0, electionsStarted: 0, electionsWon: 0 };
 }

@@ -1,4 +1,7 @@
-/** Reports a master's elections: its log and voters, what it waits for, and what a force would do. */
+/**
+ * Reports the state of a master's elections: its log and voters, what it waits for, and what a force would
+ * do. The view is read-only, and view.ts extends it with the rest of the master's state.
+ */
 import { type Identity, logIdOf } from '#protocol/identity';
 import type { OutlineView } from '#protocol/log/outline';
 import type { Refuser } from './election/election';
@@ -9,25 +12,31 @@ import type { Candidate } from './phases/candidate';
 import type { Raft } from './raft';
 import type { MasterState } from './state';
 
-/** The facts by which a promotable node decides to become a secondary again. */
+/**
+ * The facts from which a promotable node decides whether to become a secondary again
+ * (services/promotable/core/succession.ts).
+ */
 export interface LeaderStatus {
   /** Another node leads, or is a candidate that takes precedence. */
   readonly isSuperseded: boolean;
-  /** Another process has the lock, and this node needs it. */
+  /** Another process has the lock, and this node needs the lock. */
   readonly isLockedOut: boolean;
-  /** … and stands for election, or leads. */
+  /** Another process has the lock, and another node was heard to campaign or lead. */
   readonly hasRival: boolean;
-  /** The core has released the lock, because it could not be elected or could not commit. */
+  /** The core has released the lock, for example because it could not be elected or could not commit. */
   readonly hasReleasedLock: boolean;
-  /** This node takes appends, or would if the other availability conditions let it. */
+  /** This node has an open leadership. It accepts appends unless an availability condition refuses them. */
   readonly isLeading: boolean;
-  /** Changes with each step of a nominated candidate; null: it is elected, or campaigns under the lock. */
+  /**
+   * A number that changes whenever a nominated candidate makes progress in catching up. It is null if this
+   * node is not nominated, is already elected, or campaigns under a lock that it needs.
+   */
   readonly progress: number | null;
-  /** False while a candidate waits for the syncs of the votes. */
+  /** Whether the candidate's timeout runs. It is false while the candidate waits for votes to be synced. */
   readonly canAct: boolean;
-  /** Until then an operator's force waits for this node. */
+  /** The time until which an operator's force waits for this node. It is in the past if no force waits. */
   readonly forceUntil: number;
-  /** A write has waited for long, as last seen while this node led. */
+  /** A write had been pending for too long when this node last checked as the leader. */
   readonly isDiskStalled: boolean;
 }
 
@@ -43,54 +52,59 @@ export class ElectionView {
     return this.state.log.outline;
   }
 
-  /** Members of the newest configuration, or of the settings while the log has none. */
+  /** The other nodes of the newest configuration, or the secondaries in the settings if the log has none. */
   get members(): readonly string[] {
     return this.state.membership.members;
   }
 
-  /** Nodes that have a vote in the newest configuration; empty without one. */
+  /** The nodes that have a vote in the newest configuration. The list is empty if the log has none. */
   get voters(): readonly string[] {
     return this.state.membership.voters;
   }
 
-  /** The longest known identity of this node's log; null: it is blank. */
+  /** The longest known identity of this node's log, or null if the node is blank. */
   get identity(): Identity | null {
     return this.state.hardState.identity;
   }
 
-  /** Nodes that hold another log, members or not. */
+  /** Returns the nodes that hold another log, whether or not they are members. */
   foreign(now: number): readonly ForeignNode[] {
     return this.state.listening.foreigners.all(now);
   }
 
-  /** Voters that are up with the store that has the vote; null: this node does not lead. */
+  /**
+   * The voters that are up and still have the store that owns the vote, or null if this node does not lead.
+   */
   get votersUp(): readonly string[] | null {
     return this.raft.leader === null ? null : this.state.membership.votersUp;
   }
 
-  /** Could an entry that is appended now be committed, as far as this node knows? */
+  /**
+   * Whether enough voters are up to commit a new entry. It is true if this node does not lead, and with
+   * QUORUM_APPEND=false.
+   */
   get hasVoters(): boolean {
     return this.raft.leader === null || this.state.membership.hasVoters;
   }
 
-  /** Is a majority of the voters missing, so that an operator may force a configuration? */
+  /** Whether a majority of the voters may be missing, so that an operator may force a configuration. */
   get canForce(): boolean {
     return this.raft.phase.canForce;
   }
 
-  /** As `Candidate.isBootstrapping`. */
+  /** Returns whether this node is a candidate that has no log to recover, and only waits for its members. */
   isBootstrapping(now: number): boolean {
     return this.candidate?.isBootstrapping(now) === true;
   }
 
-  /** The plan of an operator's force at this moment. */
+  /** Returns what an operator's force would do at this moment. */
   forcePlan(now: number, begin: 'best' | 'new'): ForcePlan {
     return forcePlanOf(this.raft, now, begin);
   }
 
   /**
-   * A sentence that names the members with another log, if they keep this master from leading; null: they do
-   * not.
+   * Returns a message that names the members with another log, if they keep this master from leading.
+   * Otherwise it returns null.
    */
   anotherLog(now: number): string | null {
     if (!this.state.isOutnumbered(now)) return null;
@@ -101,23 +115,22 @@ export class ElectionView {
     return `This master holds another log (${own}) than the reachable members: ${held.join(', ')}. Nothing is appended, truncated or copied until the wrong disk is replaced, on this node or on theirs.`;
   }
 
-  /** The condition that would end the recovery, as words that follow "waiting for". */
+  /** Returns the condition that would end the recovery, as words that follow "waiting for". */
   waitingFor(now: number): string {
     return this.raft.waitingFor(now);
   }
 
-  /** The node whose log this candidate fetches; null: none. */
+  /** The node from which this candidate fetches missing records, or null if no catch-up is under way. */
   get catchUpSource(): Refuser | null {
     return this.candidate?.campaign.source ?? null;
   }
 
-  /** Elections that have ended since the process started, with this node as the candidate. */
+  /** The results of this node's finished campaigns since the process started. */
   get elections(): { readonly won: number; readonly lost: number } {
     const { electionsStarted: started, electionsWon: won } = this.state.counters;
     return { won, lost: started - won - (this.candidate === null ? 0 : 1) };
   }
 
-  /** Whether this node can go on as a master, where another node could lead (succession.ts). */
   get leaderStatus(): LeaderStatus {
     const { phase, leader, isLockedOut, canSend, needsLock } = this.raft;
     const { broker, force, isNominated, isDiskStalled } = this.state;
@@ -129,7 +142,8 @@ export class ElectionView {
       hasReleasedLock: broker.hasReleased,
       isLeading: leader?.leadership.open === true,
       progress: isNominated && !(needsLock && broker.hasLock) ? progress : null,
-      // A node that is cut off must time out, or it would request votes at its return without a pre-vote.
+      // The timeout keeps running for a node that is cut off. Otherwise the node would stay nominated, and
+      // would request votes without a new pre-vote when it reconnects.
       canAct: !canSend || !waitsForDisks,
       forceUntil: broker.hasLock ? force.keepsLockUntil : 0,
       isDiskStalled,

@@ -1,6 +1,9 @@
 /**
- * Defines the events that go into the master's machine and the effects that come out. Completion is
- * an event: an effect counts as done only once its completion is reported.
+ * Defines the events that go into the master's state machine (master.ts) and the effects that come out. The
+ * driver (services/master/driver.ts) performs the effects. If the machine depends on the completion of an
+ * effect, it waits for an event that reports it: for example, `stored` follows `store`.
+ *
+ * An event from a client or an operator has a `request` number, which the effect that answers it repeats.
  */
 
 import type { NewEntry } from '#protocol/entry';
@@ -19,42 +22,42 @@ import type { Publish } from './leadership/publish-window';
 /** A client appends entries. */
 export interface Append {
   readonly type: 'append';
-  /** Number of the request, unique in this process. */
+  /** The number of the request, which is unique in this process. */
   readonly request: number;
-  /** At least one; all of them are appended, or none. */
+  /** The entries, of which there is at least one. They are appended atomically, unless `separate` is set. */
   readonly entries: readonly NewEntry[];
-  /** The master's time, ISO 8601 in UTC. */
+  /** The timestamp for the entries, in ISO 8601 and UTC. */
   readonly ts: string;
   readonly writeConcern: WriteConcern;
-  /** As in `AppendRequest`. Not together with `separate`. */
+  /** The seq that the log's last entry must have (`AppendParams`). It cannot be combined with `separate`. */
   readonly expectedSeq?: number | null;
-  /** As in `AppendRequest`. Only the timing of a batch depends on it. */
+  /** The request's `X-Request-Id`. The core uses it only to tell clients apart when it times a batch. */
   readonly requestId?: string | undefined;
   readonly order?: RequestOrder | undefined;
-  /** As in `AppendRequest`. */
+  /** Resume tokens whose entries must all be in the log. */
   readonly holds?: readonly ResumeToken[] | undefined;
-  /** As in `AppendRequest`. Not together with `separate`. */
+  /** Conditions on the versions of streams. They cannot be combined with `separate`. */
   readonly checks?: readonly Check[] | undefined;
   /**
-   * The group stays open until a `flush`, which the driver promises for the end of its turn. Left
-   * out: the group may go to the store at once.
+   * If true, the records are not handed to the store yet, so that the appends of one event loop turn share a
+   * sync. The driver must then send `flush` at the end of the turn.
    */
   readonly deferFlush?: boolean;
   /**
-   * Each entry is an append of its own. The core takes as many as end alike, at least one, and says
-   * `took` if those are not all. Left out: the entries are one append.
+   * If true, each entry is an append of its own. The core takes the longest prefix of entries that share an
+   * outcome, and at least one entry. If entries remain, it emits `took`, and the driver submits them again.
    */
   readonly separate?: boolean;
 }
 
-/** An operator removes a member for good, or admits a node, which may be a removed one. */
+/** An operator removes a member permanently, or admits a node. A removed node can be admitted again. */
 export interface ChangeMember {
   readonly type: 'remove' | 'admit';
   readonly request: number;
   readonly node: string;
 }
 
-/** A client asks for a stronger write concern of the entry `seq`, which is in the log. */
+/** A client waits until the existing entry `seq` meets a stronger write concern. */
 export interface Await {
   readonly type: 'await';
   readonly request: number;
@@ -68,23 +71,31 @@ export interface BeginRead {
   readonly request: number;
 }
 
-/** How entries are given up. */
+/** The options of a trim. */
 export interface TrimWay {
-  /** Their bytes leave the disks too. A recorded trim is answered when they have. */
+  /**
+   * If true, the entries' bytes are deleted from the disks too. The reply to a recorded trim waits for that.
+   */
   readonly purge?: boolean | undefined;
-  /** Only the trim point moves, so the log does not grow. It is answered at once. */
+  /** If true, only the trim point moves, and no trim record is appended. The request is answered at once. */
   readonly isUnrecorded?: boolean | undefined;
-  /** The highest seq among them that may be input. Left out: the last. */
+  /**
+   * The highest trimmed seq that may be input for a consumer, as opposed to a position or a fence. The
+   * default is the last trimmed seq.
+   */
   readonly lastInput?: number | undefined;
 }
 
-/** An operator, or the retention settings, give up the entries below `before`. */
+/** An operator or the retention policy trims the entries below `before`. */
 export interface TrimLog extends TrimWay {
   readonly type: 'trim';
   readonly request: number;
-  /** Seq, 1 or more. */
+  /** The seq of the first entry to keep, which is at least 1. */
   readonly before: number;
-  /** Seq up to which the committed stream has the log; 0: not known. Left out: there is no stream. */
+  /**
+   * The seq up to which entries were published to the committed stream, or 0 if that is unknown. It is absent
+   * if there is no such stream.
+   */
   readonly published?: number | undefined;
 }
 
@@ -101,7 +112,7 @@ export interface GiveUp {
   readonly why: 'timeout' | 'gone';
 }
 
-/** The records that `load` asked for, as far as the store has them; null: the read failed. */
+/** The result of a `load` effect. `records` holds those that the store has, or is null if the read failed. */
 export interface Loaded {
   readonly type: 'loaded';
   readonly request: number;
@@ -113,76 +124,96 @@ export interface Received {
   readonly type: 'wire';
   readonly message: WireMessage;
   readonly replyTo: string | null;
-  /** It came through the lock's queue, so later messages in the reply queue may have overtaken it. */
+  /**
+   * The message came through the lock's queue, so later messages in the reply queue may have overtaken it.
+   */
   readonly mayBeOvertaken?: boolean;
 }
 
 /** An event of the master's machine. */
 export type MasterEvent =
   | Append
-  /** The end of a turn with appends: their group may go to the store. */
+  /** Hands the collected records to the store. It follows an append with `deferFlush`, or a `wake` effect. */
   | { readonly type: 'flush' }
   | Await
   | BeginRead
   | Loaded
   | GiveUp
-  /** `checksum`: running CRC-32 of the store at the end of the group. */
+  /**
+   * A group of records is durable. `checksum` is the store's running CRC-32 at the end of the group.
+   * `generation` repeats that of the `store` effect, so that the log can ignore the result of an outdated
+   * write.
+   */
   | { readonly type: 'stored'; readonly generation: number; readonly checksum: number }
   | { readonly type: 'storeFailed'; readonly generation: number; readonly fatal: boolean; readonly what: string }
   | { readonly type: 'hardStateSaved'; readonly hardState: HardState }
   | Dropped
-  /** A snapshot is here and intact. `outline`: of the records that it stands for. */
+  /** A snapshot was received and verified. `outline` describes the records that the snapshot replaces. */
   | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }
   /**
-   * The lock is held and the topology is declared. `reign` is a fresh random id for the epoch of a campaign.
-   * `freshBroker`: the broker knows of no log.
+   * This node holds the lock, and the topology is declared. `freshBroker` is true if the broker knows of no
+   * log. `reign` is a fresh random id, which becomes the id of the new epoch if this event starts a campaign.
    */
   | { readonly type: 'up'; readonly freshBroker: boolean; readonly reign: string }
   /**
-   * The control connection of a promotable node is up, or down. It carries all wire messages except
-   * batches, and is up whenever the lock is held. `reign` as in `up`.
+   * The control connection of a promotable node has come up or gone down. It carries all wire messages except
+   * batches, and is up whenever the lock is held. `reign` is a fresh random id for a campaign.
    */
   | { readonly type: 'controlUp'; readonly reign: string }
   | { readonly type: 'controlDown' }
   /** The broker has confirmed `declare`. */
   | { readonly type: 'declared' }
+  /** The session with the broker has ended, and this node no longer holds the lock. */
   | { readonly type: 'down' }
   /** Another process has the lock. */
   | { readonly type: 'locked' }
-  /** The broker's answer to `confirmLock`: this process has the lock. What it had delivered by then has come, too. */
+  /**
+   * The broker has answered `confirmLock`: this process has the lock. Every message that the broker had
+   * delivered by then has arrived too.
+   */
   | { readonly type: 'lockConfirmed'; readonly round?: number | undefined }
+  /** The broker has blocked or unblocked its publishers, because an alarm has begun or ended. */
   | { readonly type: 'blocked'; readonly blocked: boolean }
-  /** Bytes of the largest message that the broker takes. */
+  /** Reports the size of the largest message that the broker accepts. */
   | { readonly type: 'messageLimit'; readonly bytesMax: number }
-  /** Why the broker gives this node no session, in its words; null: it does. */
+  /** Reports the broker's reason for giving this node no session. Null clears the reason. */
   | { readonly type: 'brokerTrouble'; readonly reason: string | null }
+  /** The broker has confirmed the batch with the id `publish`. */
   | { readonly type: 'confirmed'; readonly publish: number }
-  /** Some queue has refused the batch; the others have it. */
+  /** At least one queue has refused the batch. The other queues have it, so it is not published again. */
   | { readonly type: 'nacked'; readonly publish: number }
+  /** The publish of the batch has failed. `random` is in [0, 1), and adds jitter to the backoff. */
   | { readonly type: 'unconfirmed'; readonly publish: number; readonly random: number }
   | Received
-  /** Large requests have begun, or the last has ended. */
+  /** The first large request has begun, or the last one has ended. */
   | { readonly type: 'busy'; readonly isBusy: boolean }
-  /** Time has passed. `reign` as in `up`; `random` in [0, 1); `syncs`: how many the store has completed. */
+  /**
+   * The periodic timer has fired. `reign` is a fresh random id for a campaign, `random` is in [0, 1), and
+   * `syncs` is the number of syncs that the store has completed.
+   */
   | { readonly type: 'tick'; readonly reign: string; readonly random: number; readonly syncs?: number }
   | ChangeMember
   | TrimLog
   | UpgradeLog
   /**
-   * An operator forces a configuration (`best`), or a log where there is none (`new`). `at`: the time, in
-   * ISO 8601.
+   * An operator forces a configuration on the best reachable log (`best`), or forces a new log where there is
+   * none (`new`). `at` is the time of the request, in ISO 8601.
    */
   | {
       readonly type: 'force';
       readonly request: number;
       readonly begin: 'best' | 'new';
-      /** Id of the only plan that may be carried out; left out: any. */
+      /** The id of the plan that the operator has approved. If it is absent, any plan may be carried out. */
       readonly approved?: string | undefined;
       readonly at: string;
     }
-  /** Hand the leadership over to this node; null: to the most up-to-date one. */
+  /**
+   * Asks for a transfer of the leadership to the node `to`, or to the most up-to-date node if `to` is null.
+   */
   | { readonly type: 'transfer'; readonly request: number; readonly to: string | null }
-  /** The process stops, or (`deposed`) this node is no master any more and goes on as a secondary. */
+  /**
+   * The process is stopping. With `deposed`, only the master's role ends, and the node becomes a secondary.
+   */
   | { readonly type: 'shutdown'; readonly why?: 'deposed' };
 
 export type EventOf<Type extends MasterEvent['type']> = Extract<MasterEvent, { readonly type: Type }>;
@@ -190,22 +221,22 @@ export type EventOf<Type extends MasterEvent['type']> = Extract<MasterEvent, { r
 /** The answer to an append, or to a wait for a write concern. */
 export type AppendAnswer =
   | Outcome
-  /** Nothing was appended: the store cannot tell whether an id is known, its text, or a stream's version. */
+  /** Nothing was appended, because the store could not read an id, an entry or the version of a stream. */
   | { readonly outcome: 'unreadable' }
-  /** The log has no such entry: the seq is above the head. */
+  /** The log has no such entry: the seq is above the head, or the entry was trimmed. */
   | { readonly outcome: 'no-such-entry' };
 
 /** The answer to a linearizable read. */
 export type ReadIndex =
   /**
-   * This node led the log when the read began. The read has to show the entries up to the seq
-   * `head`, once they are committed, and may show more committed entries.
+   * This node was the leader when the read began. The read must wait until the entries up to the seq `head`
+   * are committed, and must show them. It may also show later committed entries.
    */
   | { readonly outcome: 'confirmed'; readonly head: number }
   /** This node does not lead, or could not confirm that it does. */
   | Refused;
 
-/** How an operator's change of the members ends. */
+/** The result of an operator's request to admit or remove a member. */
 export type MemberChange =
   /** The configuration with the change is committed; `isNew` is false if nothing had to change. */
   | { readonly outcome: 'done'; readonly isNew: boolean }
@@ -217,35 +248,45 @@ export type MemberChange =
   | { readonly outcome: 'superseded' }
   | Refused;
 
-/** How a request to trim the log ends. */
+/** The result of a request to trim the log. */
 export type Trim =
   /** Readers see the log from the seq `first` on, which may be higher than was asked for. */
   | { readonly outcome: 'done'; readonly first: number }
-  /** As `done`, but these nodes have not confirmed the purge. They purge once they can. */
+  /**
+   * The log is trimmed, but these nodes have not confirmed the purge. They will purge as soon as they can.
+   */
   | { readonly outcome: 'not-purged'; readonly first: number; readonly nodes: readonly string[] }
-  /** Entries below the seq are not committed yet: those up to `commit` are. */
+  /** Some of the entries to trim are not committed yet. `commit` is the last committed seq. */
   | { readonly outcome: 'not-committed'; readonly commit: number }
-  /** With COMMITTED_STREAM: it has the entries up to this seq, and its readers take them one by one. */
+  /**
+   * The committed stream (COMMITTED_STREAM) has the entries only up to the seq `published`. A trim beyond
+   * that seq would leave a gap for the stream's readers.
+   */
   | { readonly outcome: 'not-published'; readonly published: number }
-  /** With QUORUM_APPEND=false two masters may lead, and committed entries may be lost. */
+  /**
+   * Trims are refused with QUORUM_APPEND=false, where two masters may lead and committed entries may be lost.
+   */
   | { readonly outcome: 'without-quorum' }
-  /** Nodes that may be unable to follow: in memory, of an older release, or not heard yet. */
+  /**
+   * These nodes may be unable to follow a trim: they are in memory, run an older release, or were not heard
+   * yet.
+   */
   | { readonly outcome: 'not-known'; readonly nodes: readonly string[] }
   | Refused;
 
-/** How a request to upgrade the log ends. */
+/** The result of a request to upgrade the log. */
 export type Upgrade =
   /** The format record is committed. */
   | { readonly outcome: 'done' }
-  /** Members that run an older release, or were not heard yet. */
+  /** These members run an older release, or were not heard yet. */
   | { readonly outcome: 'not-known'; readonly nodes: readonly string[] }
   | Refused;
 
-/** How a planned change of master ends. */
+/** The result of a request to transfer the leadership. */
 export type Transfer =
-  /** The successor holds everything: this node must end its leadership now. */
+  /** The successor holds the whole log. This node must end its leadership now. */
   | { readonly outcome: 'ready'; readonly to: string }
-  /** No node can take over, or not this one. `detail`: sentences that say why. */
+  /** The transfer could not begin, or was abandoned. `detail` says why. */
   | { readonly outcome: 'impossible'; readonly detail: string }
   | Refused;
 
@@ -253,26 +294,35 @@ export type Transfer =
 export interface Replies {
   readonly readIndex: ReadIndex;
   readonly memberChange: MemberChange;
-  /** A plan that is `ready` takes effect now. */
+  /** If the plan is `ready`, the force takes effect in the same step. */
   readonly force: ForcePlan;
   readonly trim: Trim;
   readonly upgrade: Upgrade;
   readonly transfer: Transfer;
 }
 
-/** The effect that ends such a request. */
+/** The effect that delivers one of the `Replies`. */
 export type Reply<Kind extends keyof Replies = keyof Replies> = {
   [To in Kind]: { readonly do: 'reply'; readonly to: To; readonly request: number; readonly reply: Replies[To] };
 }[Kind];
 
-/** An answer from this log that holds only if no other master has been elected (read-rounds.ts). */
+/**
+ * An answer that was derived from this node's log, and is valid only if no other master has been elected. It
+ * is held back until a majority confirms this leader (leadership/read-rounds.ts).
+ */
 export interface Read {
+  /** The effect to emit once the leader is confirmed. */
   readonly result: Extract<MasterEffect, { do: 'answer' }> | Reply<'readIndex' | 'memberChange' | 'trim'>;
-  /** When it began. */
+  /** The time at which the read began, in milliseconds. */
   readonly since: number;
-  /** Of a producer's append. A retry could follow its later appends, so it waits as long as its client. */
+  /**
+   * True if the result answers a producer's ordered append. Such a read does not time out before its client
+   * does, because the retry after a refusal could be appended behind the producer's later appends.
+   */
   readonly isOrdered?: boolean;
-  /** Of an append: what a refusal in place of the result says of earlier attempts. */
+  /**
+   * For an append, whether an earlier attempt may have stored it. A refusal that replaces `result` says so.
+   */
   readonly fate?: Pick<Refused, 'stored'>;
 }
 
@@ -281,34 +331,40 @@ export type MasterEffect =
   | LogEffect
   | FetchEffect
   | { readonly do: 'saveHardState'; readonly hardState: HardState }
-  /** A log has been bootstrapped: declare the entries exchange and the members' queues. */
+  /** Declare the entries exchange and the members' queues, because the broker does not know this log yet. */
   | { readonly do: 'declare' }
   | { readonly do: 'publish'; readonly publish: Publish; readonly header: BatchHeader }
   | { readonly do: 'broadcast'; readonly message: ControlMessage }
   /**
-   * Release the lock for a while, so that another master can try to be elected. `isOutnumbered`: members
-   * hold another log, and the lock is for a node of theirs.
+   * Release the lock for a while, so that another master can try to be elected. `isOutnumbered` means that
+   * members hold another log. The pause is then longer, so that one of their nodes can take the lock.
    */
   | { readonly do: 'yield'; readonly isOutnumbered: boolean }
-  /** Ask the broker whether this process still has the lock; `lockConfirmed` reports that it has, with this `round`. */
+  /**
+   * Ask the broker whether this process still has the lock. If so, send `lockConfirmed` with this `round`.
+   */
   | { readonly do: 'confirmLock'; readonly round?: number }
   | { readonly do: 'answer'; readonly request: number; readonly answer: AppendAnswer }
-  /** Asks for a `flush` after this time, which is shorter than a tick. Replaces an earlier request. */
+  /** Send a `flush` event after this delay, which is shorter than a tick. It replaces an earlier `wake`. */
   | { readonly do: 'wake'; readonly afterMs: number }
-  /** A `separate` append stands for its first `count` entries only. In its first step, before any answer. */
+  /**
+   * The core has taken only the first `count` entries of a `separate` append. This effect comes in the
+   * append's first step, before any answer.
+   */
   | { readonly do: 'took'; readonly request: number; readonly count: number }
-  /** Read these records of the log for a request; `loaded` reports them. */
+  /** Read these records of the log for a request, and report them with `loaded`. */
   | { readonly do: 'load'; readonly request: number; readonly indexes: readonly number[] }
   | Reply
+  /** Declare and bind the member's queue. */
   | { readonly do: 'ensureMember'; readonly node: string }
-  /** The configuration without the node is committed: delete its queue. */
+  /** Delete the node's queue, because a configuration without the node is committed. */
   | { readonly do: 'removeMember'; readonly node: string }
-  /** This store came back with less than it had acknowledged: give it a new id and restart. */
+  /** Give the store a new id and restart, because it has lost records that it had acknowledged. */
   | { readonly do: 'renewStore' }
-  /** The store is broken: the process has to stop. */
+  /** Stop the process, because the store is broken. */
   | { readonly do: 'halt'; readonly why: string };
 
-/** One step of the machine: its time in milliseconds and its effects. */
+/** One step of the machine: the monotonic time in milliseconds, and the list that collects the effects. */
 export interface Step {
   readonly now: number;
   readonly out: MasterEffect[];

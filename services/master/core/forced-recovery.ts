@@ -1,4 +1,8 @@
-/** Takes an operator's force in any phase. election/force.ts has the rules of its plan. */
+/**
+ * Handles an operator's force, in any phase of the master. A force continues the log without a majority of
+ * the voters, or bootstraps a new log. This file gathers the facts and acts on the plan, which
+ * election/force.ts computes.
+ */
 import { trace } from '#protocol/trace';
 import { includesVoter } from '#protocol/voters';
 import { type ForcePlan, ifApproved, isAhead, planForce, planNew } from './election/force';
@@ -6,16 +10,20 @@ import type { EventOf, Step } from './events';
 import type { Raft } from './raft';
 import type { MasterState } from './state';
 
-/** Answers with the plan, and carries it out if it is ready. */
+/** Replies with the plan, and carries the plan out if it is ready. */
 export function takeForce(raft: Raft, event: EventOf<'force'>, step: Step): void {
   const { request, begin, approved, at } = event;
   const { force, hardState } = raft.state;
+  // A leader that has been replaced steps down here, before the plan is computed.
   raft.step(event, step);
   const plan = ifApproved(forcePlanOf(raft, step.now, begin), approved);
   step.out.push({ do: 'reply', to: 'force', request, reply: plan });
+  // If the plan differs from the approved one, or cannot be compared with it yet, the force is not prepared.
+  // `hold` only keeps the lock for a short time, so that the master can finish listening.
   if (plan.state === 'refused') return plan.problem === 'plan-changed' ? force.hold(step.now) : undefined;
   if (plan.state === 'listening' && approved !== undefined) return force.hold(step.now);
   force.prepare(step.now);
+  // A prepared force lets a candidate adopt the log that it would continue.
   raft.step({ type: 'logReported' }, step);
   if (plan.state !== 'ready') return;
   const facts = { epoch: hardState.current.epoch, from: plan.from, lastSeq: plan.lastSeq };
@@ -28,7 +36,7 @@ export function takeForce(raft: Raft, event: EventOf<'force'>, step: Step): void
   raft.step({ type: 'forced', begin }, step);
 }
 
-/** What a force would do at this moment. */
+/** Returns what a force would do at this moment. */
 export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): ForcePlan {
   const { self, log, listening, broker, membership, hardState } = raft.state;
   const { identity } = hardState;
@@ -60,7 +68,7 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
     isAmbiguous: heard.isAmbiguous(now, identity),
     foreign: foreigners.all(now),
     missing: voters
-      // The report of a voter that has just left is still known.
+      // A voter that has just left is still in `stores`, so a leader also checks that the voter is up.
       .filter((voter) => !includesVoter(stores, voter) || (isLeader && !membership.votersUp.includes(voter.node)))
       .map(({ node, store }) =>
         stores.some((each) => each.node === node && each.store !== store) ? `${node}'s former store` : node,
@@ -69,7 +77,10 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
   return begin === 'new' ? planNew(facts) : planForce(facts);
 }
 
-/** A log that was restored from a backup is only in stores that never had a vote. */
+/**
+ * Returns whether the log seems to have been restored from a backup. After a restore, none of the reachable
+ * stores is a voter of the log's configuration.
+ */
 function isRestored({ self, listening, log }: MasterState, now: number): boolean {
   const stores = [self, ...listening.heard.all(now)];
   const voters = log.outline.newestConfiguration().members?.voters ?? [];

@@ -1,9 +1,11 @@
 /**
- * Runs a master as a pure state machine: `step(now, event) → effects`. It has no time, randomness or I/O of
- * its own.
+ * Runs a master as a pure state machine: `step(now, event) → effects`. The machine has no clock, randomness
+ * or I/O of its own. The driver (services/master/driver.ts) feeds it events and performs its effects, which
+ * events.ts defines.
  *
- * This file does what an event means in every phase, and passes the rest to the standby, candidate or leader
- * in phases/. raft.ts makes the transitions between them, and view.ts reports the state.
+ * A master is in one of three phases: standby, candidate or leader. This file handles the part of each event
+ * that is the same in all phases, and passes the rest to the current phase (phases/). raft.ts makes the
+ * transitions between the phases, peers.ts handles wire messages, and view.ts reports the state.
  */
 import { electionTimeoutMs } from '#protocol/election-timeout';
 import { isForeign } from '#protocol/identity';
@@ -21,22 +23,24 @@ import { MasterState } from './state';
 import { MasterView } from './view';
 
 /**
- * Interval at which a moving commit index is saved. After a crash the node learns the newer value
- * again.
+ * The interval at which an advancing commit index is saved. The saved value may lag, because the node learns
+ * the newer value again after a crash.
  */
 const SAVE_COMMIT_MS = 1_000;
 
-/** The core of a master: a pure state machine. Its driver performs the effects. */
 export class MasterMachine {
-  /** The readable state of this master. */
+  /** A read-only view of this master's state. */
   readonly view: MasterView;
   protected readonly state: MasterState;
   private readonly admission: Admission;
   private readonly raft: Raft;
-  /** The value that was traced last; null: none yet. */
+  /** Whether the master was read-only when `traceReadOnly` last logged it, or null before the first time. */
   private readOnly: boolean | null = null;
   private nextCommitSaveAt = 0;
-  /** The log is being replaced by a snapshot: what is said or stored now would be lost. */
+  /**
+   * The log is being replaced by a snapshot. The machine ignores all further events, because anything that it
+   * stored or reported from now on would be lost.
+   */
   private isReplaced = false;
 
   constructor(settings: MasterCoreSettings, start: MasterStart) {
@@ -46,7 +50,7 @@ export class MasterMachine {
     this.admission = new Admission(this.view, start);
   }
 
-  /** The HTTP adapter listens at this URL; '' until it does. */
+  /** The URL at which the HTTP adapter listens, or '' until it does. */
   get httpUrl(): string {
     return this.state.httpUrl;
   }
@@ -55,20 +59,22 @@ export class MasterMachine {
     this.state.httpUrl = url;
   }
 
-  /** Whether the store takes entries. */
+  /** Whether the store has enough free space to accept entries. */
   set hasSpace(hasSpace: boolean) {
     this.state.hasSpace = hasSpace;
   }
 
   /**
-   * Takes an event and returns the effects for the driver, in order. Throws when an invariant is
-   * broken.
-   * @param now milliseconds of a monotonic clock
+   * Handles an event, and returns the effects that the driver must perform, in order. Throws if an invariant
+   * is broken.
+   * @param now the time of a monotonic clock, in milliseconds
    */
   step(now: number, event: MasterEvent): MasterEffect[] {
     const step: Step = { now, out: [] };
     if (this.isReplaced) return step.out;
-    // The process may have been paused since the last step, and only a message can restore the quorum.
+    // The process may have been paused since the last step, so a leader checks that it still hears a majority
+    // before it handles the event. A wire message is handled before that check, because it can restore the
+    // majority.
     if (event.type === 'wire') receive(this.raft, event, step);
     this.raft.leader?.stalls?.checkMajority(now, step.out);
     if (event.type !== 'wire') this.handle(event, step);
@@ -105,7 +111,8 @@ export class MasterMachine {
         return takeForce(raft, event, step);
 
       case 'flush':
-        // In any phase: clients wait for the collected records even after their leader has stepped down.
+        // The log is flushed in any phase, because clients may wait for the collected records even after the
+        // leader has stepped down.
         return state.log.flush(step.out);
       case 'stored':
         return this.stored(event, step);
@@ -165,7 +172,7 @@ export class MasterMachine {
     return { now, leadership: this.view.leadership, out };
   }
 
-  /** A request that no leader accepts is refused as an append would be. */
+  /** Passes a request to the leader. If there is no leader that accepts it, it is refused like an append. */
   private request(event: LeaderRequest, step: Step): void {
     const { raft, view } = this;
     const { type, request } = event;
@@ -175,6 +182,7 @@ export class MasterMachine {
     step.out.push({ do: 'reply', to: type === 'admit' || type === 'remove' ? 'memberChange' : type, request, reply });
   }
 
+  /** Handles a group of records that has become durable, and hands the next group to the store. */
   private stored({ generation, checksum }: EventOf<'stored'>, step: Step): void {
     const { log, pendingIds, declaration } = this.state;
     const records = log.recordStored(generation, checksum);
@@ -201,7 +209,10 @@ export class MasterMachine {
     if (fatal) step.out.push({ do: 'halt', why: what });
   }
 
-  /** Trims take effect once the hard state covers them. */
+  /**
+   * Handles a hard state that has become durable. A trim takes effect only here, once the hard state covers
+   * it.
+   */
   private hardStateSaved(event: EventOf<'hardStateSaved'>, step: Step): void {
     const { log } = this.state;
     const { firstSeq } = log;
@@ -212,7 +223,10 @@ export class MasterMachine {
     this.raft.step(event, step);
   }
 
-  /** A candidate's log ends before the one that it has to catch up with. */
+  /**
+   * Replaces the log with a fetched snapshot, if the snapshot belongs to this log and extends it. A candidate
+   * needs a snapshot if the node from which it catches up has trimmed the missing records.
+   */
   private installSnapshot(snapshot: OutlineView, step: Step): void {
     const { log, hardState } = this.state;
     const isOfThisLog = snapshot.identity !== null && !isForeign(snapshot.identity, hardState.identity);
@@ -229,7 +243,8 @@ export class MasterMachine {
     state.listening.begin(step.now);
     // If the leader's configuration is durable, the new session has declared the exchange.
     declaration.recordSession(event.freshBroker, raft.leader?.leadership.isConfigurationDurable === true);
-    // Another master may lead without the lock, except on a fresh broker or beside no other voter.
+    // With pre-votes, another master may lead without the lock, so this node listens for an election timeout
+    // before it campaigns. No such master can exist on a fresh broker, or if the log has a sole voter.
     const mayHaveRival = hasPreVotes && raft.needsLock && !declaration.isBrokerFresh && membership.voters.length !== 1;
     state.campaignAfter = mayHaveRival ? step.now + electionTimeoutMs(state.settings) : 0;
     raft.step(event, step);
@@ -245,7 +260,7 @@ export class MasterMachine {
     step.out.push(trace('info', 'lock.refused', {}));
   }
 
-  /** This node can send again. */
+  /** Tells the phase that this node can send again, and lets a standby begin its campaign. */
   private resume(reign: string, step: Step): void {
     this.raft.step({ type: 'connected' }, step);
     this.raft.step({ type: 'campaign', reign }, step);
@@ -268,13 +283,17 @@ export class MasterMachine {
     raft.tickLock(random, step);
   }
 
-  /** Drops trimmed records that no member needs. Nobody fetches from a master that is locked out. */
+  /**
+   * Deletes the trimmed records that no member still has to fetch. A master that is locked out need not wait
+   * for the members, because no node fetches from it.
+   */
   private dropTrimmed({ now, out }: Step): void {
     const { isLockedOut, leader } = this.raft;
     const isHeld = (index: number): boolean => isLockedOut || leader?.trimming.isHeldByFollowers(now, index) === true;
     this.state.log.drop({ now, hasSpace: this.state.hasSpace, isHeld }, out);
   }
 
+  /** Logs whenever a leader gains or loses the quorum that it needs to accept appends. */
   private traceReadOnly(step: Step): void {
     if (this.view.phaseName !== 'leader') return;
     const { required, alive, ok } = this.view.commitQuorum;

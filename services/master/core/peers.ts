@@ -1,11 +1,13 @@
 /**
- * Takes the wire messages of a master in any phase. As in Raft's `Step`, a higher epoch makes the node step
- * down here, before the phase sees the message. Messages of members with a foreign log end here too.
+ * Handles the wire messages that a master receives, in any phase. As in the `Step` function of etcd's Raft, a
+ * higher epoch makes the node step down here, before the phase sees the message. Messages from nodes with a
+ * foreign log do not reach the phase either.
  *
- * A *rival* is another node that leads or campaigns. Where the lock decides who tries, only a master that is
- * locked out listens to rivals. Where a majority can elect without the lock, they meet at any time. Neither
- * votes in the master's role, so two of them could wait for each other for ever: the one with the lower epoch
- * becomes a secondary, and with equal epochs the one whose name sorts last.
+ * A *rival* is another node that leads or campaigns. If the lock decides who may campaign, a master listens
+ * to rivals only while it is locked out. With pre-votes, a majority can elect a master without the lock, so
+ * rivals can meet at any time. A node does not vote while it is in the master's role, so two candidates could
+ * wait for each other forever. The one with the lower epoch therefore becomes a secondary. If the epochs are
+ * equal, the one whose name sorts last does.
  */
 import { extendsLog, isForeign } from '#protocol/identity';
 import { EPOCH_JUMP_MAX } from '#protocol/limits';
@@ -43,7 +45,10 @@ export function receive(raft: Raft, received: Received, step: Step): void {
   }
 }
 
-/** Records which log the sender holds. @returns false when it cannot follow this node's */
+/**
+ * Records which log the sender holds. Returns false if the sender cannot follow this node: its log is
+ * foreign, or it is on a later branch than this leader.
+ */
 function checkLog(raft: Raft, message: MemberMessage, step: Step): boolean {
   const { listening, membership, readmission, hardState } = raft.state;
   const { identity } = hardState;
@@ -67,7 +72,7 @@ function checkLog(raft: Raft, message: MemberMessage, step: Step): boolean {
 function fromSecondary(raft: Raft, message: MemberMessage, received: Received, step: Step): void {
   const { members, removed } = raft.state.membership;
   const { replyTo } = received;
-  // A candidate's configuration may be old or missing, so it takes the vote of any node.
+  // A candidate's configuration may be outdated or missing, so it also accepts votes from non-members.
   const isVoteForCandidate = message.type === 'vote' && raft.phase.name === 'candidate';
   if (removed.includes(message.node)) return;
   if (members.includes(message.node)) recordMember(raft, message, received, step);
@@ -78,7 +83,10 @@ function fromSecondary(raft: Raft, message: MemberMessage, received: Received, s
   raft.step({ type: isSameEpoch(message, raft.epoch) ? 'fromFollower' : 'fromStaleMember', message, replyTo }, step);
 }
 
-/** Records that a member is alive. Only a leader knows its acks, and so detects a rollback. */
+/**
+ * Records that a member is alive. A leader also detects here that the member's store was rolled back, because
+ * only a leader knows what the member has acknowledged.
+ */
 function recordMember({ state, leader }: Raft, message: MemberMessage, received: Received, { now, out }: Step): void {
   const { table } = state.membership;
   const { replyTo, mayBeOvertaken = false } = received;
@@ -88,7 +96,8 @@ function recordMember({ state, leader }: Raft, message: MemberMessage, received:
   if (!isReport) return;
   const { node, store } = message;
   if (message.type === 'join') {
-    // A join that an ack has overtaken names less than was acknowledged, although nothing is lost.
+    // If a later ack has overtaken the join, the join reports less than was acknowledged although nothing is
+    // lost.
     if (leader !== null && !mayBeOvertaken && table.isRolledBack(message)) {
       table.recordRolledBack(message);
       out.push(trace('error', 'member.rolled-back', { peer: node, store, lastIndex: message.lastIndex }));
@@ -102,8 +111,9 @@ function recordMember({ state, leader }: Raft, message: MemberMessage, received:
 }
 
 /**
- * Does the sender follow a higher epoch, or another candidate of this one? An epoch is valid only within its
- * log: the vote of a blank node, or of a node in a former branch, does not outbid a master with a log.
+ * Returns whether the sender follows a higher epoch, or another candidate of this node's epoch. An epoch is
+ * meaningful only within its log. So a blank node, or a node on an earlier branch, cannot outbid a master
+ * that has a log.
  */
 function isOutbidBy({ epoch, state }: Raft, message: MemberMessage): boolean {
   const { identity } = state.hardState;
@@ -119,7 +129,10 @@ function fromRival(raft: Raft, message: ControlMessage, replyTo: string | null, 
   else if (hasPreVotes) raft.step({ type: 'preVote', message, replyTo }, step);
 }
 
-/** A leader of a later epoch or branch deposes this node. One of a foreign log does not. */
+/**
+ * Handles another leader's announcement. A leader of a later epoch or branch deposes this node, but the
+ * leader of a foreign log does not.
+ */
 function fromLeader(raft: Raft, message: MessageOf<'announce'>, step: Step): void {
   const { epoch, log, stalled } = message;
   const { broker, hardState, hasPreVotes } = raft.state;
@@ -130,7 +143,7 @@ function fromLeader(raft: Raft, message: MessageOf<'announce'>, step: Step): voi
   if (log === null || isForeign(log, identity)) return;
   const isLaterBranch = extendsLog(log, identity);
   const isLaterEpoch = log === identity && epoch > own;
-  // A leader that cannot commit keeps no candidate from replacing it.
+  // A candidate does not give way to a stalled leader of its own epoch, because that leader cannot commit.
   const hasWonOwnEpoch = log === identity && epoch === own && !isLeader && stalled !== true;
   if (isLaterEpoch || (isLaterBranch && isLeader)) raft.stepDown(epoch, step);
   if (isLaterBranch) raft.adoptLog(log, step);
@@ -144,7 +157,8 @@ function recordLockOwner({ state }: Raft, message: MessageOf<'announce'>, step: 
     step.out.push(trace('error', 'standby.useless', { peer: node }));
   broker.recordOwner({ node, httpUrl, log, ...(isAllPromotable && { isAllPromotable }) });
   if (log === null || log !== state.log.outline.identity || log !== hardState.identity) return;
-  // A standby does not replicate, but may hold entries from its time as the leader.
+  // A standby does not replicate, but it may hold entries from its time as the leader. It must trim and purge
+  // those entries too.
   hardState.learnTrim(message, step);
   state.log.drops.learnPurge(message.purge);
 }

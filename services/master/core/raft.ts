@@ -1,13 +1,14 @@
 /**
- * Holds a master's phase, and makes every transition between phases, as etcd's raft.go does.
+ * Holds a master's current phase, and makes every transition between phases, as etcd's raft.go does. The
+ * phases themselves are in phases/.
  *
  *     standby ──it holds the lock, or is nominated──▶ candidate ──a majority votes──▶ leader
  *     candidate ──outbid, caught up, or locked out──▶ standby
  *     leader ──a higher epoch is seen, or a force──▶ standby
  *
- * A leader outlives its lock. While another process has the lock, a leader that needs it accepts no appends
- * but keeps its waiting clients. That process may be this node's own half-open connection, and safety comes
- * from epochs, not from the lock.
+ * A leader that loses the lock remains in the leader phase. If it needs the lock and another process has it,
+ * the leader accepts no appends but keeps its waiting clients. That other process may be this node's own
+ * half-open connection, and safety comes from epochs rather than from the lock.
  */
 import type { Identity } from '#protocol/identity';
 import type { Voter } from '#protocol/record';
@@ -23,13 +24,13 @@ import { Standby } from './phases/standby';
 import type { MasterState } from './state';
 
 /**
- * The progress of a master whose members hold another log. It never changes, so the lock is soon
- * released to a master that may hold that log.
+ * The progress that is reported to the lock's timer while the members hold another log. The value never
+ * changes, so the timer soon releases the lock for a master that may hold the members' log.
  */
 const OUTNUMBERED = -1;
 
 export class Raft implements RaftNode {
-  /** Changes by the `become` methods only. */
+  /** The current phase. Only the `become…` methods change it. */
   phase: Standby | Candidate | Leader;
 
   constructor(readonly state: MasterState) {
@@ -40,14 +41,15 @@ export class Raft implements RaftNode {
     return this.phase.name === 'leader' ? this.phase : null;
   }
 
-  /** Raft's term: the leader's epoch, or else the one that this node voted in last. */
+  /** The current epoch (Raft's term): the leader's epoch, or else the epoch in which this node last voted. */
   get epoch(): EpochId {
     return this.leader?.leadership.id ?? this.state.hardState.current;
   }
 
   /**
-   * Must this node hold the lock to campaign or to lead? Not where a majority stands behind it. A sole
-   * voter has none but itself.
+   * Whether this node must hold the lock to campaign or to lead. With pre-votes, a leader or a nominated node
+   * is backed by a majority and needs no lock. A sole voter always needs the lock, because no other voter
+   * backs it.
    */
   get needsLock(): boolean {
     const { hasPreVotes, isNominated, log } = this.state;
@@ -55,22 +57,28 @@ export class Raft implements RaftNode {
     return !isBacked || (log.outline.newestConfiguration().members?.voters.length ?? 0) < 2;
   }
 
-  /** May this node campaign, announce and take its members' messages now? */
+  /** Whether this node may campaign, announce, and handle its members' messages now. */
   get canSend(): boolean {
     return this.state.broker.hasLock || (this.state.broker.hasControl && !this.needsLock);
   }
 
-  /** Another process has the lock, and this node needs it. */
+  /** Whether another process has the lock while this node needs it. */
   get isLockedOut(): boolean {
     return this.state.broker.lockedOut && this.needsLock;
   }
 
-  /** As `Standby.contradictedBy`. */
+  /**
+   * Returns the node that keeps this standby from campaigning, or null if there is none. That node's log is
+   * ahead, but lacks entries that are committed here.
+   */
   contradictedBy(now: number): string | null {
     return this.phase.name === 'standby' ? this.phase.contradictedBy(now) : null;
   }
 
-  /** As `Phase.waitingFor`, but an obstacle that needs an operator comes first. */
+  /**
+   * Returns the condition that would end the recovery, as words that follow "waiting for". An obstacle that
+   * needs an operator takes precedence over the phase's own condition.
+   */
   waitingFor(now: number): string {
     const { broker, membership } = this.state;
     const contradictedBy = this.contradictedBy(now);
@@ -104,8 +112,11 @@ export class Raft implements RaftNode {
   }
 
   /**
-   * Another node has reached `epoch`. The next campaign is for a higher one. Unless a force waits, a deposed
-   * leader first lets go of its role or its lock, or two leaders would depose each other for ever.
+   * Makes this node a standby, because another node has reached `epoch`. The next campaign will use a higher
+   * epoch.
+   *
+   * A deposed leader also gives up the master's role or releases the lock, because two leaders would
+   * otherwise depose each other forever. It does neither while an operator's force is waiting.
    */
   stepDown(epoch: number, step: Step): Standby {
     this.state.highestEpochSeen = Math.max(this.state.highestEpochSeen, epoch);
@@ -116,20 +127,22 @@ export class Raft implements RaftNode {
     const { force, hasPreVotes, settings } = this.state;
     if (force.keepsLock(step.now)) return standby;
     if (hasPreVotes) standby.isSuperseded = true;
-    // Without votes, the next holder would lead at once and erase this node's entries.
+    // A lock that was just taken back is kept, because the rival has already had its chance to take it. So is
+    // the lock with QUORUM_APPEND=false: its next holder would lead without votes, and erase this node's
+    // entries.
     else if (leader.hasLedUnderLock && settings.quorumAppend) this.releaseLock(step);
     return standby;
   }
 
-  /** Steps down without another campaign: this promotable node changes its role to secondary. */
+  /** Steps down without campaigning again. This promotable node will change its role to secondary. */
   becomeFollower(epoch: number, step: Step): void {
     this.revokeForce(step);
     this.stepDown(epoch, step).isSuperseded = true;
   }
 
   /**
-   * This node belongs to the log from now on: an elected master or a majority of voters has it. An
-   * operator who ordered a force did not know of it.
+   * Makes this node belong to `log`, which an elected master or a majority of its voters holds. A pending
+   * force is revoked, because the operator who ordered it did not know of that log.
    */
   adoptLog(log: Identity, step: Step): void {
     const { hardState } = this.state;
@@ -145,11 +158,12 @@ export class Raft implements RaftNode {
     if (this.phase.name === 'candidate') this.becomeStandby(step);
   }
 
-  /** Releases the lock if the phase has long made no progress (election/lock-yield.ts). */
+  /** Releases the lock if the phase has made no progress for a long time (election/lock-yield.ts). */
   tickLock(random: number, step: Step): void {
     const { state, phase } = this;
     const isOutnumbered = state.isOutnumbered(step.now);
-    // A nominated candidate has its own timeout, with the lock or without (promotable/core/succession.ts).
+    // A nominated candidate has its own timeout, whether or not it holds the lock
+    // (services/promotable/core/succession.ts).
     if (!isOutnumbered && state.isNominated && !this.needsLock) return;
     if (!isOutnumbered && phase.waitsForTime(step.now)) state.lockYield.restart();
     const progress = isOutnumbered ? OUTNUMBERED : phase.progress(step.now);

@@ -1,6 +1,7 @@
 /**
- * Builds the refusal that a client gets when the master accepts no append: the rule, the missing
- * nodes and the time of their last message, and what would end the refusal.
+ * Builds the refusals that clients get while the master accepts no appends. A refusal states the rule that
+ * failed, the missing nodes with the time of their last message, and what would end the refusal.
+ * admission/availability.ts chooses which refusal applies.
  */
 import { nodeLabel } from '#protocol/node-label';
 import { majority } from '#protocol/write-concern';
@@ -9,19 +10,21 @@ import type { Quorum } from './quorum';
 
 export type { Refused };
 
-/** Seconds after which a client may try again: about the time of a heartbeat or an election. */
+/**
+ * The delay that a client is told to wait before a retry. It is about the time of a heartbeat or an election.
+ */
 const RETRY_AFTER_S = 1;
 
 /** The state of the nodes at the time of a refusal. */
 export interface Situation {
   readonly quorum: Quorum;
-  /** Members that are not Healthy. */
+  /** The members that are not Healthy. */
   readonly missing: readonly MissingNode[];
 }
 
 /**
  * Builds a refusal.
- * @param detail sentences for people: the reason, and what would end it
+ * @param detail a text for people, which gives the reason and says what would end the refusal
  */
 export function refused(problem: Refusal, detail: string, { quorum, missing }: Situation): Refused {
   const { required, alive } = quorum;
@@ -29,9 +32,9 @@ export function refused(problem: Refusal, detail: string, { quorum, missing }: S
 }
 
 /**
- * Builds the refusal for too few alive nodes.
- * @param nodes number of all nodes, n
- * @param trouble why this master itself has no session with the broker; undefined: it has one
+ * Builds the refusal for too few live nodes.
+ * @param nodes the number of all nodes, including the master
+ * @param trouble the reason why this master has no session with the broker, if there is such a reason
  */
 export function noQuorum(situation: Situation, nodes: number, trouble?: string, lost?: LostVoters): Refused {
   const { quorum, missing } = situation;
@@ -48,9 +51,12 @@ export function noQuorum(situation: Situation, nodes: number, trouble?: string, 
 /** The voters whose nodes have come back with another store. */
 export interface LostVoters {
   readonly nodes: readonly string[];
-  /** They are in memory, and will be voters again without an operator. */
+  /** The stores are in memory, and the master will make them voters again without an operator. */
   readonly isReadmitting: boolean;
-  /** Why they are not, as words that follow "because"; null: they are, or this master's store is on disk. */
+  /**
+   * The reason why the stores cannot be readmitted, as words that follow "because". It is null if nothing
+   * prevents that, if this master's store is on disk, or if this node does not lead.
+   */
   readonly obstacle: string | null;
 }
 
@@ -74,7 +80,7 @@ export function withoutVoters(voters: readonly string[], situation: Situation, l
   return refused('no-quorum', said.join(' '), situation);
 }
 
-/** Sentences that name the full disks and the remedy. */
+/** Returns a message that names the full disks and the remedy. */
 export function withoutSpace(nodes: readonly string[]): string {
   const names = nodes.map(nodeLabel).join(', ');
   const disks = nodes.length === 1 ? `The disk of ${names} is` : `The disks of ${names} are`;

@@ -7,54 +7,59 @@ import type { HeadOf } from './admission/conditions';
 import type { HadText, SeqOfId } from './admission/idempotency';
 import type { BootstrapMode } from './election/bootstrap';
 
-/** Settings of a master's core, with its node name and store id. Durations are milliseconds. */
+/** The settings of a master's core, including its node name and store id. Durations are in milliseconds. */
 export interface MasterCoreSettings extends Timers, Voter {
-  /** Members from the start, up or not. */
+  /** The nodes that are members from the start, whether or not they are up. */
   readonly secondaries: readonly string[];
-  /** May a node that the settings do not name become a member by joining? */
+  /** Whether a node that the settings do not name may become a member by joining. */
   readonly openMembership: boolean;
-  /** In which case this master bootstraps a log if there is none. */
+  /** The conditions under which this master bootstraps a log if there is none. */
   readonly bootstrap: BootstrapMode;
-  /** Format of a log that this master bootstraps, if it has heard no older node. Left out: 2. */
-  readonly logFormat?: LogFormat;
-  /** The only log that this node may follow; null: any log, while it holds none. */
-  readonly logId: string | null;
-  /** The store ends with the process. */
-  readonly inMemory: boolean;
   /**
-   * Other nodes of this log may lead it too, so its configurations name all nodes. Left out: they
-   * may not.
+   * The format of a log that this master bootstraps. The default is 2, which is also used if a node of an
+   * older release was heard.
    */
+  readonly logFormat?: LogFormat;
+  /** The id of the only log that this node may follow. With null, a blank node may follow any log. */
+  readonly logId: string | null;
+  /** The store is in memory, and is lost when the process exits. */
+  readonly inMemory: boolean;
+  /** If true, other nodes of this log may lead it too, so its configurations name all nodes. */
   readonly promotable?: boolean;
   /**
-   * This node has won a pre-vote, or the last master has named it as successor: it may campaign without the
-   * lock. Left out: it may not.
+   * If true, this node may campaign without the lock, because it has won a pre-vote or the last master has
+   * named it as the successor.
    */
   readonly isNominated?: boolean;
-  /** Entries at the end of the log whose ids stay known at least, as of each trim. Left out or null: all. */
+  /**
+   * The minimum number of entries at the end of the log whose ids are remembered. Each trim expires older
+   * ids. If it is null or absent, ids never expire.
+   */
   readonly idRetention?: number | null;
-  /** False: this master leads without votes and accepts appends without a quorum. */
+  /** If false, this master leads without votes and accepts appends without a quorum. */
   readonly quorumAppend: boolean;
   readonly suspectAfterMs: number;
   readonly unhealthyAfterMs: number;
-  /** Largest number of bytes of entries that are not yet durable or not yet confirmed. */
+  /** The limit on the bytes of entries that are not yet durable, or not yet confirmed by the broker. */
   readonly inFlightBytesMax: number;
 }
 
-/** The state that was on disk when the process started. */
+/**
+ * The state that the store held when the machine was created, and the functions that look things up in it.
+ */
 export interface MasterStart {
   readonly outline: LogOutline;
   readonly hardState: HardState;
-  /** Running CRC-32 at the end of the log. */
+  /** The running CRC-32 at the end of the log. */
   readonly checksum: number;
-  /** As `LogStore.openedPart`. */
+  /** The last record's position in its atomic append. It is absent if the record is not part of one. */
   readonly lastPart?: LogRecord['part'];
-  /** As `LogStore.baseIndex`; left out: 0. */
+  /** The index of the last record that was deleted from the start of the log. The default, 0, means none. */
   readonly baseIndex?: number;
-  /** As `LogStore.hadText`, or `unreadable`. */
+  /** Compares a text with the stored hash of the entry with a given id, which may have been trimmed. */
   readonly hadText: HadText;
-  /** Looks an id up in the store, synchronously. */
+  /** Looks up the seq of an id in the store, synchronously. */
   readonly seqOfId: SeqOfId;
-  /** Looks a stream up in the store, synchronously. */
+  /** Looks up the newest entry of a stream in the store, synchronously. */
   readonly headOf: HeadOf;
 }

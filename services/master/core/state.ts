@@ -1,4 +1,7 @@
-/** Holds the parts of a master that outlive its phases, and the facts that follow from several of them. */
+/**
+ * Holds the state that a master keeps across its phases (standby, candidate and leader), and computes the
+ * facts that depend on several parts of that state.
+ */
 import { isAtLeastAsUpToDate } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';
@@ -18,7 +21,6 @@ import { Readmission } from './members/readmission';
 import type { MasterCoreSettings, MasterStart } from './settings';
 import { SizeLimit } from './size-limit';
 
-/** The state of one master, without that of its phase. */
 export class MasterState {
   readonly self: Voter;
   readonly log: ReplicaLog;
@@ -29,32 +31,39 @@ export class MasterState {
   readonly listening: Listening;
   readonly force = new ForceOrder();
   readonly membership: Membership;
-  /** A candidate learns them from the votes. */
+  /**
+   * The members' queues. They are kept here because a candidate learns them from the votes, before it leads.
+   */
   readonly inboxes: Inboxes;
   readonly readmission: Readmission;
   readonly sizeLimit = new SizeLimit();
   readonly counters = noCounts();
   readonly pendingIds = new PendingIds();
-  /** As in the settings. A later pre-vote sets it too, and the election uses it up. */
+  /**
+   * Whether this node may campaign without the lock. The settings give the first value. Winning a pre-vote
+   * sets the flag, and winning an election clears it.
+   */
   isNominated: boolean;
-  /** Highest epoch that has made this node step down. */
+  /** The highest epoch that has made this node step down. */
   highestEpochSeen = 0;
-  /** No campaign starts before this time, because a master may lead without the lock. */
+  /** No campaign starts before this time, because another master may be leading without the lock. */
   campaignAfter = 0;
-  /** Campaigns in a row whose catch-up has brought nothing in time. */
+  /** The number of consecutive campaigns whose catch-up timed out without any progress. */
   stalledCatchUps = 0;
   /** The store was rolled back, and is getting a new id. */
   isRenewing = false;
   isStopping = false;
   /** Large requests are under way. */
   isBusy = false;
-  /** Whether the store takes entries. */
+  /** Whether the store has enough free space to accept entries. */
   hasSpace = true;
-  /** A write has waited for long, as the leader last saw. */
+  /** A write had been pending for too long when this node last checked as the leader. */
   isDiskStalled = false;
-  /** When the store last refused a write. */
+  /** The time at which a write last failed without breaking the store, as on a full disk. */
   storeFailedAt = Number.NEGATIVE_INFINITY;
-  /** URL of this node's HTTP adapter, as other nodes are told; '' until it listens. */
+  /**
+   * The URL of this node's HTTP adapter, which is announced to other nodes, or '' until the adapter listens.
+   */
   httpUrl = '';
 
   constructor(
@@ -80,7 +89,7 @@ export class MasterState {
     this.readmission = new Readmission(settings, this.broker, this.membership);
   }
 
-  /** Do the nodes of this log elect a master by pre-vote, without waiting for the lock? */
+  /** Whether the nodes of this log elect a master by pre-vote, without waiting for the lock. */
   get hasPreVotes(): boolean {
     return this.settings.promotable === true && this.settings.quorumAppend;
   }
@@ -90,18 +99,18 @@ export class MasterState {
     return this.hasSpace ? this.membership.full : [this.self.node, ...this.membership.full];
   }
 
-  /** Full disks keep new entries from being stored or committed. */
+  /** Whether full disks keep new entries from being stored or committed. */
   get isOutOfSpace(): boolean {
     return !this.hasSpace || this.membership.lacksSpace;
   }
 
-  /** Has a node reported a more up-to-date copy of this log? */
+  /** Returns whether some node has reported a more up-to-date copy of this log. */
   isBehind(now: number): boolean {
     const best = this.listening.heard.best(now, this.hardState.identity);
     return best !== null && !isAtLeastAsUpToDate(this.log.outline.last, best.end);
   }
 
-  /** Do members hold another log, and fewer than an append needs hold this one? */
+  /** Returns whether some members hold another log, while this node and its followers are not a majority. */
   isOutnumbered(now: number): boolean {
     const { table, members } = this.membership;
     if (this.listening.foreigners.isEmpty || this.foreignMembers(now).length === 0) return false;

@@ -1,4 +1,7 @@
-/** Reports a master's state to `/health`, the availability conditions and the driver. It decides nothing. */
+/**
+ * Reports a master's state to `/health`, the metrics, admission and the driver. The view is read-only. The
+ * part that concerns elections is in election-view.ts.
+ */
 import type { NewEntry } from '#protocol/entry';
 import type { SeqRange } from '#protocol/log/replica-log';
 import { nodeLabel } from '#protocol/node-label';
@@ -19,26 +22,28 @@ import type { LostVoters, Refused, Situation } from './refusals';
 import type { SizeLimit } from './size-limit';
 
 /**
- * State of a master, as clients see it. standby: another process has the lock. recovering: no appends yet.
- * leader: appends are accepted unless another availability condition refuses them.
+ * The state of a master, as clients see it:
  *
- * `/health` reports `standby` and `recovering` as its status, so those two are released. The values are not
- * the phases of raft.ts. `standby` is reported in any phase that needs the lock and lacks it, even by a
- * `Leader`. The phase `Standby` otherwise reports `recovering`.
+ * - `standby`: another process has the lock.
+ * - `recovering`: the master accepts no appends yet.
+ * - `leader`: the master accepts appends, unless another availability condition refuses them.
+ *
+ * `/health` reports `standby` and `recovering` as its status, so those two names are public. The values are
+ * not the phases of raft.ts. Any phase reports `standby` while it is locked out, even a `Leader`. Otherwise
+ * the phase `Standby` reports `recovering`.
  */
 type PhaseName = 'standby' | 'recovering' | 'leader';
 
-/** A read-only view of one master. */
 export class MasterView extends ElectionView implements AvailabilityFacts {
   /**
-   * Does this node hold a log that a crash does not take back? Only then may the broker be told of
-   * it: it would remember a log that no node has.
+   * Whether this node's log has a durable configuration, and so survives a crash. The log must not be
+   * declared at the broker before that, or the broker could remember a log that no node has.
    */
   get holdsLog(): boolean {
     return this.outline.findConfiguration(this.durableIndex).members !== null;
   }
 
-  /** Index up to which this node's log is durable. */
+  /** The index up to which this node's log is durable. */
   get durableIndex(): number {
     return this.state.log.durableIndex;
   }
@@ -49,14 +54,15 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /**
-   * Members that make the log young (membership.ts). With open membership, nodes that have not
-   * joined yet are missing here.
+   * The members that have never been voters, and the nodes that only the settings or only the configuration
+   * name. While there are such nodes, the log is *young*: they may never have held it
+   * (election/bootstrap.ts). With open membership, nodes that have not joined yet are not included.
    */
   get young(): readonly string[] {
     return this.outline.newestConfiguration().members === null ? [] : this.state.membership.young;
   }
 
-  /** Nodes that cannot follow a log of format 3: members, and other nodes that were heard lately. */
+  /** Returns the members, and other recently heard nodes, that cannot follow a log of format 3. */
   olderNodes(now: number): readonly string[] {
     return olderNodesOf(this.state, now);
   }
@@ -70,37 +76,44 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.state.membership.removed;
   }
 
-  /** Seq of the first entry that readers see; above `head` when they see none. */
+  /** The seq of the first entry that readers see. It is above `head` if they see none. */
   get firstVisible(): number {
     return this.state.log.firstVisibleSeq;
   }
 
-  /** The highest seq below `firstVisible` that may have been input; 0: none. */
+  /**
+   * The highest seq below `firstVisible` that may have been input for a consumer, as opposed to a position or
+   * a fence. It is 0 if there is none.
+   */
   get lastInput(): number {
     return this.state.log.lastInputBelow(this.firstVisible);
   }
 
-  /** As `ReplicaLog.firstSeq`. */
+  /**
+   * The seq of the first entry that this node retains. An announced trim point can put `firstVisible` higher.
+   */
   get first(): number {
     return this.state.log.firstSeq;
   }
 
-  /** Seq of the first entry whose id is known, of those that clients chose. */
+  /**
+   * The seq from which the ids that clients chose are remembered. The ids of earlier entries have expired.
+   */
   get idsFrom(): number {
     return this.outline.idsFromAt(this.commitIndex);
   }
 
-  /** Seq of the last durable entry: up to here readers see the log; 0: none. */
+  /** The seq of the last durable entry, or 0 if there is none. Readers see the log up to this seq. */
   get head(): number {
     return this.state.log.durableSeq;
   }
 
-  /** Seq of the last entry of the log, durable or not; 0: none. */
+  /** The seq of the log's last entry, durable or not, or 0 if there is none. */
   get lastSeq(): number {
     return this.outline.lastSeq;
   }
 
-  /** Seq up to which entries are known to be committed; 0: none. */
+  /** The seq up to which entries are known to be committed, or 0 if none is. */
   get commit(): number {
     return this.state.log.commitSeq;
   }
@@ -109,7 +122,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.state.log.masterChanges;
   }
 
-  /** Index up to which records are durable here and known to be committed. */
+  /** The index up to which records are both durable on this node and known to be committed. */
   get commitIndex(): number {
     return this.state.log.durableCommitIndex;
   }
@@ -119,19 +132,18 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.leadership?.open === true ? 'leader' : 'recovering';
   }
 
-  /** The entries that the broker would not take. */
   get sizeLimit(): SizeLimit {
     return this.state.sizeLimit;
   }
 
-  /** This node's leadership; null while the node does not lead. */
+  /** This node's leadership, or null while the node does not lead. */
   get leadership(): Leadership | null {
     return this.raft.leader?.leadership ?? null;
   }
 
   get link(): { readonly connected: boolean; readonly blocked: boolean; readonly trouble?: string } {
     const { blocked, trouble, hasReleased } = this.state.broker;
-    // Releasing the lock is no loss of the broker.
+    // Releasing the lock closes the connection on purpose, so it is not reported as a lost broker.
     const connected = this.state.broker.connected || (hasReleased && trouble === null);
     return trouble === null ? { connected, blocked } : { connected, blocked, trouble };
   }
@@ -140,7 +152,10 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.state.membership.quorum;
   }
 
-  /** The quorum as it is reported: live nodes are not enough if their stores have no vote. */
+  /**
+   * The quorum that is reported to operators. Unlike `quorum`, it also fails if enough nodes are alive but
+   * too few of their stores have a vote.
+   */
   get commitQuorum(): Quorum {
     const { quorum } = this;
     return { ...quorum, ok: quorum.ok && this.hasVoters && this.candidate?.campaign.lacksVoters !== true };
@@ -154,22 +169,25 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return { nodes, isReadmitting: nodes.length > 0 && leader.canReadmit, obstacle: readmission.obstacle };
   }
 
-  /** The master that leads instead, as last heard; null: none. */
+  /** The master that was last heard to lead while this node is locked out. Otherwise it is null. */
   get otherLeader(): LockOwner | null {
     return this.raft.isLockedOut ? this.state.broker.owner : null;
   }
 
-  /** Is this a standby beside nodes of which any may lead? It would be one node more, so it never leads. */
+  /**
+   * Whether this node is a standby with a fixed role, in a log whose nodes are all promotable. Such a standby
+   * never leads, because it would remain in the configuration as an extra node.
+   */
   get isUseless(): boolean {
     return this.otherLeader?.isAllPromotable === true && this.state.settings.promotable !== true;
   }
 
-  /** Epoch in which an operator last forced a configuration; null: never in this log. */
+  /** The epoch in which an operator last forced a configuration, or null if this log was never forced. */
   get forcedEpoch(): number | null {
     return this.outline.forcedEpoch;
   }
 
-  /** Number of truncations of the log. */
+  /** The number of truncations of the log. While it stays the same, every record keeps its index. */
   get truncations(): number {
     return this.state.log.truncations;
   }
@@ -190,7 +208,9 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.state.fullNodes;
   }
 
-  /** The members that have not confirmed the purge which an operator ordered last. */
+  /**
+   * The members that have not confirmed the last recorded purge. The list is empty unless this node leads.
+   */
   get unpurged(): readonly string[] {
     const { log, membership } = this.state;
     if (this.phaseName !== 'leader') return [];
@@ -206,8 +226,9 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /**
-   * As in `LogStore.append`: a candidate stores what another master has accepted, a full master only
-   * positions.
+   * Whether the next write may use the space that a full disk keeps in reserve. A candidate stores only
+   * records that another master has already accepted. A master with a full disk accepts no entries except
+   * consumers' positions and fences.
    */
   get mayUseReserve(): boolean {
     return this.raft.phase.name === 'candidate' || !this.state.hasSpace;
@@ -217,43 +238,54 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.raft.leader?.accepts('trim') === true;
   }
 
-  /** Requests that wait for their write concern. */
+  /** The number of requests that wait for their write concern. */
   get waiting(): number {
     return this.leadership?.clients.size ?? 0;
   }
 
-  /** Bytes of entries that are not yet durable or not yet confirmed by the broker. */
+  /** The bytes of the records that are not yet durable, or not yet confirmed by the broker. */
   get inFlightBytes(): number {
     return this.state.log.pendingBytes + (this.raft.leader?.publisher.window.retainedBytes ?? 0);
   }
 
+  /** Whether this promotable node cannot send, so that another node may be elected meanwhile. */
   get isCutOff(): boolean {
     return this.state.settings.promotable === true && !this.raft.canSend;
   }
 
+  /**
+   * Whether this leader has heard no majority for an election timeout. Only a log with pre-votes checks that.
+   */
   get isUnheard(): boolean {
     return this.raft.leader?.stalls?.isUnheard === true;
   }
 
   /**
-   * Is an id that this log lacks in no other log either? A promotable node without a quorum may have
-   * been replaced, and not yet have noticed that its connection is dead.
+   * Whether this node can assume that no other master exists, so that an id which its log lacks is in no log.
+   * A promotable node without a quorum cannot: it may have been replaced before noticing that its connection
+   * is dead.
    */
   get isAuthoritative(): boolean {
     const isBacked = this.state.settings.promotable !== true || (this.quorum.ok && !this.isUnheard);
     return this.phaseName === 'leader' && this.raft.canSend && isBacked;
   }
 
-  /** Are there entries that a failover could lose, and enough voters to commit them now? */
+  /**
+   * Whether a graceful shutdown should keep replicating. That is so while there are uncommitted entries,
+   * which a failover could lose, and this master can still commit them.
+   */
   get canDrain(): boolean {
     return this.commit < this.lastSeq && this.isAuthoritative && this.hasVoters && !this.state.broker.blocked;
   }
 
+  /**
+   * The node to which the leadership is being transferred, once that node has answered. Otherwise it is null.
+   */
   get successor(): string | null {
     return this.raft.leader?.transfer.transferee ?? null;
   }
 
-  /** Is a node up that could lead next? */
+  /** Whether some node is up that could take over the leadership. */
   get hasSuccessor(): boolean {
     return !('detail' in this.state.membership.successor(null));
   }
@@ -262,17 +294,23 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.state.settings.inFlightBytesMax;
   }
 
-  /** The record with this client's id that is in the log and not durable yet; null: none. */
+  /**
+   * Returns the record with this client-chosen id if it is in the log but not durable yet, and otherwise
+   * null.
+   */
   pendingRecord(id: string): LogRecord | null {
     return this.state.pendingIds.get(id);
   }
 
-  /** The stream's newest entry if it is not durable yet; otherwise null. */
+  /** Returns the stream's newest entry if it is not durable yet, and otherwise null. */
   pendingHead(stream: string): StreamPosting | null {
     return this.state.pendingIds.headOf(stream);
   }
 
-  /** The resolved write concern if it exceeds the number of nodes; null: it can be met. */
+  /**
+   * Returns the write concern as a number, and the number of nodes, if the concern exceeds the nodes. Returns
+   * null if the concern can be met, or if this node does not lead.
+   */
   unsatisfiable(writeConcern: WriteConcern): { readonly w: number; readonly nodes: number } | null {
     if (this.phaseName !== 'leader') return null;
     const nodes = nodeCount(this.members.length + this.state.membership.unlistedCount);
@@ -295,7 +333,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.outline.committedVoters(this.commitIndex).map(({ node }) => node);
   }
 
-  /** Is the newest configuration committed, with every node as a voter? */
+  /** Whether the newest configuration is committed, and has every node as a voter. */
   get isConfigurationComplete(): boolean {
     const { promotions, unlistedCount } = this.state.membership;
     const isCommitted = this.outline.newestConfiguration().index <= this.commitIndex;
@@ -303,8 +341,10 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /**
-   * Why this master is not ready, as a sentence; null: it is. While a node lacks its vote, some node
-   * must be unready (members/learners.ts). If no member is, the master is.
+   * Returns a message that says why this master is not ready, or null if it is ready.
+   *
+   * While any node lacks its vote, at least one node must report that it is not ready (members/learners.ts).
+   * If no member does so, the master does.
    */
   whyNotReady(now: number): string | null {
     const refusal = this.refusal(now);
@@ -317,12 +357,15 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
       : `Waiting for a committed configuration in which ${nodes.map(nodeLabel).join(', ')} can vote.`;
   }
 
-  /** Seq up to which the member is known to hold this log; 0: nothing yet. */
+  /** Returns the seq up to which the member is known to hold this log, or 0 if nothing is known yet. */
   ackedBy(node: string): number {
     return Math.min(this.state.membership.table.tracker.appliedOf(node), this.head);
   }
 
-  /** Nodes known to hold the entry, and whether it is committed; null: readers do not see it. */
+  /**
+   * Returns the nodes that are known to hold the entry, and whether it is committed. Returns null if the
+   * entry is above the head or was trimmed.
+   */
   replication(seq: number): { readonly acks: readonly string[]; readonly committed: boolean } | null {
     const index = this.outline.indexOf(seq);
     if (index === null || seq > this.head || seq < this.first) return null;
@@ -331,8 +374,8 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /**
-   * What would be left if these nodes were lost now, disks included. A refusal: this node does not lead, and
-   * knows no positions.
+   * Returns what would be left if the `lost` nodes and their disks were lost now. Returns a refusal if this
+   * node does not lead, because only a leader knows the members' positions.
    * @param standbys the standby masters that are up
    */
   whatIf(now: number, lost: readonly string[], standbys: readonly string[] = []): WhatIf | Refused {
@@ -342,19 +385,19 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return refusal ?? this.state.membership.whatIf(lost, { head, commit, standbys, canReadmit });
   }
 
-  /** Names of all nodes that matter to the log: this one, the members, and other voters. */
+  /** The names of this node, its members, and any other voters. */
   get nodes(): readonly string[] {
     return this.state.membership.nodes;
   }
 
-  /** Why an append is refused now; null: it is accepted. */
+  /** Returns the refusal that an append would get now, or null if it would be accepted. */
   refusal(now: number, entries?: readonly NewEntry[]): Refused | null {
     return refusalOf(this, now, entries);
   }
 
   /**
-   * Has this master work that needs no node which it does not hear? It can commit entries, or an
-   * operator waits for a force, which a lost lock would revoke.
+   * Returns whether this master should stay with its broker although it hears no other node. It should if it
+   * can still commit entries, or if an operator waits for a force, which the loss of the lock would revoke.
    */
   worksAlone(now: number): boolean {
     const { force } = this.state;
