@@ -1,14 +1,19 @@
 /**
- * Sends the announcements of a leader: Raft's empty AppendEntries, with the head and the commit index. One is
- * broadcast every heartbeat interval, and one goes to each node that does not follow this leader yet. All
- * others go to the members' own queues (inboxes.ts), at most one a tick:
+ * Sends a leader's announcements. An announcement is Raft's empty AppendEntries, and carries the head and the
+ * commit index.
  *
- * - when everything is committed. Otherwise the next records tell the commit index; after the last
- *   one nothing would, and readers of committed entries would wait for up to an interval;
- * - when the durable queues do not bring new records in time, so that the members fetch them;
- * - several times per election timeout, where a member could stand for election.
+ * One announcement is broadcast every heartbeat interval. Between the broadcasts, a tick sends one to the
+ * members' own queues (inboxes.ts) in three cases:
  *
- * Linearizable reads send theirs at once, and so does a master that stores records without its queues.
+ * - All durable records have become committed. Normally the next batch carries the commit index. After the
+ *   last batch, readers of committed entries would otherwise wait for up to a heartbeat interval.
+ * - The members' durable queues are late in delivering new records. The announced head makes the members
+ *   fetch them.
+ * - A member could stand for election, so it must hear the leader several times per election timeout.
+ *
+ * phases/leader.ts also announces between ticks. It does so, for example, for a linearizable read, for a
+ * member that does not follow this leader yet, and after storing records that it cannot publish without the
+ * lock.
  */
 import { announceMs, type Timers } from '#protocol/election-timeout';
 import type { ReplicaLog } from '#protocol/log/replica-log';
@@ -23,28 +28,34 @@ import type { StallWatch } from './stall-watch';
 interface AnnouncerParts {
   readonly self: Voter;
   readonly log: ReplicaLog;
-  /** The members, the nodes that an operator has removed, and the learners (null: none are announced). */
+  /** The members, the nodes that an operator has removed, and the learners (null if none are announced). */
   readonly members: {
     readonly members: readonly string[];
     readonly removed: readonly string[];
     readonly learners: readonly Voter[] | null;
-    /** No commit is possible without the reserve of a full disk. */
+    /** No commit is possible unless a member uses the reserve of its full disk. */
     readonly lacksSpace: boolean;
   };
-  /** Null: no other node stands for election while this one holds the lock. */
+  /** The watch for stalls, or null if no other node stands for election while this node holds the lock. */
   readonly stalls: Pick<StallWatch, 'said' | 'needsAnswers'> | null;
-  /** URL of this node's HTTP adapter; '' until it listens. */
+  /** The HTTP adapter of this node. Its URL is '' until it listens. */
   readonly adapter: { readonly httpUrl: string };
 }
 
-/** Sends nothing before the leadership's configuration is durable. Times are milliseconds. */
+/**
+ * The announcer sends nothing before the leadership's configuration is durable. Times are in milliseconds.
+ */
 export class Announcer {
+  /** The time at which the next periodic broadcast is due. */
   private broadcastAt = 0;
-  /** The last announcement to all members. */
+  /** The time and the positions of the last announcement that went to all members. */
   private last = { at: 0, commit: 0, headIndex: 0 };
-  /** The durable index at the last two ticks, the older first. A batch may wait one tick to leave. */
+  /**
+   * The durable index at the last two ticks, the older first. A batch may wait a tick before it is published,
+   * so only records that were durable at the older tick can be late.
+   */
   private durableAtTicks: readonly [number, number] = [0, 0];
-  /** Null: none is named. */
+  /** The node that was named to lead next, or null if none was. */
   private successor: string | null = null;
 
   constructor(
@@ -77,7 +88,10 @@ export class Announcer {
     for (const to of this.inboxes.take(this.parts.members.members)) out.push({ do: 'send', to, message });
   }
 
-  /** Names the node that is to lead next. Later announcements repeat it, because one without it revokes it. */
+  /**
+   * Names the node that is to lead next. All later announcements repeat the name, because an announcement
+   * without it would revoke the nomination.
+   */
   announceSuccessor(successor: string, leadership: Leadership, out: MasterEffect[]): void {
     this.successor = successor;
     out.push({ do: 'broadcast', message: this.announcement(leadership) });
@@ -88,7 +102,10 @@ export class Announcer {
       out.push({ do: 'send', to: queue, message: this.announcement(leadership, leadership.reads.repeatedRound) });
   }
 
-  /** An announcement for all members, with a new round if a read waits. */
+  /**
+   * Builds an announcement for all members, and records it as the last one. It starts a new read round if
+   * answers are needed (read-rounds.ts).
+   */
   private next(now: number, leadership: Leadership): MessageOf<'announce'> {
     const { commitIndex: commit, durableIndex: headIndex } = this.parts.log;
     this.last = { at: now, commit, headIndex };

@@ -1,12 +1,14 @@
 /**
- * Knows for which records somebody waits until another node holds them: a client, an operator, or a
- * linearizable read. The publisher sends such a record as soon as it is durable, and with it all that
- * waits. It does not send those before it earlier: the record would have to wait for their batch.
+ * Tracks the records whose replication a client, an operator or a linearizable read is waiting for.
+ *
+ * The publisher holds other records back until the next tick, in order to batch them. An awaited record ends
+ * that delay as soon as it is durable, and takes all earlier records along. The earlier records are not sent
+ * ahead of it, because the awaited record would then have to wait for their batch.
  */
 export class AwaitedRecords {
-  /** Index of the last one that is durable; 0: none is. */
+  /** The highest index of an awaited record that is durable, or 0 if there is none. */
   lastDurable = 0;
-  /** Indexes of those that are not. */
+  /** The indexes of the awaited records that are not durable yet. */
   private readonly unstored = new Set<number>();
 
   add(index: number, durableIndex: number): void {

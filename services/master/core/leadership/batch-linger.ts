@@ -1,37 +1,51 @@
 /**
- * Lets the next batch wait briefly for the clients that were just answered. Most clients append again at
- * once. Without the wait they just miss the batch, so every batch holds a fraction of them, and costs the
- * master, the broker and each secondary as much as a full one.
+ * Delays the next batch briefly, so that it can include the next appends of the clients that were just
+ * answered.
  *
- * Only answers count, so an append that is blocked on an absent node delays nobody. Clients count, not
- * appends, and the batch of a single client leaves at once, so a lone caller never waits. A batch waits at
- * most once.
+ * Most clients append again at once. Without the delay they would just miss the batch. Every batch would then
+ * hold only a fraction of the clients, but would cost the master, the broker and each secondary as much as a
+ * full batch.
+ *
+ * The batch waits only for clients that were answered, so an append that is blocked on an absent node delays
+ * nobody. It counts clients rather than appends, and does not wait while it holds the appends of a single
+ * client. A lone caller is therefore never delayed. Each batch waits at most once.
  */
 import type { MasterEffect } from '../events';
 
-/** Fewer clients save too little to pay for the latency. */
+/** A batch waits only after this many clients were answered together. Fewer would not justify the latency. */
 const CLIENTS_MIN = 8;
-/** Of those that were answered. The last ones may never return. */
+/**
+ * The share of the answered clients that the batch waits for. The remaining clients may never append again.
+ */
 const AWAITED_SHARE = 0.75;
-/** About what it takes to answer a client and to read its next request. */
+/** The approximate time that it takes to answer one client and to read its next request. */
 const WAIT_MS_PER_CLIENT = 0.4;
-/** Below a tick. */
+/** The longest wait, which is shorter than a tick. */
 const WAIT_MS_MAX = 16;
 
-/** A producer's name or a request's id. Clients with neither count as one. */
+/** Identifies a client by its producer name or its request id. All clients with neither count as one. */
 export type ClientKey = string | undefined;
 
 export class BatchLinger {
-  /** Clients that have appended since the last batch, and the number at which the wait ends. */
+  /**
+   * The number of clients that have appended since the last batch. Consecutive appends of a client count
+   * once.
+   */
   private arrived = 0;
+  /** The value of `arrived` at which the wait ends. */
   private awaited = 0;
   private lastClient: ClientKey | null = null;
-  /** Of the last append that was awaited. */
+  /**
+   * The index of the last append that the batch waited for. The wait continues until that append is durable.
+   */
   private index = 0;
   private waitMs = 0;
-  /** When the wait of the next batch ends; null: it has not begun. */
+  /** The time at which the wait of the next batch ends, or null if the wait has not begun. */
   private until: number | null = null;
 
+  /**
+   * Records the clients that were just answered. Those with `w=1` did not wait for a batch, and do not count.
+   */
   recordAnswered(waiters: readonly { readonly client?: ClientKey; readonly needed: number }[]): void {
     if (this.until !== null || waiters.length < CLIENTS_MIN) return;
     const { size } = new Set(waiters.filter(({ needed }) => needed > 1).map(({ client }) => client));
@@ -46,7 +60,10 @@ export class BatchLinger {
     this.lastClient = client;
   }
 
-  /** Whether the next batch should wait. Call it in every step: the wait begins with the answers. */
+  /**
+   * Returns whether the next batch should wait. It must be called in every step, because the first call after
+   * the clients were answered starts the wait.
+   */
   isAwaited(now: number, durableIndex: number, out: MasterEffect[]): boolean {
     if (this.arrived >= this.awaited && this.index <= durableIndex) return false;
     if (this.until === null) {

@@ -4,37 +4,43 @@ import { withNodes } from '#protocol/nodes';
 import { type Control, controlRecord, type LogFormat, type MembersControl, type Voter } from '#protocol/record';
 import type { EpochId } from '#protocol/wire/messages';
 
-/** The facts that the first records of a leadership store. */
+/**
+ * The facts from which a leadership writes its *opening*: the epoch record, and a first configuration if it
+ * bootstraps or forces the log.
+ */
 export interface Opening {
-  /** An operator has given up the lost majority: this node is the only voter at first. */
+  /** An operator has forced this leadership without a majority. This node is the only voter at first. */
   readonly forced: boolean;
-  /** Of a forced log: as in its record. Left out: none. */
+  /** For a force, the reigns of earlier branches of which no reachable node has a record, oldest first. */
   readonly lost?: readonly string[];
-  /** Of a forced log that was restored from a backup: as in its record. Null or left out: it was not. */
+  /** For a force, the time (ISO 8601) at which the log was restored from a backup, if it was restored. */
   readonly restoredAt?: string | null;
-  /** Another node may lead this log later, so configurations name all nodes. Left out: none may. */
+  /** If true, configurations name all nodes, because another node may lead this log later. */
   readonly namesNodes?: boolean;
-  /** Format of the log if this leadership bootstraps it. Left out: 2. */
+  /** The format of the log if this leadership bootstraps it. The default is 2. */
   readonly format?: LogFormat;
 }
 
 export class ControlWriter {
-  /** Index of the epoch record; 0 until it is in the log. */
+  /** The index of the epoch record, or 0 until that record is appended. */
   openingIndex = 0;
   /**
-   * Index of the configuration with which this leadership bootstraps a log or begins a branch; 0: it
-   * continues with the configuration in the log.
+   * The index of the configuration with which this leadership bootstraps a log or begins a branch. It is 0 if
+   * the leadership continues with the configuration that is already in the log.
    */
   firstConfigurationIndex = 0;
 
-  /** @param onWritten gets the index of each record */
+  /** @param onWritten is called with the index of each appended record */
   constructor(
     private readonly log: ReplicaLog,
     private readonly start: Opening & { readonly id: EpochId; readonly self: Voter },
     private readonly onWritten: (index: number) => void,
   ) {}
 
-  /** @returns false when the log has the first records of the leadership already */
+  /**
+   * Appends the first records of the leadership, or appends them again if a failed write has removed them.
+   * Returns false if they are already in the log.
+   */
   writeOpening(members: readonly string[]): boolean {
     if (this.openingIndex !== 0 && this.openingIndex <= this.log.outline.lastIndex) return false;
     const former = this.log.outline.newestConfiguration().members;
@@ -45,7 +51,8 @@ export class ControlWriter {
     const mark = { forced: true, ...facts } as const;
     this.openingIndex = this.write(forced && former !== null ? { ...opening, ...mark } : opening);
     const voters = [this.start.self];
-    // Before the configuration: a write that is torn in between leaves no log, and is repeated.
+    // The format record precedes the configuration. A write that is torn between the two leaves no
+    // configuration, so the bootstrap is repeated.
     if (former === null && this.start.format === 3) this.writeFormat();
     if (former === null)
       this.firstConfigurationIndex = this.writeConfiguration({ control: 'members', voters, members });
@@ -54,17 +61,22 @@ export class ControlWriter {
     return true;
   }
 
-  /** Names all nodes where any of them may lead; once a log has done so, it goes on. */
+  /**
+   * Appends a configuration and returns its index. The configuration names all nodes if any of them may lead,
+   * or if the previous configuration named them.
+   */
   writeConfiguration(configuration: MembersControl): number {
     const former = this.log.outline.newestConfiguration().members;
     const isNamed = this.start.namesNodes === true || former?.nodes !== undefined;
     return this.write(isNamed ? withNodes(configuration, this.start.self.node) : configuration);
   }
 
+  /** Appends the record that upgrades the log to format 3, unless the log already has it. */
   writeFormat(): void {
     if (this.log.outline.formatIndex === null) this.write({ control: 'format', format: 3 });
   }
 
+  /** Appends a control record and returns its index. */
   write(control: Control): number {
     const { lastIndex, lastSeq } = this.log.outline;
     const record = controlRecord({ index: lastIndex + 1, epoch: this.start.id.epoch, seq: lastSeq }, control);

@@ -1,4 +1,7 @@
-/** Gives the entries of an append their seqs, ids and records, and appends them to the leader's log. */
+/**
+ * Numbers the entries of an append, encodes them as records, and appends them to the leader's log. This is
+ * where the order of the entries is decided for the whole cluster.
+ */
 import { generatedId, stampedEntry } from '#protocol/entry';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import { entryRecords, type LogRecord } from '#protocol/record';
@@ -16,7 +19,10 @@ export class EntryWriter {
     private readonly parts: { readonly log: ReplicaLog; readonly pending: PendingIds },
   ) {}
 
-  /** The records that the entries `start` to `end`, exclusive, would get now. Changes nothing. */
+  /**
+   * Returns the records that the entries from `start` up to, but excluding, `end` would get if the append
+   * were written now. It changes nothing, so a large append can be encoded in slices over several steps.
+   */
   encode({ entries, ts, separate }: Append, versions: Versions, slice: { start: number; end: number }): LogRecord[] {
     const { outline } = this.parts.log;
     const { epoch, reign } = this.id;
@@ -32,7 +38,11 @@ export class EntryWriter {
     return entryRecords(outline.lastIndex + 1 + slice.start, numbered);
   }
 
-  /** @param encoded from `encode`; no entry was appended since */
+  /**
+   * Appends the entries to the log, and returns their records.
+   * @param encoded the first records, if `encode` has already built them. No entry may have been appended
+   * since.
+   */
   write(event: Append, versions: Versions, encoded: Encoded | undefined): readonly LogRecord[] {
     const { entries } = event;
     const { log, pending } = this.parts;
@@ -43,7 +53,8 @@ export class EntryWriter {
       if (id !== null) pending.add(id, record);
     }
     if (encoded !== undefined) pending.addAll(encoded.byId);
-    // A control record that was appended meanwhile takes an index, which is not in a record's bytes.
+    // A control record that was appended since `encode` shifts the indexes. The records need not be encoded
+    // again, because their bytes do not contain the index.
     const first = log.outline.lastIndex + 1;
     const records = encoded?.records.map((record, at) => movedTo(first + at, record)).concat(rest) ?? rest;
     for (const record of records) pending.addHead(record);

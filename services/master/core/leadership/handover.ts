@@ -1,53 +1,58 @@
 /**
- * Hands the leadership over to another node without an election timeout (Raft thesis §3.10).
+ * Tracks the state of a handover, which transfers the leadership to another node without an election timeout
+ * (Raft thesis §3.10). phases/leader-transfer.ts drives it.
  *
- *     none ──`begin`──▶ hearing: its last position says nothing of whether the successor is still alive
- *     hearing ──HEARING_MS have passed──▶ none
- *     hearing ──it answers a round──▶ closing: appends are refused, those under way go on
+ *     none ──`begin`──▶ hearing ──the successor answers a read round──▶ closing
  *     closing ──the successor holds the whole log, and all of it is committed──▶ over
- *     closing ──CLOSING_MS have passed──▶ none: appends are accepted again
+ *     hearing ──HEARING_MS have passed──▶ none
+ *     closing ──CLOSING_MS have passed──▶ none
  *
- * When it is over, the master names its successor in an announcement and ends its leadership. The successor
- * then wins the next election by the ordinary rules, because no log is ahead of its own.
+ * While *hearing*, the master checks that the successor is alive, which its last ack cannot show. While
+ * *closing*, the master refuses new appends, so that the successor can catch up. Appends that are under way
+ * continue, and new ones are accepted again if the handover times out.
+ *
+ * When the handover is over, the master names its successor in an announcement and ends its leadership. The
+ * successor then wins the next election by the ordinary rules, because no log is ahead of its own.
  */
 import type { Voter } from '#protocol/record';
 
-/** Time for the successor to catch up. A node that is further behind is no successor yet. */
+/** The time that the successor has to catch up. A node that needs longer is not fit to take over yet. */
 const CLOSING_MS = 5_000;
+/** The time that the successor has to answer. */
 const HEARING_MS = 2_000;
 
 interface Order {
   readonly request: number;
   readonly to: Voter;
-  /** Time at which the order is void. */
+  /** The deadline of the current state, hearing or closing. */
   readonly until: number;
-  /** The round that the successor has to answer; null: it has. */
+  /** The read round that the successor must answer, or null once it has answered. */
   readonly round: number | null;
 }
 
-/** One handover at a time. Times are milliseconds. */
+/** At most one handover is under way at a time. Times are in milliseconds. */
 export class Handover {
   private order: Order | null = null;
   private isOver = false;
 
-  /** The node that is to lead next; null: nothing is handed over. */
+  /** The node that is to lead next, or null if no handover is under way. */
   get successor(): Voter | null {
     return this.order?.to ?? null;
   }
 
-  /** @returns false when a handover is under way already */
+  /** Begins a handover. Returns false if one is already under way. */
   begin(now: number, order: Omit<Order, 'until'>): boolean {
     if (this.order !== null) return false;
     this.order = { ...order, until: now + HEARING_MS };
     return true;
   }
 
-  /** Whether the successor has still to answer. Appends continue meanwhile. */
+  /** Whether the successor has yet to answer. Appends continue meanwhile. */
   get isHearing(): boolean {
     return this.order !== null && this.order.round !== null;
   }
 
-  /** @returns true once, when the successor has answered */
+  /** Moves from hearing to closing if the successor has answered. Returns true only when it does so. */
   takeAnswer(now: number, hasAnswered: (to: Voter, round: number) => boolean): boolean {
     const { order } = this;
     if (order === null || order.round === null || !hasAnswered(order.to, order.round)) return false;
@@ -56,9 +61,9 @@ export class Handover {
   }
 
   /**
-   * Looks at the state of the log.
+   * Decides the handover if the successor is ready or the deadline has passed.
    * @param isReady the successor holds the whole log, and all of it is committed
-   * @returns the request that is decided now, and whether the successor takes over; null: none is
+   * @returns the request that this call has decided, and whether the successor takes over, or else null
    */
   check(
     now: number,
@@ -71,7 +76,10 @@ export class Handover {
     return { request: order.request, to: order.to.node, isReady };
   }
 
-  /** The leadership has ended by itself: returns the request that waits, or null. */
+  /**
+   * Aborts the handover, because the leadership is ending. Returns the request that still needs a reply, if
+   * any.
+   */
   end(): number | null {
     const { order, isOver } = this;
     this.order = null;

@@ -1,12 +1,13 @@
 /**
- * Keeps the queue at which each member takes messages, and limits what a silent member is sent.
+ * Remembers the queue at which each member receives direct messages, and limits the number of announcements
+ * that are sent to a silent member.
  *
- * RabbitMQ keeps the exclusive queues of a broker that has lost power. After about 800 messages to
- * such a queue, credit flow blocks the sender's whole connection for seconds.
+ * The limit is needed because a RabbitMQ cluster keeps the exclusive queues of a broker that has lost power.
+ * After about 800 messages to such a queue, credit flow blocks the sender's whole connection for seconds.
  */
 import { announceMs, type Timers } from '#protocol/election-timeout';
 
-/** A live member sends an ack long before it has received so many. */
+/** The limit on unanswered messages to one member. A live member sends an ack long before it is reached. */
 const UNANSWERED_MAX = 100;
 
 export class Inboxes {
@@ -14,16 +15,23 @@ export class Inboxes {
 
   constructor(private readonly timers: Timers) {}
 
-  /** A member has sent a message, and wants answers in `queue`. `isAnswer`: it shows that the member receives. */
+  /**
+   * Records that a member has sent a message, and wants replies in `queue`.
+   * @param isAnswer the message shows that the member receives messages, so its count of unanswered ones is
+   * reset
+   */
   record(now: number, node: string, queue: string, isAnswer: boolean): void {
     const former = this.known.get(node);
-    // A member that cannot receive goes on sending heartbeats, so they allow only what an idle master sends.
+    // A member that cannot receive still sends heartbeats. A heartbeat therefore does not reset the count,
+    // but only lowers it by the number of announcements that an idle master would have sent meanwhile.
     const credit = (now - (former?.heardAt ?? now)) / announceMs(this.timers);
     const unanswered = isAnswer || former?.queue !== queue ? 0 : Math.max(0, former.unanswered - credit);
     this.known.set(node, { queue, heardAt: now, unanswered });
   }
 
-  /** Returns the queues that may get one more message, and counts it. Forgets former members. */
+  /**
+   * Returns the queues that may get one more message, and counts that message. Also forgets former members.
+   */
   take(members: readonly string[]): readonly string[] {
     const queues: string[] = [];
     for (const [node, inbox] of this.known) {

@@ -1,13 +1,14 @@
 /**
- * Runs one leadership of a master (Raft: the leader's part of one term). It counts acks, moves the commit
- * index, and lets only durable records be published. entry-writer.ts and control-writer.ts append the
- * records, and waiting-clients.ts answers the clients.
+ * Runs one *leadership*: the time for which this master leads in one epoch (Raft's term). It appends records,
+ * advances the commit index from the members' acks, and passes records to the publisher once they are
+ * durable. phases/leader.ts owns it. entry-writer.ts and control-writer.ts build the records, and
+ * waiting-clients.ts answers the clients.
  *
- *     opening ──the epoch record is committed──▶ open ──a higher epoch is seen──▶ over (`end`)
+ *     opening ──the epoch record is committed──▶ open ──the master steps down or stops──▶ over (`end`)
  *
- * A record is committed by Raft's rule (§5.4.2): it is of this epoch and a majority of the voters
- * holds it; every record before it is then committed too. The voters are those of the newest
- * configuration in the log, committed or not (thesis §4.1).
+ * Raft's commit rule applies (§5.4.2): a record is committed once a majority of the voters holds it, provided
+ * that it is of this epoch. All earlier records are then committed too. The voters are those of the newest
+ * configuration in the log, whether or not that configuration is committed (thesis §4.1).
  */
 
 import type { BatchHeader, ReplicaLog } from '#protocol/log/replica-log';
@@ -31,63 +32,74 @@ import { type Holders, WaitingClients } from './waiting-clients';
 
 /** The positions of the members: the indexes that their newest stores have acknowledged. */
 interface Positions extends Holders {
-  /** Index that this store holds; 0: nothing yet, or not the node's newest store. */
+  /**
+   * Returns the index up to which the voter holds the log, not counting an incomplete atomic append. Returns
+   * 0 if the voter has acknowledged nothing, or if its node has another store by now.
+   */
   indexOf(voter: Voter): number;
-  /** Like `indexOf`, including an incomplete unit. */
+  /** Returns the voter's last durable index, which may lie inside an atomic append. */
   receivedBy(voter: Voter): number;
 }
 
-/** The parts that a leadership works on. All of them outlive the leadership. */
+/** The parts of the master that a leadership works on. The leadership owns none of them. */
 interface LeadershipParts {
   readonly log: ReplicaLog;
   readonly window: PublishWindow;
   readonly positions: Positions;
-  /** Receives the ids that clients chose. */
+  /** The client-chosen ids and the stream heads of the records that are not durable yet. */
   readonly pending: PendingIds;
-  /** Counts the nodes that the configuration does not name yet. Left out: there are none. */
+  /**
+   * Counts the nodes that the settings name but the configuration does not yet. Without it, the count is 0.
+   */
   readonly membership?: { readonly unlistedCount: number };
 }
 
-/** The versions that admission gave the entries of an append, and their streams. */
+/** The stream versions that admission has assigned: one for each entry, and the last one of each stream. */
 interface Given {
   readonly versions?: Versions;
   readonly written?: StreamVersions | undefined;
 }
 
 interface LeadershipStart extends Opening {
-  /** Accepts appends before the epoch record is committed (QUORUM_APPEND=false). */
+  /** If true, appends are accepted as soon as the epoch record is durable (QUORUM_APPEND=false). */
   readonly withoutQuorum: boolean;
 }
 
-/** A trim waits until the hard state says that its record is committed; a purge, for the nodes too. */
+/**
+ * A trim request that waits until the saved commit index covers its record. A purge also waits for the nodes
+ * to delete the bytes.
+ */
 export interface PendingTrim {
   readonly request: number;
-  /** Index of a record at or after the trim's. */
+  /** The index of the trim record, or of a later record. */
   readonly index: number;
-  /** Seq of the first entry that is kept. */
+  /** The seq of the first entry that is kept. */
   readonly first: number;
   readonly isPurge: boolean;
-  /** Time of the request, in milliseconds. */
+  /** The time of the request, in milliseconds. */
   readonly since: number;
 }
 
-/** One leadership. Positions are indexes of records unless they say `seq`; 0 is "nothing yet". */
+/** Positions are indexes of records unless they are named `seq`. An index of 0 means "nothing yet". */
 export class Leadership {
   readonly entries: EntryWriter;
   readonly clients: WaitingClients;
   private readonly controls: ControlWriter;
-  /** Linearizable reads. */
+  /** The linearizable reads, and other answers, that wait for a majority to confirm this leader. */
   readonly reads = new ReadRounds();
   readonly trims = new PendingReplies<'trim', PendingTrim>(
     'trim',
     'This master stepped down before the trim was complete. Repeat it at the next master.',
   );
-  /** All of them wait for the commit of the format record. */
+  /** The upgrade requests that wait for the commit of the format record. */
   readonly upgrades = new PendingReplies(
     'upgrade',
     'This master stepped down before the upgrade was committed. It may still take effect: repeat it.',
   );
-  /** Index that a majority of the voters has stored, even inside a unit. It paces publishing. */
+  /**
+   * The index up to which a majority of the voters has stored the log, whether or not it is committed. It may
+   * lie inside an atomic append. It paces batches and announcements.
+   */
   replicatedIndex = 0;
   private isOpen = false;
   private readonly changes = new PendingChanges();
@@ -100,12 +112,12 @@ export class Leadership {
     private readonly start: LeadershipStart,
   ) {
     this.entries = new EntryWriter(id, parts);
-    // The leadership itself or an operator waits for the commit of a control record.
+    // Every control record is awaited, because the leadership itself or an operator waits for its commit.
     this.controls = new ControlWriter(parts.log, { ...start, id, self }, (index) => this.awaitOthers(index));
     this.clients = new WaitingClients(this, self.node, parts);
   }
 
-  /** Raft's commitIndex of the log. */
+  /** The highest index that is known to be committed (Raft's commitIndex). */
   get commitIndex(): number {
     return this.parts.log.commitIndex;
   }
@@ -115,14 +127,15 @@ export class Leadership {
   }
 
   /**
-   * Is the leadership's first configuration durable? Before, the leadership is not announced: a crash could
-   * remove the log or branch, and nodes that heard of it would be bound to it.
+   * Whether the configuration with which this leadership bootstraps or forces the log is durable. It is true
+   * if the leadership writes no such configuration. The leadership is not announced before that: a crash
+   * could remove the new log or branch, while the nodes that had heard of it would stay bound to it.
    */
   get isConfigurationDurable(): boolean {
     return this.controls.firstConfigurationIndex <= this.parts.log.durableIndex;
   }
 
-  /** Are the leadership's first records durable? */
+  /** Whether the epoch record and the leadership's first configuration, if it has one, are durable. */
   get isOpeningDurable(): boolean {
     return (
       this.controls.openingIndex > 0 &&
@@ -137,7 +150,8 @@ export class Leadership {
   }
 
   /**
-   * May the leadership accept appends? The availability conditions (availability.ts) may still refuse them.
+   * Whether the leadership may accept appends. The availability conditions (admission/availability.ts) may
+   * still refuse them.
    */
   get open(): boolean {
     return this.isOpen;
@@ -149,8 +163,8 @@ export class Leadership {
   }
 
   /**
-   * Appends the epoch record, and a configuration if the log has none or the leadership was forced. After a
-   * failed write the caller calls it again.
+   * Appends the epoch record, and a configuration if the log has none or the leadership was forced. The
+   * caller calls it again after a failed write. It does nothing while the records are in the log.
    */
   begin(members: readonly string[], out: MasterEffect[]): void {
     if (!this.controls.writeOpening(members)) return;
@@ -158,8 +172,8 @@ export class Leadership {
   }
 
   /**
-   * Gives the entries their seqs and appends them; their client waits for the last one. The caller has
-   * checked the availability conditions. Throws when there is no entry.
+   * Appends a client's entries, and makes the client wait until the last entry meets the write concern. The
+   * caller must have checked the availability conditions. Throws if there are no entries.
    */
   append(event: Append, out: MasterEffect[], given: Given = {}, encoded?: Encoded): void {
     const { versions = [], written } = given;
@@ -174,43 +188,53 @@ export class Leadership {
     if (!holds) this.parts.log.flush(out);
   }
 
-  /** Gives a final answer that writes no record, once a majority has confirmed this leader. */
+  /**
+   * Sends a final answer that writes no record, such as a version conflict, once a majority has confirmed
+   * that this node still leads. With QUORUM_APPEND=false the answer is sent at once.
+   */
   answerConfirmed(read: Read, out: MasterEffect[]): void {
     if (this.start.withoutQuorum) out.push(read.result);
     else this.reads.begin(read);
   }
 
-  /** The records are durable: they may be published, counted and read. */
+  /**
+   * Handles records that have become durable. From now on they may be published, and count as this node's
+   * copy.
+   */
   recordStored(records: readonly LogRecord[], out: MasterEffect[]): void {
     if (this.members.length > 0) this.parts.window.add(records);
-    // No members: drop the backlog. Otherwise a later member would receive a batch after a gap.
+    // Without members the backlog is dropped. Otherwise a later member would receive a batch after a gap.
     else this.parts.window.clear();
     this.awaited.recordStored(this.parts.log.durableIndex);
     this.advance(out);
     this.clients.answerExpired(out);
   }
 
-  /** Header of a batch that follows `prevIndex`. */
+  /** Returns the header for a batch that follows `prevIndex`. */
   header(prevIndex: number): BatchHeader {
     return this.parts.log.header(prevIndex, this.sender);
   }
 
-  /** Only a record of this epoch is committed by counting its holders (Raft §5.4.2). */
+  /**
+   * Returns whether the record at `index` may be committed by counting the nodes that hold it. That is safe
+   * only for a record of this epoch (Raft §5.4.2). A record of an earlier epoch could still be overwritten,
+   * even if a majority holds it.
+   */
   mayCount(index: number): boolean {
     return this.parts.log.outline.epochAt(index) === this.id.epoch;
   }
 
   /**
-   * Does a write concern of so many nodes wait for the commit? It does from a majority on, because
-   * such an answer must survive every election.
+   * Returns whether a write concern of `required` nodes must also wait for the commit. That is so for a
+   * majority or more, because such an acknowledgement must survive every election.
    */
   needsCommit(required: number): boolean {
     return required >= majority(this.nodes);
   }
 
   /**
-   * Moves the commit index as far as the voters' positions allow. Then it opens the leadership if it can, and
-   * answers the clients and the operators whose conditions are met.
+   * Advances the commit index as far as the voters' acks allow, and opens the leadership once its epoch
+   * record is committed. Then it answers the clients and operators whose conditions are met.
    */
   advance(out: MasterEffect[]): void {
     const { log } = this.parts;
@@ -229,14 +253,14 @@ export class Leadership {
     if (members !== null && index <= log.commitIndex) this.changes.finish(this.members, out);
   }
 
-  /** May the configuration change now? One change at a time, after the last is committed. */
+  /** Whether the configuration may change now. A change must wait until the previous one is committed. */
   get canChangeConfiguration(): boolean {
     return this.isOpen && this.parts.log.outline.newestConfiguration().index <= this.commitIndex;
   }
 
   /**
-   * Appends a configuration whose `members` are the nodes beside this master. The caller then updates
-   * the members and calls `recount`.
+   * Appends a configuration whose `members` are the nodes other than this master. The caller must then update
+   * the membership and call `clients.recount`.
    */
   appendConfiguration(configuration: MembersControl, out: MasterEffect[]): void {
     this.controls.writeConfiguration(configuration);
@@ -245,7 +269,9 @@ export class Leadership {
     this.parts.log.flush(out);
   }
 
-  /** Appends a trim. Entries that this leadership may still take back are not to be below `first`. */
+  /**
+   * Appends a trim record. The caller must have checked that all entries below `bounds.first` are committed.
+   */
   trim(bounds: TrimBounds, out: MasterEffect[]): void {
     this.controls.write(trimControl(bounds));
     this.parts.log.flush(out);
@@ -258,22 +284,28 @@ export class Leadership {
     this.parts.log.flush(out);
   }
 
-  /** Somebody waits until another node holds the record at `index`, durable or not. */
+  /**
+   * Marks the record at `index`, durable or not, as one whose replication somebody waits for. The publisher
+   * then does not hold it back for the next tick (awaited-records.ts).
+   */
   awaitOthers(index: number): void {
     this.awaited.add(index, this.parts.log.durableIndex);
   }
 
-  /** Is there a durable record after `index` for which somebody waits until another node holds it? */
+  /** Returns whether somebody waits for the replication of a durable record after `index`. */
   needsOthersAfter(index: number): boolean {
     return this.awaited.lastDurable > index;
   }
 
-  /** The change is answered once a configuration with it is committed. */
+  /** Keeps the request until a configuration with the change is committed. */
   awaitChange(change: ChangeMember, out: MasterEffect[]): void {
     this.changes.add(change, this.members.includes(change.node), out);
   }
 
-  /** Ends the leadership. Every waiting client is told that its entry may or may not be kept. */
+  /**
+   * Ends the leadership, and answers every waiting request. A client that waits for its write concern is told
+   * that its entry may or may not be kept.
+   */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
     this.clients.end(problem, out);
     this.changes.end(problem, out);
@@ -282,7 +314,10 @@ export class Leadership {
     this.reads.end(problem, out);
   }
 
-  /** Index that a majority of the newest configuration's voters holds; 0 without one. */
+  /**
+   * Returns the highest index that a majority of the newest configuration's voters holds, or 0 if the log has
+   * no configuration. `position` names the method of `Positions` that gives each voter's index.
+   */
   private majorityOf(position: 'indexOf' | 'receivedBy'): number {
     const { log, positions } = this.parts;
     const { members } = log.outline.newestConfiguration();
@@ -292,7 +327,10 @@ export class Leadership {
     return Math.min(majorityIndex(members.voters, held), log.durableIndex);
   }
 
-  /** Nodes of the newest configuration beside this one; empty without one. */
+  /**
+   * The nodes of the newest configuration other than this one. The list is empty if there is no
+   * configuration.
+   */
   private get members(): readonly string[] {
     const { members } = this.parts.log.outline.newestConfiguration();
     return members === null ? [] : othersOf(members, this.self.node);

@@ -1,25 +1,24 @@
 /**
- * Keeps the requests to admit or remove a member until a configuration with the change is
- * committed. A later request for the opposite change supersedes a request.
+ * Keeps an operator's requests to admit or remove a member until a configuration with the change is
+ * committed. A request is superseded if the opposite change is requested in the meantime.
  */
 import type { ChangeMember, MasterEffect } from '../events';
 import { PendingReplies } from './pending-replies';
 
-/** The requests of one leadership. */
 export class PendingChanges {
   private readonly changes = new PendingReplies<'memberChange', ChangeMember & { readonly isNew: boolean }>(
     'memberChange',
     'This master stepped down before the change was committed. Ask the next master for its members.',
   );
 
-  /** @param isMember is the node a member in the newest configuration, committed or not? */
+  /** @param isMember whether the node is a member of the newest configuration, committed or not */
   add(change: ChangeMember, isMember: boolean, out: MasterEffect[]): void {
     const isOpposite = ({ node, type }: ChangeMember) => node === change.node && type !== change.type;
     this.changes.finish((each) => (isOpposite(each) ? { outcome: 'superseded' } : null), out);
     this.changes.add({ ...change, isNew: isMember === (change.type === 'remove') });
   }
 
-  /** The newest configuration is committed: `members` are its members. */
+  /** Replies to the requests that the newest configuration fulfils. That configuration must be committed. */
   finish(members: readonly string[], out: MasterEffect[]): void {
     this.changes.finish(({ type, node, isNew }) => {
       if (members.includes(node) !== (type === 'admit')) return null;

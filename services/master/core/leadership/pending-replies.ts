@@ -1,18 +1,17 @@
-/** Keeps an operator's requests of one kind until the leadership can reply, or ends. */
+/** Keeps an operator's requests of one kind until the leadership can reply to them, or until it ends. */
 import type { Refusal } from '../append';
 import type { MasterEffect, Replies, Reply } from '../events';
 import { refused } from '../refusals';
 
 const NO_SITUATION = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
 
-/** The requests of one leadership. */
 export class PendingReplies<
   Kind extends 'memberChange' | 'trim' | 'upgrade',
   Request extends { readonly request: number } = { readonly request: number },
 > {
   private requests: Request[] = [];
 
-  /** @param afterEnd sentences for a request that the end of the leadership leaves open */
+  /** @param afterEnd the `detail` of the refusal that a request gets if the leadership ends first */
   constructor(
     private readonly to: Kind,
     private readonly afterEnd: string,
@@ -26,7 +25,7 @@ export class PendingReplies<
     this.requests.push(request);
   }
 
-  /** Replies to those for which `judge` has a reply. */
+  /** Replies to each request for which `judge` returns a reply, and keeps the others. */
   finish(judge: (request: Request) => Replies[Kind] | null, out: MasterEffect[]): void {
     if (this.requests.length === 0) return;
     this.requests = this.requests.filter((pending) => {
@@ -36,12 +35,12 @@ export class PendingReplies<
     });
   }
 
-  /** @param isRefused left out: all are */
+  /** Refuses the requests that `isRefused` selects, or all requests if it is absent. */
   refuse(problem: Refusal, detail: string, out: MasterEffect[], isRefused?: (request: Request) => boolean): void {
     this.finish((request) => (isRefused?.(request) === false ? null : refused(problem, detail, NO_SITUATION)), out);
   }
 
-  /** The leadership ends: the next one decides whether a request takes effect. */
+  /** Refuses all requests, because the leadership ends. They may still take effect under the next leader. */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
     this.refuse(problem, this.afterEnd, out);
   }

@@ -1,11 +1,11 @@
 /**
- * Keeps durable records in order until the broker has confirmed them, and forms batches of them.
- * The number and the bytes of unconfirmed batches are bounded. Records beyond the bound wait here
- * and count as in flight.
+ * Keeps durable records in order until the broker has confirmed them, and groups them into batches.
+ * publisher.ts decides when to take a batch. The number and the bytes of the unconfirmed batches are limited.
+ * Records beyond those limits wait here, and count towards MAX_IN_FLIGHT_BYTES.
  *
- * A publish fails if it is returned, or if its channel is lost. Then everything from the
- * first unconfirmed record is published again, in order. Duplicates are harmless; a gap would have
- * to be fetched. A late answer to a batch of an earlier round is ignored.
+ * A publish fails if the broker returns it, or if its channel is lost. The window then restarts: everything
+ * from the first unconfirmed record on is published again, in order. Duplicates are harmless, whereas a gap
+ * would have to be fetched. A late confirm or failure of a batch from before the restart is ignored.
  */
 import {
   BATCH_BYTES_MAX,
@@ -19,14 +19,14 @@ import { fittingRecords } from '#protocol/wire/batch-size';
 
 /** A batch to publish. */
 export interface Publish {
-  /** Number of the batch; the broker's confirm names it. */
+  /** The number of the batch, by which the driver reports its confirm or failure. */
   readonly id: number;
   readonly records: readonly LogRecord[];
 }
 
 interface Sent {
   readonly id: number;
-  /** Of its records that are still kept. */
+  /** The number of the batch's records that are still in the window, as `dropUpTo` may have removed some. */
   count: number;
   bytes: number;
   confirmed: boolean;
@@ -34,9 +34,9 @@ interface Sent {
 
 /** The unconfirmed records of one leadership. */
 export class PublishWindow {
-  /** Bytes of the records that the broker has not confirmed. */
+  /** The bytes of all records in the window, whether or not they were sent. */
   retainedBytes = 0;
-  /** Durable and not confirmed, ascending; the first `sentCount` of them are in `sent`. */
+  /** The unconfirmed records, in ascending order. The first `sentCount` belong to the batches in `sent`. */
   private records: LogRecord[] = [];
   private sentCount = 0;
   private sentBytes = 0;
@@ -44,7 +44,7 @@ export class PublishWindow {
 
   constructor(private readonly ids: { next: number } = { next: 1 }) {}
 
-  /** Bytes of the records that are not on their way to the broker. */
+  /** The bytes of the records that have not been sent yet. */
   get waitingBytes(): number {
     return this.retainedBytes - this.sentBytes;
   }
@@ -57,8 +57,8 @@ export class PublishWindow {
   }
 
   /**
-   * The next batch to publish, in a message of `bytesMax` bytes or with a single record; null when
-   * nothing waits or the window is full.
+   * Returns the next batch to publish, or null if no record waits or the window is full. The batch fits into
+   * a message of `bytesMax` bytes, unless it consists of a single record.
    */
   take(bytesMax = MESSAGE_BYTES_MAX): Publish | null {
     if (this.sentCount === this.records.length) return null;
@@ -81,7 +81,10 @@ export class PublishWindow {
     return publish;
   }
 
-  /** The broker has confirmed the batch. @returns false for a batch of an earlier round */
+  /**
+   * Records the broker's confirm of a batch, and frees the confirmed batches at the start of the window.
+   * Returns false if the batch was sent before the last restart.
+   */
   recordConfirm(id: number): boolean {
     const batch = this.sent.find((each) => each.id === id);
     if (batch === undefined) return false;
@@ -97,8 +100,8 @@ export class PublishWindow {
   }
 
   /**
-   * The broker may not have the batch: all unconfirmed records are published again.
-   * @returns false for a batch of an earlier round
+   * Records that the publish of a batch has failed, and restarts the window. Returns false, and does nothing,
+   * if the batch was sent before the last restart.
    */
   recordFailure(id: number): boolean {
     if (!this.sent.some((each) => each.id === id)) return false;
@@ -106,7 +109,7 @@ export class PublishWindow {
     return true;
   }
 
-  /** The channel is lost: no answer comes any more, and all unconfirmed records are due again. */
+  /** Forgets the sent batches, so that all unconfirmed records are published again. */
   restart(): void {
     this.sent = [];
     this.sentCount = 0;
@@ -114,8 +117,8 @@ export class PublishWindow {
   }
 
   /**
-   * Drops the records up to `index`, which are not published again. A batch that has left keeps its slot in
-   * the window, so that a broker which confirms nothing gets no more.
+   * Drops the records up to `index`, so that they are not published again. A sent batch keeps its slot in the
+   * window, so that a broker which confirms nothing gets no further batches.
    */
   dropUpTo(index: number): void {
     const dropped = this.records.splice(0, index - (this.records[0]?.index ?? 0) + 1);
@@ -132,7 +135,7 @@ export class PublishWindow {
     this.retainedBytes -= bytesOf(dropped);
   }
 
-  /** Drops every record: there are no members. */
+  /** Drops every record. The leadership calls it while there are no members. */
   clear(): void {
     this.restart();
     this.records = [];

@@ -1,17 +1,18 @@
 /**
- * Decides when durable records are published, while this master has the lock. A batch is published
- * at once while few records lack a majority, and otherwise once a majority holds the one before.
- * Records that become durable meanwhile go out as one batch, which costs the broker and each
- * secondary hardly more than one record. If no majority acks, a
- * batch waits for the second tick after the one before it. A small batch also waits for the clients
- * that the one before it has released (batch-linger.ts).
+ * Decides when the leader publishes its durable records to the members' queues, which it can do only while it
+ * has the lock. A batch costs the broker and each secondary hardly more than a single record, so the
+ * publisher lets records accumulate in three cases:
  *
- * If nobody waits for another node, as with w=1, a few records wait for the next tick (as in
- * Nagle's algorithm, RFC 896): a batch for each of them would take the CPU from the next append.
+ * - The previous batch has not reached a majority, and more than `WINDOW_RECORDS` records lack one. If no
+ *   majority acks, this wait ends after `DELAY_TICKS`.
+ * - Nobody waits for the records to reach another node, as with `w=1`. A few records then wait for the next
+ *   tick (as in Nagle's algorithm, RFC 896), because a batch for each would take the CPU from the next
+ *   append.
+ * - The batch is small, and the clients that were just answered are about to append again (batch-linger.ts).
  *
- * After a batch that reached no queue, all unconfirmed records are published again, in order, after a
- * delay. While the queues are stalled, members fetch; committed records are then dropped here before
- * they fill MAX_IN_FLIGHT_BYTES.
+ * After a failed publish, all unconfirmed records are published again in order, after a backoff. While the
+ * queues are stalled, the members fetch the records instead. Committed records are then dropped from the
+ * window (publish-window.ts) before they fill MAX_IN_FLIGHT_BYTES.
  */
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import { trace } from '#protocol/trace';
@@ -23,40 +24,49 @@ import type { SizeLimit } from '../size-limit';
 import type { Leadership } from './leadership';
 import { PublishWindow } from './publish-window';
 
-/** Delay before rejected records are published again. */
+/** The backoff before records are published again after a failure. */
 const REPUBLISH: RetryPolicy = { delayMsMin: 50, delayMsMax: 2_000 };
 
-/** While at most so many durable records lack a majority, batches overlap: waiting would save little work. */
+/**
+ * While at most this many durable records lack a majority, a batch need not wait for the previous one.
+ * Waiting would save little work.
+ */
 const WINDOW_RECORDS = 6;
 
-/** A batch without a majority delays the next one until so many ticks have come. */
+/**
+ * A batch that has not reached a majority delays the next batch for at most this many ticks. One tick would
+ * not be enough: it may come at once, and with many secondaries a round trip takes most of a tick.
+ */
 const DELAY_TICKS = 2;
 
 /**
- * So many bytes go out before the tick, even if nobody waits for another node. The same goes for a
- * quarter of the bytes that may be in flight: appends are not refused because a batch waits.
+ * Once this many bytes are waiting, they are published before the tick, even if nobody waits for their
+ * replication. The threshold is capped at a quarter of MAX_IN_FLIGHT_BYTES, so that a waiting batch does not
+ * cause appends to be refused.
  */
 const UNAWAITED_BYTES_MAX = 256 * 1024;
 
-/** A batch that has left. */
+/** A batch that was published. */
 interface Travelling {
   readonly lastIndex: number;
-  /** Ticks since then. */
+  /** The number of ticks since the batch was published. */
   ticks: number;
 }
 
-/** Publishes the records of one leader. Times are milliseconds. */
+/** Publishes the records of one leader. Times are in milliseconds. */
 export class Publisher {
   readonly window: PublishWindow;
-  /** The newest batch, which may delay the next one; null: publishing need not wait. */
+  /**
+   * The batch that was published last, which may delay the next one. If it is null, the next need not wait.
+   */
   private travelling: Travelling | null = null;
-  /** Time of the next attempt after a failure; null: none is due. */
+  /** The time of the next attempt after a failure, or null if no backoff is running. */
   private retryAt: number | null = null;
-  /** Batches in a row that the broker rejected. */
+  /** The number of consecutive batches whose publish has failed. */
   private failures = 0;
 
   private readonly unawaitedBytesMax: number;
-  /** From so many unconfirmed bytes on, committed records are dropped. */
+  /** If the window holds more bytes than this, its committed records are dropped. */
   private readonly retainedBytesMax: number;
 
   constructor(
@@ -70,6 +80,7 @@ export class Publisher {
     this.retainedBytesMax = inFlightBytesMax / 2;
   }
 
+  /** Publishes the next batch if it is due. The leader calls this at the end of each step. */
   publish(now: number, leadership: Leadership, out: MasterEffect[]): void {
     const { linger } = leadership.clients;
     const isHeld =
@@ -85,27 +96,26 @@ export class Publisher {
     linger.recordPublished();
   }
 
-  /**
-   * A tick has come. The first one after a batch may come at once, and with many secondaries a
-   * round takes most of a tick: so without a majority only the second one ends the delay.
-   */
   tick(): void {
     if (this.travelling !== null) this.travelling.ticks += 1;
   }
 
-  /** This master stops: what waits leaves now, or a next master would lack it. */
+  /**
+   * Lets the next batch go without delay. A stopping master calls it, or the next master would lack the
+   * records.
+   */
   hurry(): void {
     this.travelling = null;
   }
 
-  /** The broker has confirmed the batch. */
+  /** Records that the broker has confirmed or nacked the batch. In both cases it is not published again. */
   recordConfirm(publish: number): void {
     if (this.window.recordConfirm(publish)) this.failures = 0;
   }
 
   /**
-   * The broker may not have the batch: it is published again after a delay. If the link is down, it
-   * is published again once the link is up.
+   * Records that the publish of a batch has failed. The records are published again after a backoff or, if
+   * the lock is lost, once this node has taken it again.
    */
   recordFailure(now: number, failed: { readonly publish: number; readonly random: number }, out: MasterEffect[]): void {
     if (!this.window.recordFailure(failed.publish) || !this.broker.hasLock) return;
@@ -124,7 +134,7 @@ export class Publisher {
     return true;
   }
 
-  /** The link is lost: all unconfirmed records are published again once it is up. */
+  /** Records the loss of the session. All unconfirmed records are published again in the next session. */
   becomeDown(): void {
     this.retryAt = null;
     this.failures = 0;
@@ -132,6 +142,7 @@ export class Publisher {
     this.window.restart();
   }
 
+  /** Returns whether the next batch may follow the given previous batch now. */
   private isDueAfter({ lastIndex, ticks }: Travelling, leadership: Leadership): boolean {
     const { durableIndex, replicatedIndex } = leadership;
     if (lastIndex > replicatedIndex && durableIndex - replicatedIndex > WINDOW_RECORDS) return ticks >= DELAY_TICKS;

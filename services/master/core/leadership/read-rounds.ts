@@ -1,21 +1,22 @@
 /**
- * Confirms for linearizable reads that this master still leads the log (Raft thesis §6.4: ReadIndex).
+ * Confirms, for linearizable reads, that this master still leads the log (Raft thesis §6.4: ReadIndex).
  *
- *     waiting ──an announcement asks in a round──▶ asked ──a majority has answered──▶ confirmed
+ *     waiting ──an announcement starts a round──▶ asked ──a majority has answered──▶ confirmed
  *        └───────────────no majority in time, or the leadership ends──┴──▶ refused
  *
- * The announcements carry the number of a round while a read waits, and a follower answers with it at once.
- * It does so only while it has adopted no higher epoch. So once a majority of the voters has answered a round
- * that began after the read did, no other master had been elected by then, and none had acknowledged an entry
- * that this log lacks.
+ * While a read waits, each announcement carries the number of a new *round*. A follower answers with that
+ * number at once, unless it has adopted a higher epoch. Suppose that a majority of the voters has answered a
+ * round that began after the read did. Then no other master had been elected when the read began, and so none
+ * had acknowledged an entry that this log lacks.
  *
- * An answer to an earlier round proves nothing: an election may have come after it. One round is on
- * its way at a time; reads that begin meanwhile share the next one.
+ * An answer to an earlier round proves nothing, because an election may have followed it. Reads that begin
+ * while a round is under way share the next round.
  *
- * A final answer that writes no record, such as a version conflict, is a read too. Recent heartbeats
- * cannot replace its round: a paused master finds old ones in its socket when it resumes.
+ * A final answer that writes no record, such as a version conflict, counts as a read too. Recent heartbeats
+ * cannot replace its round, because a paused master finds old heartbeats in its socket when it resumes.
  *
- * A master in memory confirms a new lock in the same way (members/readmission.ts).
+ * A master with an in-memory store also uses a round after it has taken the lock again. The round shows that
+ * no other master was elected in between (members/readmission.ts).
  */
 import type { Voter } from '#protocol/record';
 import type { MasterEffect, Read } from '../events';
@@ -26,23 +27,26 @@ interface WaitingRead extends Read {
   readonly round: number;
 }
 
-/** The reads of one leadership. Times are milliseconds. */
+/** The reads of one leadership. Times are in milliseconds. */
 export class ReadRounds {
-  /** Number of the round that was announced last. */
+  /** The number of the round that was announced last. */
   private announced = 0;
-  /** Oldest first, and so in the order of their rounds. */
+  /** The waiting reads, oldest first, which is also the order of their rounds. */
   private waiting: WaitingRead[] = [];
-  /** The requests of those that wait as long as their clients. */
+  /** The requests of the reads that do not time out before their clients do (`Read.isOrdered`). */
   private readonly ordered = new Set<number>();
-  /** The first round that can confirm the new lock; null: no lock waits for that. */
+  /** The first round that can confirm a newly taken lock, or null if no lock needs confirming. */
   private lockRound: number | null = null;
-  /** The last round that each node has answered, and its store. */
+  /** For each node, the last round that it has answered, and the store with which it answered. */
   private readonly answers = new Map<string, { readonly store: string; readonly round: number }>();
 
-  /** A handover waits for an answer, so every announcement has a round. */
+  /**
+   * True while a handover waits for its successor to answer. Announcements then carry a round even without
+   * reads.
+   */
   isHearing = false;
 
-  /** No answer to this round can have been sent yet. */
+  /** The next round to be announced. No node can have answered it yet. */
   get comingRound(): number {
     return this.announced + 1;
   }
@@ -51,7 +55,9 @@ export class ReadRounds {
     return this.waiting.length === 0 && this.lockRound === null;
   }
 
-  /** Does a read wait for a round, and is none on its way? */
+  /**
+   * Whether a new round is needed, because the round of the oldest waiting read has not been announced yet.
+   */
   get isDue(): boolean {
     return (this.waiting[0]?.round ?? 0) > this.announced;
   }
@@ -61,7 +67,7 @@ export class ReadRounds {
     if (read.isOrdered) this.ordered.add(read.result.request);
   }
 
-  /** The client has timed out or left. */
+  /** Records that the client has timed out or disconnected, so that its ordered read may time out too. */
   giveUp(request: number): void {
     this.ordered.delete(request);
   }
@@ -70,24 +76,29 @@ export class ReadRounds {
     return this.waiting.some(({ result }) => result.request === request);
   }
 
-  /** The master has taken its lock again. */
+  /** Records that the master has taken the lock again, which the next round has to confirm. */
   beginLock(): void {
     this.lockRound = this.announced + 1;
   }
 
-  /** The round for a member that has just reconnected; null: no lock waits for its answer. */
+  /**
+   * The round to repeat for a member that has just reconnected, or null unless a new lock waits for answers.
+   */
   get repeatedRound(): number | null {
     return this.lockRound !== null && this.lockRound <= this.announced ? this.announced : null;
   }
 
-  /** Returns true once, when the new lock is confirmed. */
+  /** Returns true once, as soon as a majority has confirmed the new lock. It does not acquire the lock. */
   takeLock(isConfirmed: (round: number) => boolean): boolean {
     if (this.lockRound === null || !isConfirmed(this.lockRound)) return false;
     this.lockRound = null;
     return true;
   }
 
-  /** The round of the announcement that is sent now; null: nothing waits for an answer. */
+  /**
+   * Starts a round for the announcement that is being sent. Returns its number, or null if no answers are
+   * needed.
+   */
   nextRound(needsAnswers: boolean = false): number | null {
     if (this.isEmpty && !this.isHearing && !needsAnswers) return null;
     this.announced += 1;
@@ -98,7 +109,7 @@ export class ReadRounds {
     this.answers.set(node, { store, round });
   }
 
-  /** Has the voter answered this round or a later one? */
+  /** Returns whether the voter has answered this round or a later one. */
   hasAnswered({ node, store }: Voter, round: number): boolean {
     const answer = this.answers.get(node);
     return answer !== undefined && answer.store === store && answer.round >= round;
@@ -125,7 +136,7 @@ export class ReadRounds {
     }
   }
 
-  /** The leadership ends. */
+  /** Refuses all waiting reads, because the leadership ends. */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
     const detail = 'This master stepped down before its answer was confirmed. Retry at the next master.';
     const situation = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };

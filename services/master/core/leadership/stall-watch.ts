@@ -1,10 +1,12 @@
 /**
- * Notices that a master cannot commit, where another node could replace it: it hears no majority
- * (Raft thesis §6.2, check-quorum), or its disk completes no sync.
+ * Detects that a leader is *stalled*, which means that it cannot commit. Either it hears no majority
+ * (check-quorum, Raft thesis §6.2), or its disk completes no sync. Only a log with pre-votes uses this watch,
+ * because there another node can replace the leader without the lock.
  *
- * The master does not step down, because it must still report `no-quorum` and accept a force. It marks
- * its announcements instead, so that the election timers of the other nodes run out. It cannot tell
- * a slow disk from a stopped one, so it leaves that to them (secondary/core/voting/disk-comparison.ts).
+ * A stalled master does not step down, because it must still report `no-quorum` and accept a force. Instead
+ * it marks its announcements as `stalled`, so that the election timers of the other nodes expire. The master
+ * cannot tell a slow disk from a stopped one. It reports how long the write has taken, and each member
+ * compares that with its own disk (services/secondary/core/voting/disk-comparison.ts).
  */
 import { busyGraceMs, DEFAULT_MS_MIN, electionTimeoutMs, type Timers } from '#protocol/election-timeout';
 import type { ReplicaLog } from '#protocol/log/replica-log';
@@ -13,33 +15,42 @@ import { trace } from '#protocol/trace';
 import type { MessageOf } from '#protocol/wire/messages';
 import type { MasterEffect } from '../events';
 
-/** Share of the election timeout after which a write is stalled. The timeout counts from its start. */
+/**
+ * The share of the election timeout after which a pending write counts as stalled. The members then count
+ * their timeout from the start of that write.
+ */
 const WRITE_SHARE = 0.25;
-/** Least time between two warnings of a slow disk. */
+/** The minimum time between two warnings about a slow disk. */
 const REPORT_MS = 60_000;
 
 /** The parts of a master that are watched. */
 interface Watched {
   readonly log: Pick<ReplicaLog, 'isIdle' | 'durableIndex' | 'pendingBytes'>;
-  /** Time since which a majority of the voters, this node included, was heard. */
+  /**
+   * `majorityHeardAt` returns the latest time since which a majority of the voters, this node included, was
+   * heard.
+   */
   readonly members: { majorityHeardAt(now: number): number };
 }
 
-/** Times are milliseconds. The fields change by the methods only. */
+/** Times are in milliseconds. Callers may read the public fields, but must not assign them. */
 export class StallWatch {
   /** No majority was heard for an election timeout, so another master may have been elected. */
   isUnheard = false;
   /**
-   * The members are to answer the announcements. During a rolling change to a short timeout, their heartbeats
-   * can be too rare for it.
+   * The announcements should ask the members for an answer, because no majority was heard for half of a short
+   * election timeout. During a rolling change to such a timeout, the members' heartbeats can be too rare for
+   * it.
    */
   needsAnswers = false;
+  /** Large requests are under way and may pause the event loop, so a short election timeout is extended. */
   private isBusy = false;
-  /** Time for which a write has waited without any progress of the store. */
+  /** How long the pending write has waited without any progress of the store. */
   private storingMs = 0;
-  /** The members need not be looked at before this time. */
+  /** The time at which the leader becomes unheard, unless it has heard the members since the last check. */
   private heardUntil = 0;
   private tickedAt = 0;
+  /** The store's progress at the last check, and the time since which it has not changed. */
   private write = { durableIndex: -1, syncs: 0, since: 0 };
   private nextReportAt = 0;
   private readonly timeoutMs: number;
@@ -55,7 +66,7 @@ export class StallWatch {
     return this.isUnheard || this.isDiskStalled;
   }
 
-  /** The fields of an announcement. */
+  /** The fields that this watch adds to an announcement. */
   get said(): Pick<MessageOf<'announce'>, 'stalled' | 'storing' | 'busy'> {
     const busy = this.isBusy ? ({ busy: true } as const) : {};
     if (!this.isStalled) return busy;
@@ -67,7 +78,10 @@ export class StallWatch {
     this.isBusy = isBusy;
   }
 
-  /** Has to be called before each step of a leadership: the process may have been stopped since the last. */
+  /**
+   * Updates `isUnheard` and `needsAnswers`. It must be called in every step rather than only at ticks,
+   * because the process may have been paused since the last step.
+   */
   checkMajority(now: number, out: MasterEffect[]): void {
     const leadMs = this.timeoutMs < DEFAULT_MS_MIN ? this.timeoutMs / 2 : 0;
     if (now < this.heardUntil - leadMs) return;
@@ -79,13 +93,15 @@ export class StallWatch {
   }
 
   /**
-   * Has to be called at each tick of a leadership.
+   * Measures how long the pending write has waited, and warns about a slow disk. It must be called at each
+   * tick.
    * @param syncs a count that changes whenever the store completes a sync
    */
   checkDisk(now: number, syncs: number, out: MasterEffect[]): void {
     const { isIdle, durableIndex } = this.parts.log;
     const { write, timeoutMs } = this;
-    // While this process did not run, it could not learn that the write has ended.
+    // A long gap between two ticks does not count against the disk. While the process was paused, it could
+    // not learn that the write had ended.
     if (now - this.tickedAt > WRITE_SHARE * timeoutMs) write.since += now - this.tickedAt;
     this.tickedAt = now;
     if (isIdle || durableIndex !== write.durableIndex || syncs !== write.syncs)

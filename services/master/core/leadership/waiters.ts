@@ -1,35 +1,32 @@
 /**
- * Keeps the clients that wait for their write concern. There is one heap by index for each number
- * of nodes. So the cost of an ack depends only on the clients that it releases: clients that wait
- * for an absent node cost the others nothing.
+ * Stores the clients that wait for their write concern, on behalf of waiting-clients.ts. There is one
+ * min-heap, ordered by index, for each number of required nodes. The cost of an ack thus depends only on the
+ * clients that it releases, and clients that wait for an absent node do not slow the others down.
  *
- * A waiter leaves when its concern is met (`release`), when its client gives up (`remove`), or when the
- * leadership ends (`drain`). A removed waiter stays in its heap as a dead item. When the dead items outnumber
- * the others, the heap is rebuilt.
+ * A waiter leaves when its concern is met (`release`), when its client gives up (`remove`), or when its write
+ * fails or the leadership ends (`drain`). A removed waiter stays in its heap as a *dead* item. The heap is
+ * rebuilt when the dead items outnumber the live ones.
  */
 import type { WriteConcern } from '#protocol/write-concern';
 import type { StreamVersions } from '../append';
 import type { ClientKey } from './batch-linger';
 
-/** A client that waits for an entry, the last one of its append. */
+/** A client that waits for the last entry of its append. `index`, `seq` and `id` describe that entry. */
 export interface Waiter {
-  /** Number of the request, unique in this process. */
+  /** The number of the request, which is unique in this process. */
   readonly request: number;
-  /** Index of the entry. */
   readonly index: number;
-  /** Seq of the entry. */
   readonly seq: number;
-  /** Id of the entry. */
   readonly id: string;
-  /** Seq of the first entry of the append. */
+  /** The seq of the first entry of the append. */
   readonly first: number;
-  /** The entries were in the log when the client asked for them. */
+  /** The entries were already in the log when the request arrived, as after a retry. */
   readonly repeated: boolean;
   readonly writeConcern: WriteConcern;
-  /** Nodes that must hold the record, the master included. */
+  /** The number of nodes that must hold the record, including the master. */
   readonly needed: number;
   readonly client?: ClientKey;
-  /** For the receipt of an atomic append. */
+  /** The last version of each written stream, for the receipt of an atomic append. */
   readonly versions?: StreamVersions | undefined;
 }
 
@@ -42,14 +39,14 @@ export class Waiters {
     return this.byRequest.size;
   }
 
-  /** Number of entries that are waited for. Visits every waiter. */
+  /** The number of distinct entries that clients wait for. Computing it visits every waiter. */
   get entryCount(): number {
     const seqs = new Set<number>();
     for (const { seq } of this.byRequest.values()) seqs.add(seq);
     return seqs.size;
   }
 
-  /** The first `max` ones in the order of their arrival. */
+  /** Returns the first `max` waiters, in the order of their arrival. */
   first(max: number): readonly Waiter[] {
     const first: Waiter[] = [];
     for (const waiter of this.byRequest.values()) {
@@ -77,8 +74,8 @@ export class Waiters {
   }
 
   /**
-   * Removes and returns the waiters whose concern is met, by index.
-   * @param metIndex index up to which a concern of so many nodes is met
+   * Removes the waiters whose write concern is met, and returns them sorted by index.
+   * @param metIndex returns the index up to which a write concern of `needed` nodes is met
    */
   release(metIndex: (needed: number) => number): Waiter[] {
     const released: Waiter[] = [];
@@ -94,7 +91,7 @@ export class Waiters {
     return released.sort((a, b) => a.index - b.index || a.request - b.request);
   }
 
-  /** Computes the needed nodes of every waiter again, after a change of members. */
+  /** Recomputes the number of nodes that each waiter needs, after the members have changed. */
   recount(needed: (writeConcern: WriteConcern) => number): void {
     const all = [...this.byRequest.values()];
     this.byRequest.clear();
@@ -102,12 +99,15 @@ export class Waiters {
     for (const waiter of all) this.add({ ...waiter, needed: needed(waiter.writeConcern) });
   }
 
-  /** The waiters whose entries are all below the seq `first`, in the order of their arrival. */
+  /** Returns the waiters whose entries are all below the seq `first`, in the order of their arrival. */
   below(first: number): readonly Waiter[] {
     return [...this.byRequest.values()].filter(({ seq }) => seq < first);
   }
 
-  /** Removes and returns the waiters of records after `index`, by index; 0: all waiters. */
+  /**
+   * Removes the waiters of the records after `index`, and returns them sorted by index. 0 selects all
+   * waiters.
+   */
   drain(index: number): Waiter[] {
     const drained = [...this.byRequest.values()].filter((waiter) => waiter.index > index);
     for (const { request } of drained) this.remove(request);
@@ -147,10 +147,11 @@ class IndexHeap {
     this.siftDown(0);
   }
 
-  /** One more item is dead: rebuilds the heap when most items are. */
+  /** Counts one more dead item, and rebuilds the heap if most items are dead. */
   buried(isAlive: (waiter: Waiter) => boolean): void {
     this.dead += 1;
     if (this.dead * 2 <= this.items.length) return;
+    // A sorted array is a valid heap.
     this.items = this.items.filter(isAlive).sort((a, b) => a.index - b.index);
     this.dead = 0;
   }

@@ -1,6 +1,7 @@
 /**
- * Answers the clients of one leadership: when their write concern is met, their time is up, or the leadership
- * ends.
+ * Answers the clients that wait for the write concern of their append. A client is acknowledged once enough
+ * nodes hold its entries (`release`). It gets the outcome `unresolved` if its timeout passes first, its
+ * entries are trimmed, or the leadership ends. Each leadership has its own instance.
  */
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import { requiredAcks } from '#protocol/write-concern';
@@ -9,13 +10,13 @@ import { BatchLinger } from './batch-linger';
 import { type Waiter, Waiters } from './waiters';
 
 export interface Holders {
-  /** Members that hold the record at `index`. */
+  /** Returns the members that hold the record at `index`. */
   holdersOf(index: number): readonly string[];
-  /** Indexes held by the members, highest first: the k-th is held by k members. */
+  /** Returns the index that each member holds, highest first. At least k members thus hold the k-th index. */
   descendingIndexes(): readonly number[];
 }
 
-/** The members of `Leadership` that the waiting clients need. */
+/** The part of `Leadership` that this file needs. */
 interface Leader {
   readonly nodes: number;
   needsCommit(required: number): boolean;
@@ -24,16 +25,18 @@ interface Leader {
 
 type EntryWait = Omit<Waiter, 'index' | 'repeated' | 'needed'>;
 
-/** A client that waits for its write concern, as people are shown it. */
+/** A client that waits for its write concern, as it is shown to operators. */
 export interface WaitingClient {
-  /** Number of its request, unique in this process. */
+  /** The number of the request, which is unique in this process. */
   readonly request: number;
-  /** Seq and id of the entry that it waits for; the last one of a bulk append. */
+  /**
+   * The seq of the awaited entry, which for a bulk append is the last one. `id` belongs to the same entry.
+   */
   readonly seq: number;
   readonly id: string;
-  /** Number of nodes that have to hold the entry. */
+  /** The number of nodes that must hold the entry. */
   readonly w: number;
-  /** Names of the nodes that are known to hold it. */
+  /** The names of the nodes that are known to hold the entry. */
   readonly acks: readonly string[];
 }
 
@@ -41,8 +44,9 @@ export class WaitingClients {
   readonly linger = new BatchLinger();
   private readonly waiters = new Waiters();
   /**
-   * Requests whose timeout passed before their record was durable. They are answered once it is, so
-   * that the answer does not report an entry that a failed write removes.
+   * The requests whose timeout passed before their record was durable. They are answered only once it is
+   * durable. An earlier answer would report the entry as stored, although a failed write could still remove
+   * it.
    */
   private readonly expired = new Set<number>();
 
@@ -57,12 +61,12 @@ export class WaitingClients {
     return this.waiters.size;
   }
 
-  /** As `Waiters.entryCount`. */
+  /** The number of distinct entries that clients wait for. Computing it visits every waiter. */
   get entryCount(): number {
     return this.waiters.entryCount;
   }
 
-  /** The client waits for the record at `index`. */
+  /** Makes a client wait for the record at `index`. `repeated` means that this request did not append it. */
   add({ request, first, seq, id, writeConcern, versions, client }: EntryWait, index: number, repeated: boolean): void {
     const needed = requiredAcks(writeConcern, this.leader.nodes);
     this.waiters.add({ request, index, seq, id, first, repeated, writeConcern, needed, versions, client });
@@ -71,8 +75,8 @@ export class WaitingClients {
   }
 
   /**
-   * A write failed: records after `index` are not in the log.
-   * @returns the clients that waited for such a record; they wait no longer
+   * Removes and returns the clients that wait for a record after `index`, because a failed write has removed
+   * those records from the log. The caller must answer them.
    */
   dropAfter(index: number): Waiter[] {
     const dropped = this.waiters.drain(index);
@@ -81,8 +85,8 @@ export class WaitingClients {
   }
 
   /**
-   * Makes a client wait for an entry that is in the log, and for all entries before it.
-   * @returns false when there is no such entry
+   * Makes a client wait for an entry that is already in the log, and answers at once if the write concern is
+   * met. Returns false if there is no such entry.
    */
   await(wait: EntryWait, out: MasterEffect[]): boolean {
     const index = this.parts.log.outline.indexOf(wait.seq);
@@ -92,7 +96,7 @@ export class WaitingClients {
     return true;
   }
 
-  /** The client's timeout has passed. */
+  /** Answers a client whose timeout has passed, as soon as its record is durable. */
   timeOut(request: number, out: MasterEffect[]): void {
     const waiter = this.waiters.get(request);
     if (waiter === null) return;
@@ -100,7 +104,7 @@ export class WaitingClients {
     else this.giveUp(waiter, out);
   }
 
-  /** Entries below `first` are kept no longer: nobody waits for them. */
+  /** Answers the clients whose entries were trimmed, which are the entries below the seq `first`. */
   giveUpBelow(first: number, out: MasterEffect[]): void {
     for (const waiter of this.waiters.below(first)) {
       this.waiters.remove(waiter.request);
@@ -109,7 +113,7 @@ export class WaitingClients {
     }
   }
 
-  /** The client has disconnected: it gets no answer. */
+  /** Forgets a client that has disconnected, without answering it. */
   forget(request: number): void {
     this.waiters.remove(request);
     this.expired.delete(request);
@@ -126,20 +130,20 @@ export class WaitingClients {
   }
 
   /**
-   * The number of nodes may have changed: resolves the write concern of every waiting client again,
-   * to at most all nodes.
+   * Recomputes every client's write concern after the number of nodes may have changed. A write concern that
+   * now exceeds the number of nodes is lowered to all nodes.
    */
   recount(): void {
     this.waiters.recount((writeConcern) => Math.min(requiredAcks(writeConcern, this.leader.nodes), this.leader.nodes));
   }
 
-  /** Nodes known to hold the record at `index`. */
+  /** Returns the nodes that are known to hold the record at `index`. */
   holdersOf(index: number): string[] {
     const own = index <= this.parts.log.durableIndex ? [this.node] : [];
     return [...own, ...this.parts.positions.holdersOf(index)];
   }
 
-  /** The `max` clients that have waited longest for their write concern. */
+  /** Returns the `max` clients that have waited longest for their write concern. */
   longestWaiting(max: number): readonly WaitingClient[] {
     return this.waiters.first(max).map(({ request, index, seq, id, needed }) => {
       return { request, seq, id, w: needed, acks: this.holdersOf(index) };
@@ -151,7 +155,13 @@ export class WaitingClients {
     this.expired.clear();
   }
 
-  /** Answers every client whose write concern is met. */
+  /**
+   * Answers every client whose write concern is met.
+   *
+   * The master's own durable copy counts as one node, so `w=2` needs the fastest member (`indexes[0]`), `w=3`
+   * the two fastest (`indexes[1]`), and so on. A write concern of a majority or more also waits for the
+   * commit.
+   */
   release(out: MasterEffect[]): void {
     if (this.waiters.size === 0) return;
     const durable = this.parts.log.durableIndex;
