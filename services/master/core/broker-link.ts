@@ -32,10 +32,10 @@ export class BrokerLink {
   private isControlUp = false;
   private isLockedOut = false;
   private isBlocked = false;
-  private heard: LockOwner | null = null;
+  private lastOwner: LockOwner | null = null;
   private rivalHeard = false;
   private released = false;
-  private why: string | null = null;
+  private troubleReason: string | null = null;
 
   get connected(): boolean {
     return this.isUp || this.isControlUp;
@@ -59,7 +59,7 @@ export class BrokerLink {
    * The broker's reason for giving this node no session, or null if there is a session or no known reason.
    */
   get trouble(): string | null {
-    return this.why;
+    return this.troubleReason;
   }
 
   get hasLock(): boolean {
@@ -68,7 +68,7 @@ export class BrokerLink {
 
   /** The master that was last heard while this node was locked out, or null if none was heard. */
   get owner(): LockOwner | null {
-    return this.heard;
+    return this.lastOwner;
   }
 
   /** Whether this node is locked out, and has heard another node campaign or lead. */
@@ -86,7 +86,7 @@ export class BrokerLink {
     this.locksTaken += 1;
     this.isUp = true;
     this.isLockedOut = false;
-    this.heard = null;
+    this.lastOwner = null;
     this.rivalHeard = false;
     this.released = false;
   }
@@ -116,11 +116,11 @@ export class BrokerLink {
   }
 
   setTrouble(reason: string | null): void {
-    this.why = reason;
+    this.troubleReason = reason;
   }
 
   recordOwner(holder: LockOwner): void {
-    this.heard = holder;
+    this.lastOwner = holder;
     this.rivalHeard = true;
   }
 

@@ -41,7 +41,7 @@ export class MasterMachine {
    * The log is being replaced by a snapshot. The machine ignores all further events, because anything that it
    * stored or reported from now on would be lost.
    */
-  private isReplaced = false;
+  private isInstallingSnapshot = false;
 
   constructor(settings: MasterCoreSettings, start: MasterStart) {
     this.state = new MasterState(settings, start);
@@ -71,7 +71,7 @@ export class MasterMachine {
    */
   step(now: number, event: MasterEvent): MasterEffect[] {
     const step: Step = { now, out: [] };
-    if (this.isReplaced) return step.out;
+    if (this.isInstallingSnapshot) return step.out;
     // The process may have been paused since the last step, so a leader checks that it still hears a majority
     // before it handles the event. A wire message is handled before that check, because it can restore the
     // majority.
@@ -231,7 +231,7 @@ export class MasterMachine {
     const { log, hardState } = this.state;
     const isOfThisLog = snapshot.identity !== null && !isForeign(snapshot.identity, hardState.identity);
     if (this.raft.phase.name === 'leader' || !isOfThisLog || !log.isWithin(snapshot)) return;
-    this.isReplaced = true;
+    this.isInstallingSnapshot = true;
     const facts = { log: `${log.outline}`, baseIndex: snapshot.lastIndex };
     step.out.push(trace('info', 'snapshot.installing', facts), { do: 'installSnapshot' });
   }

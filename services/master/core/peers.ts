@@ -117,8 +117,8 @@ function recordMember({ state, leader }: Raft, message: MemberMessage, received:
  */
 function isOutbidBy({ epoch, state }: Raft, message: MemberMessage): boolean {
   const { identity } = state.hardState;
-  const isBinding = identity === null || message.log === identity;
-  return isBinding && !isSameEpoch(message, epoch) && message.epoch >= epoch.epoch;
+  const isEpochComparable = identity === null || message.log === identity;
+  return isEpochComparable && !isSameEpoch(message, epoch) && message.epoch >= epoch.epoch;
 }
 
 function fromRival(raft: Raft, message: ControlMessage, replyTo: string | null, step: Step): void {

@@ -67,17 +67,17 @@ export function withoutVoters(voters: readonly string[], situation: Situation, l
   const { nodes = [], isReadmitting = false, obstacle = null } = lost ?? {};
   const required = majority(voters.length);
   const missing = situation.missing.filter(({ id }) => voters.includes(id) && !nodes.includes(id));
-  const said = [
+  const sentences = [
     `A commit needs ${required} of the voters (${voters.join(', ')}), and fewer are up with their original store.`,
   ];
-  if (nodes.length > 0) said.push(`Back with a new store, which has no vote: ${nodes.map(nodeLabel).join(', ')}.`);
-  if (missing.length > 0) said.push(`Missing: ${missing.map(describe).join(', ')}.`);
-  if (nodes.length > 0 && obstacle !== null) said.push(`New stores are not readmitted, because ${obstacle}.`);
-  if (isReadmitting) said.push('Appends are accepted again as soon as enough new stores have caught up.');
+  if (nodes.length > 0) sentences.push(`Back with a new store, which has no vote: ${nodes.map(nodeLabel).join(', ')}.`);
+  if (missing.length > 0) sentences.push(`Missing: ${missing.map(describe).join(', ')}.`);
+  if (nodes.length > 0 && obstacle !== null) sentences.push(`New stores are not readmitted, because ${obstacle}.`);
+  if (isReadmitting) sentences.push('Appends are accepted again as soon as enough new stores have caught up.');
   else if (missing.length > 0 && voters.length - nodes.length >= required)
-    said.push('Appends are accepted again as soon as enough missing voters are back with their stores.');
-  else said.push(`If the original stores are lost permanently, ${FORCE}.`);
-  return refused('no-quorum', said.join(' '), situation);
+    sentences.push('Appends are accepted again as soon as enough missing voters are back with their stores.');
+  else sentences.push(`If the original stores are lost permanently, ${FORCE}.`);
+  return refused('no-quorum', sentences.join(' '), situation);
 }
 
 /** Returns a message that names the full disks and the remedy. */

@@ -45,10 +45,10 @@ export function entryMessageBytes(entry: NewEntry, enough: number, count = 1): n
   const { stream = '', type = '', headers, message } = entry;
   // Measuring the headers means encoding them, so the first estimate uses their size limit instead.
   const otherBytes = FIELDS_BYTES_MAX + (headers === undefined ? 0 : HEADERS_BYTES_MAX);
-  const loose = messageBytesOf(UNIT_BYTES_MAX * (stream.length + type.length + message.length) + otherBytes);
-  if (loose <= enough) return loose;
-  const bound = messageBytesOf(UNIT_BYTES_MAX * contentLength(entry) + FIELDS_BYTES_MAX);
-  if (bound <= enough) return bound;
+  const roughBound = messageBytesOf(UNIT_BYTES_MAX * (stream.length + type.length + message.length) + otherBytes);
+  if (roughBound <= enough) return roughBound;
+  const closerBound = messageBytesOf(UNIT_BYTES_MAX * contentLength(entry) + FIELDS_BYTES_MAX);
+  if (closerBound <= enough) return closerBound;
   // The seq, version and generated id are not known yet, so the entry is encoded with the longest values.
   const version = entry.stream === undefined ? undefined : LONGEST;
   const part = count > 1 ? ([count, count] as const) : undefined;

@@ -46,8 +46,7 @@ interface AnnouncerParts {
  * The announcer sends nothing before the leadership's configuration is durable. Times are in milliseconds.
  */
 export class Announcer {
-  /** The time at which the next periodic broadcast is due. */
-  private broadcastAt = 0;
+  private nextBroadcastAt = 0;
   /** The time and the positions of the last announcement that went to all members. */
   private last = { at: 0, commit: 0, headIndex: 0 };
   /**
@@ -69,7 +68,7 @@ export class Announcer {
     const { commitIndex, durableIndex } = this.parts.log;
     const [older, newer] = this.durableAtTicks;
     this.durableAtTicks = [newer, durableIndex];
-    if (now >= this.broadcastAt) return this.announceToAll(now, leadership, out);
+    if (now >= this.nextBroadcastAt) return this.announceToAll(now, leadership, out);
     const isAllCommitted = commitIndex === durableIndex && commitIndex > this.last.commit;
     const isQueueLate = durableIndex > this.last.headIndex && leadership.replicatedIndex < older;
     const isRepeatDue = this.parts.stalls !== null && now >= this.last.at + announceMs(this.timers);
@@ -78,13 +77,13 @@ export class Announcer {
 
   announceToAll(now: number, leadership: Leadership, out: MasterEffect[]): void {
     if (!leadership.isConfigurationDurable) return;
-    this.broadcastAt = now + this.timers.heartbeatIntervalMs;
-    out.push({ do: 'broadcast', message: this.next(now, leadership) });
+    this.nextBroadcastAt = now + this.timers.heartbeatIntervalMs;
+    out.push({ do: 'broadcast', message: this.nextForAll(now, leadership) });
   }
 
   announceToMembers(now: number, leadership: Leadership, out: MasterEffect[]): void {
     if (!leadership.isConfigurationDurable) return;
-    const message = this.next(now, leadership);
+    const message = this.nextForAll(now, leadership);
     for (const to of this.inboxes.take(this.parts.members.members)) out.push({ do: 'send', to, message });
   }
 
@@ -106,7 +105,7 @@ export class Announcer {
    * Builds an announcement for all members, and records it as the last one. It starts a new read round if
    * answers are needed (read-rounds.ts).
    */
-  private next(now: number, leadership: Leadership): MessageOf<'announce'> {
+  private nextForAll(now: number, leadership: Leadership): MessageOf<'announce'> {
     const { commitIndex: commit, durableIndex: headIndex } = this.parts.log;
     this.last = { at: now, commit, headIndex };
     return this.announcement(leadership, leadership.reads.nextRound(this.parts.stalls?.needsAnswers));
@@ -123,7 +122,7 @@ export class Announcer {
     const removed = [...members.removed];
     const equal = log.outline.newestConfiguration().members?.nodes === undefined ? {} : ({ equal: true } as const);
     const nodes = { removed, ...equal, ...(members.learners && { learners: [...members.learners] }) };
-    const heir = this.successor === null ? {} : { successor: this.successor };
+    const successor = this.successor === null ? {} : { successor: this.successor };
     const message = {
       type: 'announce',
       ...leadership.sender,
@@ -131,7 +130,7 @@ export class Announcer {
       ...positions,
       ...reserve,
       ...nodes,
-      ...heir,
+      ...successor,
       httpUrl,
     } as const;
     const checksum = log.checksumAt(headIndex);

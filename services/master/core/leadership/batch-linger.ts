@@ -38,7 +38,7 @@ export class BatchLinger {
   /**
    * The index of the last append that the batch waited for. The wait continues until that append is durable.
    */
-  private index = 0;
+  private lastAwaitedIndex = 0;
   private waitMs = 0;
   /** The time at which the wait of the next batch ends, or null if the wait has not begun. */
   private until: number | null = null;
@@ -48,14 +48,14 @@ export class BatchLinger {
    */
   recordAnswered(waiters: readonly { readonly client?: ClientKey; readonly needed: number }[]): void {
     if (this.until !== null || waiters.length < CLIENTS_MIN) return;
-    const { size } = new Set(waiters.filter(({ needed }) => needed > 1).map(({ client }) => client));
-    if (size < CLIENTS_MIN) return;
-    this.awaited = this.arrived + Math.ceil(size * AWAITED_SHARE);
-    this.waitMs = Math.min(Math.round(size * WAIT_MS_PER_CLIENT), WAIT_MS_MAX);
+    const { size: clientCount } = new Set(waiters.filter(({ needed }) => needed > 1).map(({ client }) => client));
+    if (clientCount < CLIENTS_MIN) return;
+    this.awaited = this.arrived + Math.ceil(clientCount * AWAITED_SHARE);
+    this.waitMs = Math.min(Math.round(clientCount * WAIT_MS_PER_CLIENT), WAIT_MS_MAX);
   }
 
   recordAppend(client: ClientKey, index: number): void {
-    if (this.arrived < this.awaited) this.index = index;
+    if (this.arrived < this.awaited) this.lastAwaitedIndex = index;
     if (client !== this.lastClient) this.arrived += 1;
     this.lastClient = client;
   }
@@ -65,7 +65,7 @@ export class BatchLinger {
    * the clients were answered starts the wait.
    */
   isAwaited(now: number, durableIndex: number, out: MasterEffect[]): boolean {
-    if (this.arrived >= this.awaited && this.index <= durableIndex) return false;
+    if (this.arrived >= this.awaited && this.lastAwaitedIndex <= durableIndex) return false;
     if (this.until === null) {
       this.until = now + this.waitMs;
       out.push({ do: 'wake', afterMs: this.waitMs });
@@ -74,7 +74,9 @@ export class BatchLinger {
   }
 
   recordPublished(): void {
-    [this.arrived, this.awaited, this.index] = [0, 0, 0];
+    this.arrived = 0;
+    this.awaited = 0;
+    this.lastAwaitedIndex = 0;
     this.lastClient = null;
     this.until = null;
   }

@@ -46,10 +46,10 @@ export class ControlWriter {
     const former = this.log.outline.newestConfiguration().members;
     const { node, store } = this.start.self;
     const { forced, lost = [], restoredAt = null } = this.start;
-    const opening = { control: 'epoch', reign: this.start.id.reign, node, store } as const;
+    const epochRecord = { control: 'epoch', reign: this.start.id.reign, node, store } as const;
     const facts = { ...(lost.length > 0 && { lost }), ...(restoredAt !== null && { restoredAt }) };
-    const mark = { forced: true, ...facts } as const;
-    this.openingIndex = this.write(forced && former !== null ? { ...opening, ...mark } : opening);
+    const forceMark = { forced: true, ...facts } as const;
+    this.openingIndex = this.write(forced && former !== null ? { ...epochRecord, ...forceMark } : epochRecord);
     const voters = [this.start.self];
     // The format record precedes the configuration. A write that is torn between the two leaves no
     // configuration, so the bootstrap is repeated.
@@ -67,8 +67,8 @@ export class ControlWriter {
    */
   writeConfiguration(configuration: MembersControl): number {
     const former = this.log.outline.newestConfiguration().members;
-    const isNamed = this.start.namesNodes === true || former?.nodes !== undefined;
-    return this.write(isNamed ? withNodes(configuration, this.start.self.node) : configuration);
+    const namesAllNodes = this.start.namesNodes === true || former?.nodes !== undefined;
+    return this.write(namesAllNodes ? withNodes(configuration, this.start.self.node) : configuration);
   }
 
   /** Appends the record that upgrades the log to format 3, unless the log already has it. */

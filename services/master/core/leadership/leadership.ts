@@ -55,7 +55,7 @@ interface LeadershipParts {
 }
 
 /** The stream versions that admission has assigned: one for each entry, and the last one of each stream. */
-interface Given {
+interface AssignedVersions {
   readonly versions?: Versions;
   readonly written?: StreamVersions | undefined;
 }
@@ -175,9 +175,9 @@ export class Leadership {
    * Appends a client's entries, and makes the client wait until the last entry meets the write concern. The
    * caller must have checked the availability conditions. Throws if there are no entries.
    */
-  append(event: Append, out: MasterEffect[], given: Given = {}, encoded?: Encoded): void {
-    const { versions = [], written } = given;
-    const { request, writeConcern, deferFlush: holds = false } = event;
+  append(event: Append, out: MasterEffect[], assigned: AssignedVersions = {}, encoded?: Encoded): void {
+    const { versions = [], written } = assigned;
+    const { request, writeConcern, deferFlush = false } = event;
     const records = this.entries.write(event, versions, encoded);
     const last = records.at(-1);
     if (last === undefined) throw new Error(`request ${request} appends nothing`);
@@ -185,7 +185,7 @@ export class Leadership {
     const first = seq - records.length + 1;
     const client = event.order?.producer ?? event.requestId;
     this.clients.add({ request, first, seq, id: last.id ?? '', writeConcern, versions: written, client }, index, false);
-    if (!holds) this.parts.log.flush(out);
+    if (!deferFlush) this.parts.log.flush(out);
   }
 
   /**
@@ -239,10 +239,12 @@ export class Leadership {
   advance(out: MasterEffect[]): void {
     const { log } = this.parts;
     this.replicatedIndex = this.majorityOf('receivedBy');
-    const committed = this.majorityOf('indexOf');
-    if (this.mayCount(committed) && log.recordCommit(committed)) out.push({ do: 'visible' });
-    const openedBy = this.start.withoutQuorum ? log.durableIndex : log.commitIndex;
-    if (!this.isOpen && this.controls.openingIndex > 0 && openedBy >= this.controls.openingIndex) {
+    // Only whole atomic appends count here. Even so, what a majority holds is not committed unless `mayCount` agrees.
+    const heldByMajority = this.majorityOf('indexOf');
+    if (this.mayCount(heldByMajority) && log.recordCommit(heldByMajority)) out.push({ do: 'visible' });
+    // The leadership opens once its epoch record is committed or, with QUORUM_APPEND=false, merely durable.
+    const reachedIndex = this.start.withoutQuorum ? log.durableIndex : log.commitIndex;
+    if (!this.isOpen && this.controls.openingIndex > 0 && reachedIndex >= this.controls.openingIndex) {
       this.isOpen = true;
       const { epoch, reign } = this.id;
       out.push(trace('info', 'leader.elected', { epoch, reign, log: `${log.outline}` }));

@@ -24,7 +24,7 @@ export interface Publish {
   readonly records: readonly LogRecord[];
 }
 
-interface Sent {
+interface SentBatch {
   readonly id: number;
   /** The number of the batch's records that are still in the window, as `dropUpTo` may have removed some. */
   count: number;
@@ -40,7 +40,7 @@ export class PublishWindow {
   private records: LogRecord[] = [];
   private sentCount = 0;
   private sentBytes = 0;
-  private sent: Sent[] = [];
+  private sent: SentBatch[] = [];
 
   constructor(private readonly ids: { next: number } = { next: 1 }) {}
 

@@ -46,8 +46,7 @@ const DELAY_TICKS = 2;
  */
 const UNAWAITED_BYTES_MAX = 256 * 1024;
 
-/** A batch that was published. */
-interface Travelling {
+interface PublishedBatch {
   readonly lastIndex: number;
   /** The number of ticks since the batch was published. */
   ticks: number;
@@ -59,7 +58,7 @@ export class Publisher {
   /**
    * The batch that was published last, which may delay the next one. If it is null, the next need not wait.
    */
-  private travelling: Travelling | null = null;
+  private previous: PublishedBatch | null = null;
   /** The time of the next attempt after a failure, or null if no backoff is running. */
   private retryAt: number | null = null;
   /** The number of consecutive batches whose publish has failed. */
@@ -83,21 +82,22 @@ export class Publisher {
   /** Publishes the next batch if it is due. The leader calls this at the end of each step. */
   publish(now: number, leadership: Leadership, out: MasterEffect[]): void {
     const { linger } = leadership.clients;
-    const isHeld =
+    const isLingering =
       linger.isAwaited(now, leadership.durableIndex, out) && this.window.waitingBytes < this.unawaitedBytesMax;
     if (this.window.retainedBytes > this.retainedBytesMax) this.window.dropUpTo(leadership.commitIndex);
     if (!this.broker.hasLock || this.retryAt !== null) return;
-    if (this.travelling !== null && (isHeld || !this.isDueAfter(this.travelling, leadership))) return;
+    if (this.previous !== null && (isLingering || !this.isDueAfter(this.previous, leadership))) return;
     const batch = this.window.take(this.limit.bytesMax);
-    const [first, last] = [batch?.records[0], batch?.records.at(-1)];
+    const first = batch?.records[0];
+    const last = batch?.records.at(-1);
     if (batch === null || first === undefined || last === undefined) return;
     out.push({ do: 'publish', publish: batch, header: leadership.header(first.index - 1) });
-    this.travelling = { lastIndex: last.index, ticks: 0 };
+    this.previous = { lastIndex: last.index, ticks: 0 };
     linger.recordPublished();
   }
 
   tick(): void {
-    if (this.travelling !== null) this.travelling.ticks += 1;
+    if (this.previous !== null) this.previous.ticks += 1;
   }
 
   /**
@@ -105,7 +105,7 @@ export class Publisher {
    * records.
    */
   hurry(): void {
-    this.travelling = null;
+    this.previous = null;
   }
 
   /** Records that the broker has confirmed or nacked the batch. In both cases it is not published again. */
@@ -119,7 +119,7 @@ export class Publisher {
    */
   recordFailure(now: number, failed: { readonly publish: number; readonly random: number }, out: MasterEffect[]): void {
     if (!this.window.recordFailure(failed.publish) || !this.broker.hasLock) return;
-    this.travelling = null;
+    this.previous = null;
     this.failures += 1;
     this.counters.resends += 1;
     this.retryAt = now + retryDelayMs(REPUBLISH, this.failures, failed.random);
@@ -138,14 +138,15 @@ export class Publisher {
   becomeDown(): void {
     this.retryAt = null;
     this.failures = 0;
-    this.travelling = null;
+    this.previous = null;
     this.window.restart();
   }
 
   /** Returns whether the next batch may follow the given previous batch now. */
-  private isDueAfter({ lastIndex, ticks }: Travelling, leadership: Leadership): boolean {
+  private isDueAfter({ lastIndex, ticks }: PublishedBatch, leadership: Leadership): boolean {
     const { durableIndex, replicatedIndex } = leadership;
-    if (lastIndex > replicatedIndex && durableIndex - replicatedIndex > WINDOW_RECORDS) return ticks >= DELAY_TICKS;
+    const awaitsMajority = lastIndex > replicatedIndex && durableIndex - replicatedIndex > WINDOW_RECORDS;
+    if (awaitsMajority) return ticks >= DELAY_TICKS;
     return ticks > 0 || this.window.waitingBytes >= this.unawaitedBytesMax || leadership.needsOthersAfter(lastIndex);
   }
 }

@@ -117,8 +117,9 @@ export class ReadRounds {
 
   /** Answers the reads that are confirmed. */
   release(isConfirmed: (round: number) => boolean, out: MasterEffect[]): void {
-    const kept = this.waiting.findIndex(({ round }) => !isConfirmed(round));
-    for (const { result } of this.waiting.splice(0, kept === -1 ? this.waiting.length : kept)) {
+    const firstUnconfirmed = this.waiting.findIndex(({ round }) => !isConfirmed(round));
+    const confirmedCount = firstUnconfirmed === -1 ? this.waiting.length : firstUnconfirmed;
+    for (const { result } of this.waiting.splice(0, confirmedCount)) {
       this.ordered.delete(result.request);
       out.push(result);
     }

@@ -83,12 +83,14 @@ export class StallWatch {
    * because the process may have been paused since the last step.
    */
   checkMajority(now: number, out: MasterEffect[]): void {
-    const leadMs = this.timeoutMs < DEFAULT_MS_MIN ? this.timeoutMs / 2 : 0;
-    if (now < this.heardUntil - leadMs) return;
+    // With a short timeout, the leader starts to ask for answers this long before it would become unheard.
+    const askAheadMs = this.timeoutMs < DEFAULT_MS_MIN ? this.timeoutMs / 2 : 0;
+    if (now < this.heardUntil - askAheadMs) return;
     this.heardUntil = this.parts.members.majorityHeardAt(now) + this.timeoutMs;
-    this.needsAnswers = leadMs > 0 && now >= this.heardUntil - leadMs;
+    this.needsAnswers = askAheadMs > 0 && now >= this.heardUntil - askAheadMs;
     const wasUnheard = this.isUnheard;
-    this.isUnheard = now >= this.heardUntil + (this.isBusy && !wasUnheard ? busyGraceMs(this.timeoutMs) : 0);
+    const graceMs = this.isBusy && !wasUnheard ? busyGraceMs(this.timeoutMs) : 0;
+    this.isUnheard = now >= this.heardUntil + graceMs;
     if (this.isUnheard && !wasUnheard) out.push(trace('warn', 'leader.unheard', {}));
   }
 

@@ -69,7 +69,7 @@ export class Waiters {
     const waiter = this.byRequest.get(request);
     if (waiter === undefined) return null;
     this.byRequest.delete(request);
-    this.heaps.get(waiter.needed)?.buried(this.isAlive);
+    this.heaps.get(waiter.needed)?.recordDead(this.isAlive);
     return waiter;
   }
 
@@ -148,7 +148,7 @@ class IndexHeap {
   }
 
   /** Counts one more dead item, and rebuilds the heap if most items are dead. */
-  buried(isAlive: (waiter: Waiter) => boolean): void {
+  recordDead(isAlive: (waiter: Waiter) => boolean): void {
     this.dead += 1;
     if (this.dead * 2 <= this.items.length) return;
     // A sorted array is a valid heap.

@@ -101,7 +101,7 @@ export class WaitingClients {
     const waiter = this.waiters.get(request);
     if (waiter === null) return;
     if (waiter.index > this.parts.log.durableIndex) this.expired.add(request);
-    else this.giveUp(waiter, out);
+    else this.answerTimedOut(waiter, out);
   }
 
   /** Answers the clients whose entries were trimmed, which are the entries below the seq `first`. */
@@ -125,7 +125,7 @@ export class WaitingClients {
       const waiter = this.waiters.get(request);
       if (waiter !== null && waiter.index > this.parts.log.durableIndex) continue;
       this.expired.delete(request);
-      if (waiter !== null) this.giveUp(waiter, out);
+      if (waiter !== null) this.answerTimedOut(waiter, out);
     }
   }
 
@@ -183,7 +183,7 @@ export class WaitingClients {
     }
   }
 
-  private giveUp(waiter: Waiter, out: MasterEffect[]): void {
+  private answerTimedOut(waiter: Waiter, out: MasterEffect[]): void {
     this.waiters.remove(waiter.request);
     this.leaveUnresolved(waiter, { problem: 'write-concern-timeout', stored: true }, out);
   }
