@@ -98,34 +98,35 @@ export type Refusal =
 /** The reason why the wait for an appended entry ended before its write concern was met. */
 export type Unresolved = 'write-concern-timeout' | 'shutting-down' | 'deposed' | 'trimmed';
 
-/** The outcome of an append whose condition failed (admission/conditions.ts). Nothing was appended. */
-export type UnmetCondition =
-  /** The append uses a feature of format 3, such as streams, but the log has format 2. */
-  (
-    | { readonly outcome: 'not-upgraded' }
-    | {
-        readonly outcome: 'wrong-expected-seq';
-        /** The seq of the log's last entry, which readers may not see yet, or 0 if there is none. */
-        readonly head: number;
-      }
-    | {
-        readonly outcome: 'wrong-expected-version';
-        readonly stream: string;
-        /** The version that `line` should have expected. It counts the earlier lines of the append. */
-        readonly version: number;
-        /** The seq of the stream's last entry in the log, or 0 if there is none. */
-        readonly seq: number;
-        /** The number, from 1, of the first entry whose condition failed. */
-        readonly line: number;
-        /** Set if the failed condition is a `Check`. `line` is then the line of that check. */
-        readonly isCheck?: true;
-      }
-    /** An entry stores a consumer's position that is above the committed seq. */
-    | { readonly outcome: 'position-ahead'; readonly commit: number }
-  ) & {
-    /** Set if an earlier attempt may have stored the entries (see `Refused.stored`). */
-    readonly stored?: 'unknown';
-  };
+/**
+ * The outcome of an append whose condition failed (admission/conditions.ts). Nothing was appended.
+ * `not-upgraded` means that the append uses a feature of format 3, such as streams, in a log of format 2.
+ */
+export type UnmetCondition = (
+  | { readonly outcome: 'not-upgraded' }
+  | {
+      readonly outcome: 'wrong-expected-seq';
+      /** The seq of the log's last entry, which readers may not see yet, or 0 if there is none. */
+      readonly head: number;
+    }
+  | {
+      readonly outcome: 'wrong-expected-version';
+      readonly stream: string;
+      /** The version that `line` should have expected. It counts the earlier lines of the append. */
+      readonly version: number;
+      /** The seq of the stream's last entry in the log, or 0 if there is none. */
+      readonly seq: number;
+      /** The number, from 1, of the first entry whose condition failed. */
+      readonly line: number;
+      /** Set if the failed condition is a `Check`. `line` is then the line of that check. */
+      readonly isCheck?: true;
+    }
+  /** An entry stores a consumer's position that is above the committed seq. */
+  | { readonly outcome: 'position-ahead'; readonly commit: number }
+) & {
+  /** Set if an earlier attempt may have stored the entries (see `Refused.stored`). */
+  readonly stored?: 'unknown';
+};
 
 const UNMET_CONDITIONS: Readonly<Record<UnmetCondition['outcome'], true>> = {
   'not-upgraded': true,

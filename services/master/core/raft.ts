@@ -127,9 +127,9 @@ export class Raft implements RaftNode {
     const { force, hasPreVotes, settings } = this.state;
     if (force.keepsLock(step.now)) return standby;
     if (hasPreVotes) standby.isSuperseded = true;
-    // A lock that was just taken back is kept, because the rival has already had its chance to take it. So is
-    // the lock with QUORUM_APPEND=false: its next holder would lead without votes, and erase this node's
-    // entries.
+    // The lock is kept if it was just taken back, because the rival has already had its chance to take it. It
+    // is also kept with QUORUM_APPEND=false, where its next holder would lead without votes and erase this
+    // node's entries.
     else if (leader.hasLedUnderLock && settings.quorumAppend) this.releaseLock(step);
     return standby;
   }

@@ -239,7 +239,7 @@ export class Leadership {
   advance(out: MasterEffect[]): void {
     const { log } = this.parts;
     this.replicatedIndex = this.majorityOf('receivedBy');
-    // Only whole atomic appends count here. Even so, what a majority holds is not committed unless `mayCount` agrees.
+    // Unlike `replicatedIndex`, this index leaves out an atomic append that a voter holds only in part.
     const heldByMajority = this.majorityOf('indexOf');
     if (this.mayCount(heldByMajority) && log.recordCommit(heldByMajority)) out.push({ do: 'visible' });
     // The leadership opens once its epoch record is committed or, with QUORUM_APPEND=false, merely durable.
