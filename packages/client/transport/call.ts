@@ -87,9 +87,10 @@ export class Call {
   /** Calls `interrupt` when the deadline passes or the signal aborts, unless `end` came first. */
   watch(interrupt: (error: RlogError) => void): void {
     const { signal, timeoutMs } = this.options;
-    const fate = (): Stored => (this.isInFlight ? 'unknown' : false);
-    const end = (error: RlogError): void => interrupt(error instanceof TimeoutError ? this.located(error) : error);
-    const expire = (): void => end(new TimeoutError('no answer came in time', fate(), null));
+    const storedSoFar = (): Stored => (this.isInFlight ? 'unknown' : false);
+    const end = (error: RlogError): void =>
+      interrupt(error instanceof TimeoutError ? this.withWaitDetails(error) : error);
+    const expire = (): void => end(new TimeoutError('no answer came in time', storedSoFar(), null));
     const onDeadline = (): void => {
       if (this.isInFlight && this.kind.isTimedByNode)
         this.cancelTimer = startTimer(expire, NODE_TIMEOUT_GRACE_MS, this.deadlineClock);
@@ -97,7 +98,7 @@ export class Call {
     };
     if (signal?.aborted) return interrupt(abortedError(signal, false));
     this.contact?.expectAnswer();
-    this.unwatch = signal && whenAborted(signal, () => end(abortedError(signal, fate())));
+    this.unwatch = signal && whenAborted(signal, () => end(abortedError(signal, storedSoFar())));
     if (timeoutMs === undefined || timeoutMs >= TIMER_MS_MAX) return;
     // A very short timeout asks the node not to wait; the request still needs time to leave.
     const ms = this.kind.isTimedByNode ? Math.max(timeoutMs, NODE_TIMEOUT_GRACE_MS / 4) : timeoutMs;
@@ -134,9 +135,9 @@ export class Call {
   pauseAfter(error: RlogError): number | null {
     if (this.kind.effect === 'once' && this.mayBeStored) return null;
     // A node may have a shorter time limit than the caller.
-    const isEarly = error instanceof TimeoutError && this.kind.effect === 'idempotent';
-    const pauseMs = isNodeSpecific(error) || isEarly ? this.retries.afterFailure(error) : null;
-    if (pauseMs === null || (pauseMs === 0 && !isEarly)) return pauseMs;
+    const timedOutEarly = error instanceof TimeoutError && this.kind.effect === 'idempotent';
+    const pauseMs = isNodeSpecific(error) || timedOutEarly ? this.retries.afterFailure(error) : null;
+    if (pauseMs === null || (pauseMs === 0 && !timedOutEarly)) return pauseMs;
     return this.hasTimeAfter(pauseMs) ? pauseMs : null;
   }
 
@@ -185,7 +186,7 @@ export class Call {
   }
 
   /** Adds to a timeout where the request in flight has waited, and for how long the client has listened. */
-  private located(timeout: TimeoutError): TimeoutError {
+  private withWaitDetails(timeout: TimeoutError): TimeoutError {
     const { route = [], heardAt = 0 } = this.attempt?.current ?? {};
     const address = route.at(-1);
     if (!this.isInFlight || address === undefined) return timeout;

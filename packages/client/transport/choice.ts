@@ -15,7 +15,7 @@ import type { Transport, TransportRequest } from './transport';
 const CONNECTION_DRAIN_MS = 2_000;
 
 /** The last global `fetch` that was examined. */
-let seen: { readonly fetch?: typeof fetch; readonly isNodes: boolean } = { isNodes: false };
+let seen: { readonly fetch?: typeof fetch; readonly isBuiltin: boolean } = { isBuiltin: false };
 
 /** @param given the client's option `fetch` */
 export function transportOf(given?: typeof fetch): Transport {
@@ -26,7 +26,7 @@ export function transportOf(given?: typeof fetch): Transport {
   if (given !== undefined || builtin('timers') === undefined) return byFetch;
   const byNode = nodeTransport();
   return (url, request) => {
-    if (!hasNodesFetch()) return byFetch(url, request);
+    if (!hasBuiltinFetch()) return byFetch(url, request);
     const dispatch = globalDispatch();
     const { through } = dispatch;
     if (through === 'none') return byNode(url, request);
@@ -45,19 +45,20 @@ export function transportOf(given?: typeof fetch): Transport {
 
 /** Another's pool cannot be emptied. Instead, each request to the host closes its connection for a while. */
 function drainer(): (url: string, request: TransportRequest) => TransportRequest {
-  const ends = new Map<string, number>();
+  const drainEnds = new Map<string, number>();
   return (url, { isFresh, isAlone: _, ...request }) => {
-    if (!isFresh && ends.size === 0) return request;
-    const [host, now] = [url.split('/', 3).join(), performance.now()];
-    if (isFresh) ends.set(host, now + CONNECTION_DRAIN_MS);
-    for (const [each, end] of ends) if (end <= now) ends.delete(each);
-    return ends.has(host) ? { ...request, headers: { ...request.headers, Connection: 'close' } } : request;
+    if (!isFresh && drainEnds.size === 0) return request;
+    const host = url.split('/', 3).join();
+    const now = performance.now();
+    if (isFresh) drainEnds.set(host, now + CONNECTION_DRAIN_MS);
+    for (const [each, end] of drainEnds) if (end <= now) drainEnds.delete(each);
+    return drainEnds.has(host) ? { ...request, headers: { ...request.headers, Connection: 'close' } } : request;
   };
 }
 
-function hasNodesFetch(): boolean {
+function hasBuiltinFetch(): boolean {
   const { fetch } = globalThis;
-  if (fetch !== seen.fetch) seen = { fetch, isNodes: String(fetch).includes('internal/deps/undici') };
+  if (fetch !== seen.fetch) seen = { fetch, isBuiltin: String(fetch).includes('internal/deps/undici') };
   // A program may remove it.
-  return seen.isNodes || fetch === undefined;
+  return seen.isBuiltin || fetch === undefined;
 }

@@ -60,12 +60,13 @@ export const RESPONSE_TIME_FACTOR = 3;
  * about the nodes.
  */
 const DELAY_EXPIRY_MS = 10_000;
-const UNTOLD = Number.POSITIVE_INFINITY;
-const NAMED: NodeState = { role: 'master', stale: null, epoch: UNTOLD, head: UNTOLD, commit: UNTOLD };
+const UNKNOWN = Number.POSITIVE_INFINITY;
+const NAMED_MASTER: NodeState = { role: 'master', stale: null, epoch: UNKNOWN, head: UNKNOWN, commit: UNKNOWN };
 
 export function stateIn(headers: ResponseHeaders): NodeState {
-  const numberIn = (name: string): number => Number(headers.get(name) ?? UNTOLD);
-  const [role, stale] = [headers.get('Rlog-Role'), headers.get('Rlog-Stale')];
+  const numberIn = (name: string): number => Number(headers.get(name) ?? UNKNOWN);
+  const role = headers.get('Rlog-Role');
+  const stale = headers.get('Rlog-Stale');
   return { role, stale, epoch: numberIn('Rlog-Epoch'), head: numberIn('Rlog-Head'), commit: numberIn('Rlog-Commit') };
 }
 
@@ -76,7 +77,7 @@ export function isMaster({ role, stale }: NodeState): boolean {
 
 export class Cluster {
   /** `urls`, and at most one other: a master that a node has named. */
-  private line: readonly string[];
+  private order: readonly string[];
   private readonly rows = new Map<string, Partial<Record<Subject | 'stale', NodeAnswer>>>();
   /** An address has a silence from the moment that a probe is sent to it, until it answers. */
   private readonly silences = new Map<string, Silence>();
@@ -85,14 +86,14 @@ export class Cluster {
   /** The answer to the latest probe of each address, and the latest that the master gave there. */
   private readonly timings = new Map<string, { any?: ProbeTiming; master?: ProbeTiming }>();
   /** When the last copy without evidence was sent, unless a copy has won since. */
-  guessedAt: number = Number.NEGATIVE_INFINITY;
+  blindCopyAt: number = Number.NEGATIVE_INFINITY;
   /** How long each address takes to answer. */
   private readonly delays = new Map<string, number>();
   private delaysAt = 0;
   /** A shorter silence is normal. It follows the quickest address, so one frozen node does not raise it. */
   suspectAfterMs: number = SUSPECT_AFTER_MS_MIN;
   /** The addresses whose open connections may lead to a bad node. */
-  private readonly suspect = new Set<string>();
+  private readonly needsFreshConnection = new Set<string>();
   /** The addresses that have answered nothing since a caller gave up on them. */
   private readonly owing = new Set<string>();
   /**
@@ -102,36 +103,36 @@ export class Cluster {
   private readonly unproven = new Set<string>();
   /** A master that a secondary forwards to, but that this client may be unable to reach. */
   bypassedMaster: string | null = null;
-  private epoch = UNTOLD;
+  private epoch = UNKNOWN;
   /** When a current node first showed the latest epoch, if an earlier one was known. */
   electedAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(readonly urls: readonly string[]) {
-    this.line = urls;
+    this.order = urls;
   }
 
   get known(): readonly string[] {
-    return this.line;
+    return this.order;
   }
 
   /** The other listed addresses, in the order of the line. */
   besides(url: string): string[] {
-    return this.line.filter((each) => each !== url && this.urls.includes(each));
+    return this.order.filter((each) => each !== url && this.urls.includes(each));
   }
 
   /**
    * Takes a response, or with null a failed probe. That of an earlier request does not replace a later
    * one's.
    */
-  record(url: string, said: NodeState | null, askedAt: number): void {
+  record(url: string, answered: NodeState | null, askedAt: number): void {
     const row = this.rows.get(url) ?? {};
-    const state = said?.role === null ? { ...said, role: row.life?.state?.role ?? null } : said;
+    const state = answered?.role === null ? { ...answered, role: row.life?.state?.role ?? null } : answered;
     this.rows.set(url, row);
     if (state !== null) this.recordAlive(url, state, askedAt);
-    else if (this.line[0] === url && askedAt >= (row.life?.askedAt ?? askedAt))
-      this.line = [...this.line.slice(1), url];
+    else if (this.order[0] === url && askedAt >= (row.life?.askedAt ?? askedAt))
+      this.order = [...this.order.slice(1), url];
     if (state?.stale) row.stale = { state, askedAt };
-    const subjects: readonly Subject[] = state?.commit === UNTOLD ? ['life'] : ['life', 'positions'];
+    const subjects: readonly Subject[] = state?.commit === UNKNOWN ? ['life'] : ['life', 'positions'];
     for (const subject of subjects)
       if (askedAt >= (row[subject]?.askedAt ?? askedAt)) row[subject] = { state, askedAt };
   }
@@ -142,9 +143,9 @@ export class Cluster {
     this.owing.delete(url);
     this.unproven.delete(url);
     if (url === this.bypassedMaster) this.bypassedMaster = null;
-    if (stale !== null || epoch === UNTOLD) return;
+    if (stale !== null || epoch === UNKNOWN) return;
     if (epoch > this.epoch) this.electedAt = askedAt;
-    if (epoch > this.epoch || this.epoch === UNTOLD) this.epoch = epoch;
+    if (epoch > this.epoch || this.epoch === UNKNOWN) this.epoch = epoch;
   }
 
   /** A caller has given up. @param isOverdue the node had no reason to take so long */
@@ -205,7 +206,7 @@ export class Cluster {
   recordDelay(url: string, now: number, responseMs: number = PROBE_MS_MAX): void {
     const ms = Math.min(Math.max(this.delayOf(url), this.silentMs(url, now)), responseMs, PROBE_MS_MAX);
     this.delaysAt = now;
-    if (ms === this.delayOf(url) || !this.line.includes(url)) return;
+    if (ms === this.delayOf(url) || !this.order.includes(url)) return;
     this.delays.set(url, ms);
     this.suspectAfterMs = Math.max(
       SUSPECT_AFTER_MS_MIN,
@@ -237,38 +238,38 @@ export class Cluster {
   /** A node has redirected or forwarded a request to this one. */
   recordMaster(url: string, now: number): void {
     this.recordRole(url, 'master');
-    this.line = [...new Set([...this.line.filter((each) => each === url || this.urls.includes(each)), url])];
+    this.order = [...new Set([...this.order.filter((each) => each === url || this.urls.includes(each)), url])];
     for (const table of [this.delays, this.timings, this.probedAt, this.roles])
-      for (const each of table.keys()) if (!this.line.includes(each)) table.delete(each);
+      for (const each of table.keys()) if (!this.order.includes(each)) table.delete(each);
     for (const [each, row] of this.rows)
-      if (!this.line.includes(each)) this.rows.delete(each);
+      if (!this.order.includes(each)) this.rows.delete(each);
       else if (row.life?.state && isMaster(row.life.state)) delete row.life;
-    this.rows.set(url, { ...this.rows.get(url), life: { state: NAMED, askedAt: now } });
+    this.rows.set(url, { ...this.rows.get(url), life: { state: NAMED_MASTER, askedAt: now } });
   }
 
   /** A request has failed at this node, for a cause that may pass. Only a failed probe stays on record. */
   recordFailure(url: string, keepsConnections: boolean = false): void {
     const positions = this.rows.get(url)?.positions;
-    if (!keepsConnections && this.urls.includes(url)) this.suspect.add(url);
+    if (!keepsConnections && this.urls.includes(url)) this.needsFreshConnection.add(url);
     if (positions?.state === null) this.rows.set(url, { positions });
     else this.rows.delete(url);
-    this.line = [...this.line.filter((each) => each !== url), url].filter((each) => this.urls.includes(each));
+    this.order = [...this.order.filter((each) => each !== url), url].filter((each) => this.urls.includes(each));
   }
 
   /** Whether the next request to the address needs a new connection. True once after each failure. */
-  takeSuspicion(url: string): boolean {
-    return this.suspect.size > 0 && this.suspect.delete(url);
+  takeFreshConnectionFlag(url: string): boolean {
+    return this.needsFreshConnection.size > 0 && this.needsFreshConnection.delete(url);
   }
 
   /** The copy of a request was answered at this node, before the original. */
   recordCopyWon(url: string): void {
-    this.guessedAt = Number.NEGATIVE_INFINITY;
+    this.blindCopyAt = Number.NEGATIVE_INFINITY;
     this.prefer(url);
   }
 
   /** Moves a known node to the front of the line. */
   prefer(url: string): void {
-    if (this.line.includes(url)) this.line = [url, ...this.line.filter((each) => each !== url)];
+    if (this.order.includes(url)) this.order = [url, ...this.order.filter((each) => each !== url)];
   }
 
   /**
@@ -305,7 +306,7 @@ export class Cluster {
     const own = this.stateOf(url, 'life', since);
     if (own?.stale !== 'no-quorum') return false;
     const others = this.known.map((other) => this.stateOf(other, 'life', since));
-    return others.some((other) => other?.stale === null && other.epoch !== UNTOLD && other.epoch !== own.epoch);
+    return others.some((other) => other?.stale === null && other.epoch !== UNKNOWN && other.epoch !== own.epoch);
   }
 
   /** 2: the master, as far as is known; 1: it may be, but is silent or has no quorum; null: it is not. */
@@ -319,10 +320,14 @@ export class Cluster {
   pick(need: 'any' | 'master', now: number): string;
   pick(need: Need, now: number): string | null;
   pick(need: Need, now: number): string | null {
-    let [best, bestRank]: [string | null, number] = [null, Number.NEGATIVE_INFINITY];
-    for (const url of this.line) {
+    let best: string | null = null;
+    let bestRank = Number.NEGATIVE_INFINITY;
+    for (const url of this.order) {
       const rank = this.rankOf(url, need, now);
-      if (rank !== null && rank > bestRank) [best, bestRank] = [url, rank];
+      if (rank !== null && rank > bestRank) {
+        best = url;
+        bestRank = rank;
+      }
     }
     return best;
   }

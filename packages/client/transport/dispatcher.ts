@@ -40,7 +40,7 @@ export function globalDispatch(): Dispatch {
 }
 
 function wayThrough(dispatchers: readonly Dispatcher[]): Dispatch['through'] {
-  const [given, ...others] = new Set(dispatchers.filter((each) => classOf(each) !== WRAPPER && !isNodesAgent(each)));
+  const [given, ...others] = new Set(dispatchers.filter((each) => classOf(each) !== WRAPPER && !isBuiltinAgent(each)));
   if (given === undefined) return 'default';
   // Mocks, proxies and interceptors get the requests exactly as `fetch` makes them.
   if (others.length > 0 || !isPlainAgent(given) || given.request === undefined) return 'fetch';
@@ -70,7 +70,7 @@ function isPlainAgent(dispatcher: Dispatcher): boolean {
 }
 
 /** Node does not export the class. An Agent refuses an empty call, and the stack says whose code that is. */
-function isNodesAgent(dispatcher: Dispatcher): boolean {
+function isBuiltinAgent(dispatcher: Dispatcher): boolean {
   try {
     if (isPlainAgent(dispatcher)) dispatcher.dispatch?.();
     return false;

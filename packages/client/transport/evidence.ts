@@ -26,26 +26,29 @@ const BLIND_COPY_AFTER_MS = UNRESPONSIVE_AFTER_MS + ROUTINE_PROBE_INTERVAL_MS;
  * copy that wins does not count.
  */
 const BLIND_COPY_INTERVAL_MS = 15_000;
+/** A probe's answer counts as evidence for this long, which is until the next routine probe is due. */
+const EVIDENCE_EXPIRY_MS = ROUTINE_PROBE_INTERVAL_MS;
 
 /** The addresses that have evidence for a copy, given by the master or by any node. Its own comes last. */
-export function serving(
+export function addressesWithEvidence(
   cluster: Cluster,
   { baseUrl, since, needs }: Waiting,
   by: 'any' | 'master',
   now: number,
 ): string[] {
-  const urls = needs === null ? [baseUrl] : [...cluster.besides(baseUrl), baseUrl];
+  const isPinned = needs === null;
+  const urls = isPinned ? [baseUrl] : [...cluster.besides(baseUrl), baseUrl];
   return urls.filter((url) => isEvidence(cluster.timingOf(url, by), since, now));
 }
 
 /** Where a copy may go. One for the master stays at its address while the master answers there. */
-export function targetsOf(cluster: Cluster, request: Waiting, now: number): string[] {
+export function copyTargetsOf(cluster: Cluster, request: Waiting, now: number): string[] {
   const { baseUrl, needs } = request;
-  if (needs !== 'master') return serving(cluster, request, 'any', now);
+  if (needs !== 'master') return addressesWithEvidence(cluster, request, 'any', now);
   // The master is not to blame if a secondary does not even answer probes.
   if (cluster.wasSecondary(baseUrl) && cluster.silentMs(baseUrl, now) >= PROMPT_RESPONSE_MS_MAX)
-    return serving(cluster, request, 'any', now).filter((url) => url !== baseUrl);
-  const urls = serving(cluster, request, 'master', now);
+    return addressesWithEvidence(cluster, request, 'any', now).filter((url) => url !== baseUrl);
+  const urls = addressesWithEvidence(cluster, request, 'master', now);
   return urls.includes(baseUrl) ? [baseUrl] : urls;
 }
 
@@ -55,8 +58,7 @@ export function isMasterPrompt(cluster: Cluster, since: number, now: number): bo
 }
 
 function isEvidence(timing: ProbeTiming | undefined, since: number, now: number): boolean {
-  if (timing === undefined || timing.askedAt < since || now - timing.answeredAt > ROUTINE_PROBE_INTERVAL_MS)
-    return false;
+  if (timing === undefined || timing.askedAt < since || now - timing.answeredAt > EVIDENCE_EXPIRY_MS) return false;
   return timing.answeredAt - timing.askedAt <= Math.max(PROMPT_RESPONSE_MS_MAX, (now - since) / SLOW_LINK_FACTOR);
 }
 
@@ -72,26 +74,23 @@ export function lastSentAt({ since, copies }: Waiting): number {
  * Otherwise each call that waits for an absent member would delay a lost append by another round. Of equal
  * requests, the one that has been silent longest gets it.
  */
-export function requestToGuessFor(cluster: Cluster, forMaster: readonly Waiting[], now: number): Waiting | null {
-  if (now - cluster.guessedAt < BLIND_COPY_INTERVAL_MS) return null;
+export function requestForBlindCopy(cluster: Cluster, forMaster: readonly Waiting[], now: number): Waiting | null {
+  if (now - cluster.blindCopyAt < BLIND_COPY_INTERVAL_MS) return null;
   let next: Waiting | null = null;
-  for (const each of forMaster)
-    if (
-      now - lastSentAt(each) >= PROMPT_RESPONSE_MS_MAX &&
-      (next === null || goesBefore(each, next)) &&
-      each.remedy === 'hedge'
-    )
-      next = each;
+  for (const each of forMaster) {
+    const isLate = now - lastSentAt(each) >= PROMPT_RESPONSE_MS_MAX;
+    if (isLate && (next === null || goesBefore(each, next)) && each.remedy === 'hedge') next = each;
+  }
   return next !== null && now - lastSentAt(next) >= BLIND_COPY_AFTER_MS ? next : null;
 }
 
 function goesBefore(request: Waiting, other: Waiting): boolean {
-  const rank = guessRankOf(request);
-  const otherRank = guessRankOf(other);
+  const rank = blindCopyRankOf(request);
+  const otherRank = blindCopyRankOf(other);
   return rank === otherRank ? lastSentAt(request) < lastSentAt(other) : rank < otherRank;
 }
 
 /** A request whose copy has not helped is taken to wait. Otherwise it would get all further copies too. */
-function guessRankOf({ waitRank = WAIT_RANK.none, copies }: Waiting): number {
+function blindCopyRankOf({ waitRank = WAIT_RANK.none, copies }: Waiting): number {
   return (copies?.count ?? 0) > 0 ? WAIT_RANK.usual : waitRank;
 }

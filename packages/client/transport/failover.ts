@@ -1,53 +1,73 @@
 /**
- * The client's failover policy: from the cluster table and what is waiting, it decides what is probed,
- * hedged or moved. It is pure, and liveness.ts carries the decisions out.
+ * Decides what to do about requests that get no answer: probe, send a copy, move to another node, or fail.
+ * The functions here change nothing. liveness.ts calls `decide` repeatedly, and carries out the decisions.
+ * nodes.ts defines the terms.
  *
- * A node that hangs closes no connection. But silence proves nothing, because a request may wait for a slow
- * member, and neither does an answered probe, because an address may be a load balancer. So a silent request
- * stays open. It moves if a better node is known, and fails once the silence of its address has spent its call's
- * retry budget. Its probes are paced by probe-pace.ts, and its copies need evidence (evidence.ts).
+ * A frozen node closes no connection, so the client sees only silence. But silence proves nothing, because a
+ * request may rightly wait for a slow member. An answered probe proves nothing either, because the address
+ * may be a load balancer in front of several nodes.
+ *
+ * A silent request therefore stays open. It moves if a better node is known, and it fails once the silence of
+ * its address has spent the call's retry budget. Meanwhile probe-pace.ts paces its probes, and evidence.ts
+ * decides whether a copy is worth sending.
  */
 import { MovedError, type RlogError, SilenceError, UnreachableError } from '../errors';
 import { type Cluster, PROBE_MS_MAX, type Search, SUSPECT_AFTER_MS_MIN } from './cluster';
-import { lastSentAt, requestToGuessFor, serving, targetsOf } from './evidence';
+import { addressesWithEvidence, copyTargetsOf, lastSentAt, requestForBlindCopy } from './evidence';
 import { probesOf, type Times } from './probe-pace';
 import { PROMPT_RESPONSE_MS_MAX, type ProbeOrder } from './prober';
 import {
   failsAt,
   isUnfit,
-  ROUTINE_PROBE_INTERVAL_MS,
+  OVERDUE_AFTER_MS_MAX,
   silentSinceOf,
   suspectedSince,
   UNRESPONSIVE_AFTER_MS,
   type Waiting,
 } from './waiting';
 
-/** A read that waits for a node of infinite rank, until `endsAt`. */
-export interface Seeking extends Search {
+/**
+ * A `Search` in progress. Its candidates are probed until one of them ranks as `Infinity`, or until the time
+ * `endsAt()`, which may change as the answers arrive.
+ */
+export interface RunningSearch extends Search {
   endsAt(): number;
 }
 
+/** The next steps for one waiting request or running search. */
 export interface Decision {
   readonly probes?: readonly ProbeOrder[];
-  /** The address for a new copy; null: a copy at the request's own address is withdrawn. */
-  readonly hedge?: string | null | undefined;
-  /** That copy has no evidence. */
-  readonly isGuess?: boolean;
-  /** Ends the wait: a request's with an error, a search's with null. */
+  /** The address to which a new copy of the request is sent. That copy replaces the previous copy. */
+  readonly copyTo?: string;
+  /** The new copy has no evidence, so it uses up the client's budget for blind copies. */
+  readonly isBlindCopy?: boolean;
+  /** The current copy is aborted if it waits at the original's address, to free its connection. */
+  readonly withdrawsCopy?: boolean;
+  /** If present, the wait ends: a request's attempt fails with this error, and a search ends with null. */
   readonly end?: RlogError | null;
-  /** When to decide again, at the latest. */
+  /** The latest time at which `decide` must be called again. */
   readonly nextAt?: number;
 }
 
-const BACKOFF_MS_MAX = 15_000;
+/** The interval between the copies of a request doubles up to this limit. */
+const COPY_BACKOFF_MS_MAX = 15_000;
+/** A copy is withdrawn once both the copy and the probes of the request's address are unanswered for this long. */
+const WITHDRAW_COPY_AFTER_MS = 1_000;
+/** Unless a better node is known, a request waits at least this long before it leaves a replaced master. */
+const LEAVE_REPLACED_MASTER_AFTER_MS = 1_000;
 
-/** One decision for each of `waiting`. @param connectionsMax to one host; probes and copies need free ones */
+/**
+ * Returns one decision for each element of `waiting`, in the same order.
+ * @param connectionsMax the number of connections that the runtime allows to one host. Probes and copies need
+ * connections that the waiting requests leave free.
+ */
 export function decide(
   cluster: Cluster,
-  waiting: readonly (Waiting | Seeking)[],
+  waiting: readonly (Waiting | RunningSearch)[],
   { now, connectionsMax }: { readonly now: number; readonly connectionsMax: number },
 ): Decision[] {
-  // Appends are resent only once all of their requests have ended, so later ones move with the first.
+  // The appender resends only after all of its requests have ended. So once one request for the master leaves
+  // an address, the later requests for the master at that address leave with it.
   const formerMasters = new Map<string, MovedError>();
   const forMaster = waiting.filter((each): each is Waiting => 'needs' in each && each.needs === 'master');
   const times: Times = {
@@ -55,43 +75,60 @@ export function decide(
     masterAwaitedAt: forMaster.reduce((oldest, { since }) => Math.min(oldest, since), now),
     newestAt: waiting.reduce((newest, { since }) => Math.max(newest, since), 0),
   };
-  const guessed = requestToGuessFor(cluster, forMaster, now);
+  const blindCopyRequest = requestForBlindCopy(cluster, forMaster, now);
+  // If requests hold all connections, the probes are queued in the browser, and their silence means nothing.
+  const hasConnectionForProbes = waiting.length < connectionsMax;
+  const hasConnectionsForCopies = 2 * waiting.length < connectionsMax;
+
   return waiting.map((each) => {
-    if ('among' in each) return seek(cluster, each, now);
-    const { baseUrl, since, needs, remedy, silenceMsMax } = each;
-    const move = needs === 'master' ? formerMasters.get(baseUrl) : undefined;
-    if (move !== undefined) return { end: move };
-    const probeMs = Math.min(
-      Math.max(needs === 'master' ? PROMPT_RESPONSE_MS_MAX : silenceMsMax, cluster.suspectAfterMs),
-      ROUTINE_PROBE_INTERVAL_MS,
-    );
-    const overdueAt = since + (remedy === 'resume' ? silenceMsMax : probeMs);
+    if ('among' in each) return decideSearch(cluster, each, now);
+    const { baseUrl, needs, remedy } = each;
+    const earlierMove = needs === 'master' ? formerMasters.get(baseUrl) : undefined;
+    if (earlierMove !== undefined) return { end: earlierMove };
+
+    const overdueAt = each.since + overdueAfterMs(cluster, each, remedy);
     if (now < overdueAt) return { nextAt: overdueAt };
-    if (remedy === 'resume' && serving(cluster, each, 'any', now).length > 0)
+
+    if (remedy === 'resume' && addressesWithEvidence(cluster, each, 'any', now).length > 0)
       return { end: new MovedError(`${baseUrl} has stopped sending`) };
-    const end = moveOf(cluster, each, now) ?? (waiting.length < connectionsMax ? silenceOf(cluster, each, now) : null);
+    const end =
+      endAtSuspectNode(cluster, each, now) ?? (hasConnectionForProbes ? endAfterSilence(cluster, each, now) : null);
     if (needs === 'master' && end instanceof MovedError) formerMasters.set(baseUrl, end);
     if (end !== null) return { end };
-    const mayCopy = remedy === 'hedge' && 2 * waiting.length < connectionsMax;
-    const copy = mayCopy ? hedgeOf(cluster, each, { now, mayGuess: each === guessed }) : {};
+
+    const mayCopy = remedy === 'hedge' && hasConnectionsForCopies;
+    const copy = mayCopy ? decideCopy(cluster, each, { now, mayCopyBlindly: each === blindCopyRequest }) : {};
     return { probes: probesOf(cluster, each, times), nextAt: now + SUSPECT_AFTER_MS_MIN / 2, ...copy };
   });
 }
 
-function seek(cluster: Cluster, search: Seeking, now: number): Decision {
+/** Returns the silence after which a request is overdue, and its probes begin. */
+function overdueAfterMs(cluster: Cluster, { needs, silenceMsMax }: Waiting, remedy: Waiting['remedy']): number {
+  if (remedy === 'resume') return silenceMsMax;
+  const toleratedMs = needs === 'master' ? PROMPT_RESPONSE_MS_MAX : silenceMsMax;
+  return Math.min(Math.max(toleratedMs, cluster.suspectAfterMs), OVERDUE_AFTER_MS_MAX);
+}
+
+/** Ends a search that has found its node or run out of time. Otherwise asks the candidates for their positions. */
+function decideSearch(cluster: Cluster, search: RunningSearch, now: number): Decision {
   const { among, since } = search;
   const endsAt = search.endsAt();
-  if (now >= endsAt || among.some((url) => cluster.rankOf(url, search, now) === Number.POSITIVE_INFINITY))
-    return { end: null };
+  const isIdeal = (url: string): boolean => cluster.rankOf(url, search, now) === Number.POSITIVE_INFINITY;
+  if (now >= endsAt || among.some(isIdeal)) return { end: null };
+  // The pause between two probes starts at a few milliseconds, and grows with the age of the search.
   const everyMs = Math.min(2 + (now - since) / 2, cluster.suspectAfterMs);
   const probes = among.map((url): ProbeOrder => ({ url, subject: 'positions', since, everyMs }));
   return { probes, nextAt: Math.min(endsAt, now + 2 * everyMs) };
 }
 
-/** To end the request earlier would only send it to the same node again. But any node has an answer to a read. */
-function silenceOf(cluster: Cluster, request: Waiting, now: number): RlogError | null {
+/**
+ * Returns the error that ends a request because its address answers nothing, or null if the request keeps
+ * waiting. Normally the request waits until `failsAt`, because an earlier retry would only go to the same node.
+ */
+function endAfterSilence(cluster: Cluster, request: Waiting, now: number): RlogError | null {
   const { baseUrl, needs, attempt } = request;
   const silentSince = silentSinceOf(cluster, request, now);
+  // Any node can answer a read, so a read leaves earlier for a node that responds, even a stale node.
   const mayLeave = needs === 'any' && now - silentSince >= UNRESPONSIVE_AFTER_MS * 2 ** attempt.moves;
   const other = mayLeave
     ? cluster.besides(baseUrl).find((url) => cluster.stateOf(url, 'life', silentSince))
@@ -101,46 +138,65 @@ function silenceOf(cluster: Cluster, request: Waiting, now: number): RlogError |
   return new SilenceError(baseUrl, silentSince, now - silentSince, cluster.silenceAt(baseUrl)?.failure ?? null);
 }
 
-function moveOf(cluster: Cluster, request: Waiting, now: number): RlogError | null {
+/**
+ * Returns the error that ends a request at a suspect node, or null if the request stays. The request ends if
+ * another node is current and can serve it, or if its own node is a master that has been replaced.
+ */
+function endAtSuspectNode(cluster: Cluster, request: Waiting, now: number): RlogError | null {
   const { baseUrl, since, needs } = request;
   const suspectedAt = suspectedSince(cluster, request, now);
   if (suspectedAt === null) return null;
+  const isPinned = needs === null;
   const own = cluster.stateOf(baseUrl, 'life');
   const better = cluster.besides(baseUrl).find((url) => {
+    // Only a recent answer counts, and only if it was asked for after the suspicion began.
     const other = cluster.stateOf(url, 'life', Math.max(suspectedAt, now - PROBE_MS_MAX));
-    if (needs === null || other?.stale !== null || other.role === null) return false;
-    // An epoch has one master, so this is another address of the node, or the master to which it forwards.
-    const isSame = own?.epoch === other.epoch && own.stale !== 'no-quorum';
-    return needs === 'any' || (other.role === 'master' && !isSame);
+    if (isPinned || other?.stale !== null || other.role === null) return false;
+    // An epoch has only one master. A master of the same epoch is thus the request's own node under another
+    // address, or the master to which that node forwards. Moving there would gain nothing.
+    const isSameMaster = own?.epoch === other.epoch && own.stale !== 'no-quorum';
+    return needs === 'any' || (other.role === 'master' && !isSameMaster);
   });
   if (better !== undefined) return new MovedError(`${baseUrl} has not answered, and ${better} is current`, better);
-  if (now - since < ROUTINE_PROBE_INTERVAL_MS || !cluster.isReplaced(baseUrl, since)) return null;
+  if (now - since < LEAVE_REPLACED_MASTER_AFTER_MS || !cluster.isReplaced(baseUrl, since)) return null;
   const cause = `${baseUrl} is cut off, and another master was elected`;
-  return needs === null ? new UnreachableError(cause, 'unknown') : new MovedError(cause);
+  return isPinned ? new UnreachableError(cause, 'unknown') : new MovedError(cause);
 }
 
-/** Copies back off, and go in turn to the addresses that have evidence. */
-function hedgeOf(
+/**
+ * Decides whether a request gets a new copy now, or loses its current copy. Copies back off exponentially,
+ * and go round robin to the addresses that have evidence.
+ */
+function decideCopy(
   cluster: Cluster,
   request: Waiting,
-  { now, mayGuess }: { readonly now: number; readonly mayGuess: boolean },
-): Pick<Decision, 'hedge' | 'isGuess'> {
+  { now, mayCopyBlindly }: { readonly now: number; readonly mayCopyBlindly: boolean },
+): Pick<Decision, 'copyTo' | 'isBlindCopy' | 'withdrawsCopy'> {
   const { baseUrl, since, needs, silenceMsMax, copies } = request;
   const { count = 0, uploadMs = 0 } = copies ?? {};
   const sentAt = lastSentAt(request);
-  // A balancer may keep a stale node for long, and only a copy after that reaches another.
-  const maxMs = isUnfit(cluster.stateOf(baseUrl, 'stale', since)?.stale, needs) ? PROBE_MS_MAX : BACKOFF_MS_MAX;
+
+  // A load balancer may keep routing to a stale node for a long time, and only a copy that is sent afterwards
+  // reaches another node. So the backoff stays short if a stale node has answered at this address.
+  const hasMetStaleNode = isUnfit(cluster.stateOf(baseUrl, 'stale', since)?.stale, needs);
+  const maxMs = hasMetStaleNode ? PROBE_MS_MAX : COPY_BACKOFF_MS_MAX;
   const backoffMs = Math.min(Math.max(silenceMsMax, cluster.suspectAfterMs) * 2 ** Math.max(0, count - 1), maxMs);
-  // A new master has never seen the request, so any node that knows of it gives evidence.
-  const isOutdated = needs === 'master' && cluster.electedAt > sentAt;
-  // Copies may have taken the last connections of a bounded pool, which the probes need.
-  const otherwise =
-    Math.min(cluster.silentMs(baseUrl, now), now - sentAt) >= ROUTINE_PROBE_INTERVAL_MS ? { hedge: null } : {};
-  if (now < sentAt + uploadMs + (isOutdated ? 0 : backoffMs)) return otherwise;
-  const proven = isOutdated ? serving(cluster, request, 'any', now) : targetsOf(cluster, request, now);
-  const isGuess = mayGuess && proven.length === 0;
+
+  // A master that was elected after the request was sent has never seen it. The copy then skips the backoff,
+  // and a prompt answer from any node counts as evidence.
+  const hasNewMaster = needs === 'master' && cluster.electedAt > sentAt;
+
+  // The probes may be unanswered only because copies have taken the last connections of a bounded pool.
+  const mayBlockProbes = Math.min(cluster.silentMs(baseUrl, now), now - sentAt) >= WITHDRAW_COPY_AFTER_MS;
+  const noNewCopy = mayBlockProbes ? { withdrawsCopy: true } : {};
+  if (now < sentAt + uploadMs + (hasNewMaster ? 0 : backoffMs)) return noNewCopy;
+
+  const proven = hasNewMaster
+    ? addressesWithEvidence(cluster, request, 'any', now)
+    : copyTargetsOf(cluster, request, now);
+  const isBlindCopy = mayCopyBlindly && proven.length === 0;
   const isFit = (url: string): boolean => !isUnfit(cluster.stateOf(url, 'life')?.stale, needs);
-  const targets = isGuess ? serving(cluster, request, 'any', now).filter(isFit) : proven;
-  const hedge = targets[count % targets.length];
-  return hedge === undefined ? otherwise : { hedge, isGuess };
+  const targets = isBlindCopy ? addressesWithEvidence(cluster, request, 'any', now).filter(isFit) : proven;
+  const copyTo = targets[count % targets.length];
+  return copyTo === undefined ? noNewCopy : { copyTo, isBlindCopy };
 }

@@ -9,7 +9,8 @@ export function checkFilters({ query }: RequestSpec, { baseUrl, headers }: Reply
   const { prefix = [], type = [], header = [] } = query;
   // Nodes do not count a single prefix.
   const prefixes = Array.isArray(prefix) && prefix.length > 1 ? prefix.length : 0;
-  const [sent, applied] = [[type, header].flat().length + prefixes, headers.get('Rlog-Filters')];
+  const sent = [type, header].flat().length + prefixes;
+  const applied = headers.get('Rlog-Filters');
   // Releases up to 0.5.0 send no count. They refuse several prefixes, except 0.1.0, which also lacks Rlog-First.
   const isUncounted = applied === null && (prefixes === 0 || !headers.has('Rlog-First'));
   if (isUncounted || Number(applied) === sent) return;

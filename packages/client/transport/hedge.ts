@@ -46,7 +46,7 @@ export interface Sender<Result> {
 }
 
 /** A request that names its node does not wait out its call's retries there: the next attempt may pick another. */
-export function paramsOf({ baseUrl }: RequestSpec, attempt: Attempt): Waiting['attempt'] {
+export function waitLimitsOf({ baseUrl }: RequestSpec, attempt: Attempt): Waiting['attempt'] {
   return baseUrl === undefined ? attempt : { moves: attempt.moves, retries: null };
 }
 
@@ -81,8 +81,8 @@ export class Hedge<Result> implements Waiting {
       this.reject = reject;
     });
     sender.send(spec, this.original).then(
-      (result) => this.wins(this.original) && this.resolve(result),
-      (error: unknown) => this.wins(this.original) && this.reject(error),
+      (result) => this.declareWinner(this.original) && this.resolve(result),
+      (error: unknown) => this.declareWinner(this.original) && this.reject(error),
     );
   }
 
@@ -95,7 +95,7 @@ export class Hedge<Result> implements Waiting {
   }
 
   get attempt(): Waiting['attempt'] {
-    return paramsOf(this.request.spec, this.request.attempt);
+    return waitLimitsOf(this.request.spec, this.request.attempt);
   }
 
   get waitRank(): number {
@@ -106,10 +106,15 @@ export class Hedge<Result> implements Waiting {
     return this.grace === undefined && this.request.sender.mayCopy() ? 'hedge' : null;
   }
 
-  hedge(baseUrl: string | null): void {
+  /** Aborts the current copy if it waits at the original's address. */
+  withdrawCopy(): void {
+    if (this.copy?.route.at(-1) === this.baseUrl) this.copy?.abort();
+  }
+
+  /** Sends a new copy to `baseUrl`, and aborts the previous copy. */
+  sendCopy(baseUrl: string): void {
     const { spec, attempt, sender } = this.request;
-    if (baseUrl !== null || this.copy?.route.at(-1) === this.baseUrl) this.copy?.abort();
-    if (baseUrl === null) return;
+    this.copy?.abort();
     const copy = attempt.branch();
     this.copy = copy;
     this.copies.count += 1;
@@ -117,19 +122,19 @@ export class Hedge<Result> implements Waiting {
     attempt.isHedged = true;
     void sender.copy({ ...spec, baseUrl, isFresh: baseUrl === this.baseUrl }, copy).then((answer) => {
       if (answer === null || copy.signal.aborted) return copy.abort();
-      const win = (): unknown => this.wins(copy) && this.resolve(answer.take());
+      const win = (): unknown => this.declareWinner(copy) && this.resolve(answer.take());
       if (answer.graceMs === GRACE_MS.none) win();
       else this.grace = this.clock.setTimer(win, answer.graceMs);
     });
   }
 
   end(error: RlogError): void {
-    if (!this.wins(this.original)) return;
+    if (!this.declareWinner(this.original)) return;
     this.original.abort(error);
     this.reject(error);
   }
 
-  private wins(winner: Attempt): boolean {
+  private declareWinner(winner: Attempt): boolean {
     if (this.isOver) return false;
     this.isOver = true;
     this.hasCopyWon = winner !== this.original;

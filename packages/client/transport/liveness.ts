@@ -6,7 +6,7 @@ import { MovedError, type RlogError } from '../errors';
 import { builtin } from './builtin';
 import type { Clock, Timer } from './clock';
 import type { Cluster } from './cluster';
-import { decide, type Seeking } from './failover';
+import { decide, type RunningSearch } from './failover';
 import { PROMPT_RESPONSE_MS_MAX, type Prober } from './prober';
 import { ROUTINE_PROBE_INTERVAL_MS, type Waiting } from './waiting';
 
@@ -15,7 +15,11 @@ const IS_SERVER = builtin('timers') !== undefined || 'EdgeRuntime' in globalThis
 /** A browser has six connections to a host. If requests hold them all, a probe's silence says nothing. */
 const CONNECTIONS_MAX = IS_SERVER ? Number.POSITIVE_INFINITY : 6;
 
-type Watched = (Waiting | Seeking) & { end(error: RlogError | null): void; hedge?(baseUrl: string | null): void };
+type Watched = (Waiting | RunningSearch) & {
+  end(error: RlogError | null): void;
+  sendCopy?(baseUrl: string): void;
+  withdrawCopy?(): void;
+};
 
 export class Liveness {
   private readonly watched = new Set<Watched>();
@@ -39,7 +43,7 @@ export class Liveness {
   }
 
   /** Resolves with the best node when the search ends or the signal aborts; with null if none qualifies. */
-  async seek(search: Seeking, signal: AbortSignal | undefined): Promise<string | null> {
+  async seek(search: RunningSearch, signal: AbortSignal | undefined): Promise<string | null> {
     await new Promise<void>((resolve) => {
       const end = (): void => {
         unwatch();
@@ -49,7 +53,7 @@ export class Liveness {
       const unwatch = this.watch({ ...search, end });
       signal?.addEventListener('abort', end);
       if (signal?.aborted) end();
-      else this.look();
+      else this.applyPolicy();
     });
     return this.cluster.pick(search, this.clock.now());
   }
@@ -72,19 +76,21 @@ export class Liveness {
 
   private schedule(ms: number): void {
     this.clock.clearTimer(this.timer);
-    this.timer = this.clock.setTimer(this.look, ms);
+    this.timer = this.clock.setTimer(this.applyPolicy, ms);
   }
 
-  private readonly look = (): void => {
-    const [all, now] = [[...this.watched], this.clock.now()];
+  private readonly applyPolicy = (): void => {
+    const all = [...this.watched];
+    const now = this.clock.now();
     this.cluster.countSilences(now, all.length < CONNECTIONS_MAX);
     const decisions = decide(this.cluster, all, { now, connectionsMax: CONNECTIONS_MAX });
     let waitMs = PROMPT_RESPONSE_MS_MAX;
     for (const [at, watched] of all.entries()) {
-      const { hedge, isGuess, probes = [], end, nextAt = now + waitMs } = decisions[at] ?? {};
-      if (hedge !== undefined) watched.hedge?.(hedge);
-      if (isGuess) this.cluster.guessedAt = now;
-      for (const probe of probes) this.prober.ask(probe, this.look);
+      const { copyTo, isBlindCopy, withdrawsCopy, probes = [], end, nextAt = now + waitMs } = decisions[at] ?? {};
+      if (copyTo !== undefined) watched.sendCopy?.(copyTo);
+      if (withdrawsCopy) watched.withdrawCopy?.();
+      if (isBlindCopy) this.cluster.blindCopyAt = now;
+      for (const probe of probes) this.prober.ask(probe, this.applyPolicy);
       waitMs = Math.min(waitMs, nextAt - now);
       if (end === undefined) continue;
       if (end instanceof MovedError && end.to !== null) this.cluster.prefer(end.to);

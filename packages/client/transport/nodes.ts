@@ -20,7 +20,7 @@ import { Call, type CallKind, type CallOptions } from './call';
 import { Clock } from './clock';
 import { Cluster, type NodeState, RESPONSE_TIME_FACTOR, SUSPECT_AFTER_MS_MIN, type Subject, stateIn } from './cluster';
 import { checkFilters } from './filter-count';
-import { type CopyAnswer, GRACE_MS, Hedge, paramsOf, refusedCopy, type Sender } from './hedge';
+import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender, waitLimitsOf } from './hedge';
 import { LastWrite } from './last-write';
 import { Liveness } from './liveness';
 import type { Contact } from './outages';
@@ -112,7 +112,7 @@ export class Nodes {
   /** The state of the node behind a new connection, which the next request reuses; null: no answer in time. */
   async reconnect(baseUrl: string, withinMs: number): Promise<NodeState | null> {
     const signal = AbortSignal.timeout(Math.ceil(withinMs));
-    return this.askLife(baseUrl, { isFresh: true, signal }).then(stateIn, () => null);
+    return this.getLivez(baseUrl, { isFresh: true, signal }).then(stateIn, () => null);
   }
 
   /** Resolves with the JSON body of a 2xx answer. @throws RlogError */
@@ -138,7 +138,7 @@ export class Nodes {
     let spec = nextSpec();
     const effect = effectOf(spec);
     const call = this.newCall({ effect, isTimedByNode: options.wait !== undefined }, options);
-    let outdated = 0;
+    let outdatedNodes = 0;
     let moves = 0;
     let interruption: RlogError | undefined;
     const throwIfInterrupted = (): void => {
@@ -190,14 +190,15 @@ export class Nodes {
           call.returned(error);
           if (effect === 'idempotent' && attempt.isHedged) call.hedged();
           if (tailingSince !== null) call.retries.recordServed(tailingSince);
-          outdated += Number(isOutdatedNode(error));
-          const triesNext = isOutdatedNode(error) && !spec.isForMaster && outdated < this.options.urls.length;
+          outdatedNodes += Number(isOutdatedNode(error));
+          const triesNext = isOutdatedNode(error) && !spec.isForMaster && outdatedNodes < this.options.urls.length;
           if (isNodeSpecific(error) || triesNext) this.recordFailure(attempt);
           const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
           // A tail that has outlived its tolerated silence got keep-alives, which are progress too.
-          if (tailingSince !== null && this.clock.now() - tailingSince > 2 * UNRESPONSIVE_AFTER_MS * 2 ** moves)
-            moves = 0;
+          const gotKeepAlives =
+            tailingSince !== null && this.clock.now() - tailingSince > 2 * UNRESPONSIVE_AFTER_MS * 2 ** moves;
+          if (gotKeepAlives) moves = 0;
           else moves += Number(error instanceof MovedError);
           attempt = new Attempt(moves, retries);
           await pause(pauseMs, attempt.signal, this.clock);
@@ -223,11 +224,13 @@ export class Nodes {
     const { cluster, usualMs } = this;
     const spec = this.token?.mayRotate ? await this.authorized(given, attempt) : given;
     const sender = spec === given ? plain : reauthorizing(plain, (copy) => this.authorized(given, copy));
-    const [kind, wasAborted] = [mayWait(spec) ? 'waiting' : 'prompt', attempt.signal.aborted] as const;
+    const kind = mayWait(spec) ? 'waiting' : 'prompt';
+    const wasAborted = attempt.signal.aborted;
     const leastMs = effectOf(spec) === 'read' ? PROMPT_RESPONSE_MS_MAX : WRITE_SILENCE_MS_MAX;
     const silenceMsMax = Math.max(leastMs, RESPONSE_TIME_FACTOR * usualMs[kind]) * 2 ** attempt.moves;
-    const hedge = new Hedge({ spec, attempt: attempt, sender }, needsOf(spec), silenceMsMax, this.clock);
-    const [sentAt, unwatch] = [hedge.since, this.liveness.watch(hedge)];
+    const hedge = new Hedge({ spec, attempt, sender }, needsOf(spec), silenceMsMax, this.clock);
+    const sentAt = hedge.since;
+    const unwatch = this.liveness.watch(hedge);
     try {
       const result = await hedge.result;
       // Its node had no reason to be silent, so the search for a current node need not wait for it.
@@ -237,7 +240,8 @@ export class Nodes {
       return result;
     } catch (error) {
       const now = this.clock.now();
-      if (attempt.signal.aborted && !wasAborted && spec.baseUrl === undefined)
+      const wasAbandoned = attempt.signal.aborted && !wasAborted;
+      if (wasAbandoned && spec.baseUrl === undefined)
         cluster.recordUnanswered(hedge.baseUrl, now, kind === 'prompt' && now - sentAt >= SUSPECT_AFTER_MS_MIN);
       throw error;
     } finally {
@@ -285,7 +289,7 @@ export class Nodes {
         needs,
         remedy,
         silenceMsMax,
-        attempt: paramsOf(spec, attempt),
+        attempt: waitLimitsOf(spec, attempt),
         end,
       });
     };
@@ -332,15 +336,17 @@ export class Nodes {
   private async probe(baseUrl: string, subject: Subject, attempt: Attempt, connection: Connection): Promise<unknown> {
     if (subject === 'positions')
       return (await this.send(await this.authorized({ ...EMPTY_READ, baseUrl }, attempt), attempt)).json();
-    return this.askLife(baseUrl, { signal: attempt.signal, ...connection });
+    return this.getLivez(baseUrl, { signal: attempt.signal, ...connection });
   }
 
-  private async askLife(baseUrl: string, request: TransportRequest): Promise<ResponseHeaders> {
+  private async getLivez(baseUrl: string, request: TransportRequest): Promise<ResponseHeaders> {
     // Browsers refuse `fetch` as a method of another object.
     const { fetch } = this.options;
     const askedAt = this.clock.now();
     const { status, headers, body } = await fetch(`${baseUrl}/livez`, request);
-    const [{ cluster }, now, state] = [this, this.clock.now(), stateIn(headers)];
+    const { cluster } = this;
+    const now = this.clock.now();
+    const state = stateIn(headers);
     // With 5xx, a proxy answers for a node that it cannot reach.
     const isAnswered = status < 500;
     if (isAnswered) {
@@ -355,7 +361,8 @@ export class Nodes {
 
   /** The headers of a forwarded answer are the master's. */
   private record(baseUrl: string, { method }: RequestSpec, { headers, ok }: TransportResponse, askedAt: number): void {
-    const [{ cluster }, now] = [this, this.clock.now()];
+    const { cluster } = this;
+    const now = this.clock.now();
     cluster.recordDelay(baseUrl, now, now - askedAt);
     const master = headers.get('Rlog-Master')?.replace(/\/+$/, '');
     if (master !== undefined || (ok && method === 'POST')) cluster.recordRole(baseUrl, master ? 'secondary' : 'master');
@@ -388,7 +395,7 @@ export class Nodes {
         redirect,
         body,
         signal,
-        isFresh: this.cluster.takeSuspicion(baseUrl) || spec.isFresh === true,
+        isFresh: this.cluster.takeFreshConnectionFlag(baseUrl) || spec.isFresh === true,
       });
     } catch (error) {
       if (!signal.aborted) this.cluster.recordUnproven(baseUrl);

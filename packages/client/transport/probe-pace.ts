@@ -1,59 +1,126 @@
-/** Decides which addresses a waiting request probes, and how often. */
+/**
+ * Decides which addresses the client probes for an overdue request, and how often. failover.ts calls
+ * `probesOf`, and uses the answers to decide whether the request keeps waiting, gets a copy, or moves. nodes.ts
+ * defines the terms.
+ *
+ * Two facts shape the rules:
+ *
+ * - A probe costs the node work, and probes at a fixed rate would keep an overloaded node overloaded. So the
+ *   client backs off as the answers get slower, and as a silence gets longer.
+ * - An address may be a load balancer, so two probes of the same address may reach different nodes.
+ */
 import { type Cluster, PROBE_MS_MAX, RESPONSE_TIME_FACTOR, SUSPECT_AFTER_MS_MIN } from './cluster';
 import { PROMPT_RESPONSE_MS_MAX, type ProbeOrder } from './prober';
 import { failsAt, ROUTINE_PROBE_INTERVAL_MS, suspectedSince, UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
 
 /** The backoff between two probes of a silent or slow address never exceeds this limit. */
-const REST_MS_MAX = RESPONSE_TIME_FACTOR * PROBE_MS_MAX;
+const BACKOFF_MS_MAX = RESPONSE_TIME_FACTOR * PROBE_MS_MAX;
 
+/**
+ * The times that all waiting requests share. A request begins to wait when it is sent, and again for each
+ * chunk of its response body.
+ */
 export interface Times {
   readonly now: number;
-  /** When the oldest request for the master was sent. */
+  /** The time at which the oldest request for the master began to wait, or `now` if there is none. */
   readonly masterAwaitedAt: number;
-  /** When the newest of all requests was sent. */
+  /** The time at which the newest request or search began to wait. */
   readonly newestAt: number;
 }
 
-/** The slower the answers and the longer the silence, the rarer the probes. A fixed rate would sustain an overload. */
-export function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaitedAt, newestAt }: Times): ProbeOrder[] {
-  const { baseUrl, since, needs } = request;
-  const suspectedAt = suspectedSince(cluster, request, now);
-  const ownMs = needs === 'master' ? PROMPT_RESPONSE_MS_MAX : ROUTINE_PROBE_INTERVAL_MS;
-  const othersMs =
-    needs === 'master' && suspectedAt !== null && now - suspectedAt < UNRESPONSIVE_AFTER_MS
-      ? SUSPECT_AFTER_MS_MIN
-      : ownMs;
-  const isAtSecondary = needs === 'master' && cluster.stateOf(baseUrl, 'life', since)?.role === 'secondary';
-  const urls =
-    suspectedAt !== null || needs === 'any' || isAtSecondary ? [baseUrl, ...cluster.besides(baseUrl)] : [baseUrl];
-  // A call must not fail for a few probes that a balancer has given to a frozen node.
-  const isLastChance = failsAt(cluster, request, now) - now <= UNRESPONSIVE_AFTER_MS;
-  const restMsOf = (url: string): number => {
-    const silentMs = cluster.silentMs(url, now);
-    if (silentMs > 0) return Math.max(cluster.delayOf(url), isLastChance ? 0 : silentMs / 2);
-    if (isLastChance && cluster.unprobedMs(url, now) > now - since) return 0;
-    // Behind a balancer, the prompt answers of secondaries hide that every third probe burdens the master.
-    const unservedMs =
-      needs === 'master' && url === baseUrl ? now - Math.max(masterAwaitedAt, servedAt(cluster, url)) : 0;
-    return Math.max(RESPONSE_TIME_FACTOR * cluster.delayOf(url), unservedMs / 4);
-  };
-  return urls
-    .filter((url) => cluster.unprobedMs(url, now) >= Math.min(restMsOf(url), REST_MS_MAX))
-    .map((url) => {
-      if (url !== baseUrl)
-        return { url, subject: 'life', since, everyMs: Math.max(othersMs, cluster.delayOf(baseUrl) / 2) };
-      // A busy node serves its open connections before new ones. A probe on one would overtake a queued request.
-      const isAlone =
-        (cluster.timingOf(url, needs === 'master' ? 'master' : 'any')?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
-      // A balancer may have given the last probe to a frozen node, so it is repeated when a copy would be due.
-      const repeatMs =
-        isAtSecondary || isLastChance ? PROMPT_RESPONSE_MS_MAX : Math.min(request.silenceMsMax, PROBE_MS_MAX);
-      return { url, subject: 'life', since, everyMs: ownMs, repeatMs, isAlone };
-    });
+/** An overdue request, and the conclusions that the client has drawn about it. */
+interface Overdue {
+  readonly request: Waiting;
+  /** The time since which the request's node has been suspect, or null if the node is not suspect. */
+  readonly suspectedAt: number | null;
+  /** The request needs the master, but the latest answer from its address during the wait was a secondary's. */
+  readonly isAtSecondary: boolean;
+  /**
+   * The request fails within `UNRESPONSIVE_AFTER_MS` if its address stays silent. The client then probes more
+   * often, so that the call does not fail merely because a load balancer gave a few probes to a frozen node.
+   */
+  readonly isAboutToFail: boolean;
 }
 
-/** When the master last answered promptly at this address. */
-function servedAt(cluster: Cluster, url: string): number {
+/**
+ * Returns the probes that an overdue request needs now, without the addresses that are still in their backoff.
+ * The `Prober` may skip further probes, according to the `everyMs` and `repeatMs` of each order.
+ */
+export function probesOf(cluster: Cluster, request: Waiting, times: Times): ProbeOrder[] {
+  const { baseUrl, since, needs } = request;
+  const { now } = times;
+  const overdue: Overdue = {
+    request,
+    suspectedAt: suspectedSince(cluster, request, now),
+    isAtSecondary: needs === 'master' && cluster.stateOf(baseUrl, 'life', since)?.role === 'secondary',
+    isAboutToFail: failsAt(cluster, request, now) - now <= UNRESPONSIVE_AFTER_MS,
+  };
+  // The other addresses matter only if the request's node is suspect, if any node could serve the request, or
+  // if the master has yet to be found.
+  const probesOthers = overdue.suspectedAt !== null || needs === 'any' || overdue.isAtSecondary;
+  const urls = probesOthers ? [baseUrl, ...cluster.besides(baseUrl)] : [baseUrl];
+  return urls
+    .filter((url) => cluster.unprobedMs(url, now) >= Math.min(backoffMs(cluster, url, overdue, times), BACKOFF_MS_MAX))
+    .map((url) => (url === baseUrl ? ownProbe(cluster, overdue, times) : otherProbe(cluster, url, overdue, times)));
+}
+
+/** Returns the time that must pass after the last probe of `url`, whichever request that probe was sent for. */
+function backoffMs(cluster: Cluster, url: string, { request, isAboutToFail }: Overdue, times: Times): number {
+  const { now, masterAwaitedAt } = times;
+  const delayMs = cluster.delayOf(url);
+
+  // While a probe is unanswered, the backoff grows with the silence.
+  const silentMs = cluster.silentMs(url, now);
+  if (silentMs > 0) return Math.max(delayMs, isAboutToFail ? 0 : silentMs / 2);
+
+  const isUnprobedDuringWait = cluster.unprobedMs(url, now) > now - request.since;
+  if (isAboutToFail && isUnprobedDuringWait) return 0;
+
+  // The address answers, but its delay can mislead. Behind a load balancer with three nodes, the secondaries
+  // answer two probes promptly, while every third probe burdens an overloaded master. So the backoff also grows
+  // with the time for which requests have waited without a prompt answer from the master.
+  const awaitsMasterHere = request.needs === 'master' && url === request.baseUrl;
+  const masterStalledMs = awaitsMasterHere ? now - Math.max(masterAwaitedAt, promptMasterAnswerAt(cluster, url)) : 0;
+  return Math.max(RESPONSE_TIME_FACTOR * delayMs, masterStalledMs / 4);
+}
+
+/** Returns the probe of the address at which the request waits. */
+function ownProbe(cluster: Cluster, overdue: Overdue, { newestAt }: Times): ProbeOrder {
+  const { request, isAtSecondary, isAboutToFail } = overdue;
+  const { baseUrl, since, needs, silenceMsMax } = request;
+
+  // A busy node serves its open connections before it accepts new connections. A probe on a pooled connection
+  // could thus overtake a request in the accept queue, and its prompt answer would be false evidence for a copy.
+  // So probes open their own connection, until a probe that was sent after the newest request is answered.
+  const lastAnswered = cluster.timingOf(baseUrl, needs === 'master' ? 'master' : 'any');
+  const isAlone = (lastAnswered?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
+
+  // A load balancer may have given the last probe to a frozen node. An unanswered probe is therefore repeated
+  // without waiting for its timeout, normally when a copy of the request would be due.
+  const repeatMs = isAtSecondary || isAboutToFail ? PROMPT_RESPONSE_MS_MAX : Math.min(silenceMsMax, PROBE_MS_MAX);
+
+  return { url: baseUrl, subject: 'life', since, everyMs: normalIntervalMs(request), repeatMs, isAlone };
+}
+
+/** Returns the probe of an address other than the request's own. */
+function otherProbe(cluster: Cluster, url: string, { request, suspectedAt }: Overdue, { now }: Times): ProbeOrder {
+  // If the master has just failed, another node is about to be elected. For as long as a failover can take, the
+  // other addresses are probed at the highest rate, so that the client finds the new master quickly.
+  const mayBeFailingOver =
+    request.needs === 'master' && suspectedAt !== null && now - suspectedAt < UNRESPONSIVE_AFTER_MS;
+  const intervalMs = mayBeFailingOver ? SUSPECT_AFTER_MS_MIN : normalIntervalMs(request);
+  // A master that stays slow is suspect for every new request, and must not cause a flood of probes elsewhere.
+  const everyMs = Math.max(intervalMs, cluster.delayOf(request.baseUrl) / 2);
+  return { url, subject: 'life', since: request.since, everyMs };
+}
+
+/** Returns the normal pause between the end of one probe and the start of the next. */
+function normalIntervalMs({ needs }: Waiting): number {
+  return needs === 'master' ? PROMPT_RESPONSE_MS_MAX : ROUTINE_PROBE_INTERVAL_MS;
+}
+
+/** Returns the time of the master's latest answer to a probe of `url`, or 0 if it was slow or there is none. */
+function promptMasterAnswerAt(cluster: Cluster, url: string): number {
   const timing = cluster.timingOf(url, 'master');
   return timing !== undefined && timing.answeredAt - timing.askedAt <= PROMPT_RESPONSE_MS_MAX ? timing.answeredAt : 0;
 }

@@ -45,10 +45,14 @@ export class Prober {
     { url, subject, since, everyMs, repeatMs = PROBE_MS_MAX, isAlone = false, outlivesCalls = false }: ProbeOrder,
     onEnded?: () => void,
   ): void {
-    const [key, now] = [`${subject} ${url}`, this.clock.now()];
+    const key = `${subject} ${url}`;
+    const now = this.clock.now();
     const { sentAt = Number.NEGATIVE_INFINITY, endedAt = null } = this.last.get(key) ?? {};
-    if (endedAt === null ? now - sentAt < repeatMs : sentAt >= since && now - endedAt < everyMs) return;
-    const [probe, attempt] = [{ sentAt: now, endedAt: null as number | null }, new Attempt()];
+    const isStillAwaited = endedAt === null && now - sentAt < repeatMs;
+    const hasRecentResult = endedAt !== null && sentAt >= since && now - endedAt < everyMs;
+    if (isStillAwaited || hasRecentResult) return;
+    const probe = { sentAt: now, endedAt: null as number | null };
+    const attempt = new Attempt();
     this.last.set(key, probe);
     this.inFlight.set(attempt, { outlivesCalls });
     // After an unanswered probe, the open connections to the address may all be dead.

@@ -73,8 +73,8 @@ export class Retries {
   private failures = 0;
   /** Those of the failures that came after a failover would have ended. */
   private lateFailures = 0;
-  private beganAt = 0;
-  private lastAt = Number.NEGATIVE_INFINITY;
+  private seriesBeganAt = 0;
+  private lastFailureAt = Number.NEGATIVE_INFINITY;
   private calledAt: number;
 
   constructor(
@@ -97,31 +97,30 @@ export class Retries {
     const now = this.clock.now();
     // A token that has never worked is probably wrong, so the call does not wait for a node that is down.
     const isDown = error instanceof UnreachableError || (error instanceof RefusedError && error.kind === '');
-    const isUnproven = isDown && !this.token?.wasAccepted;
-    const denied = isDenial(error) ? error : isUnproven && this.denial?.error;
+    const keepsDenial = isDown && !this.token?.wasAccepted;
+    const denied = isDenial(error) ? error : keepsDenial && this.denial?.error;
     if (denied) return this.afterDenial(denied, now);
     this.denial = null;
     const wasConnected = (error instanceof UnreachableError && error.stored !== false) || isProxyTimeout(error);
     const failedAt = error instanceof SilenceError ? Math.max(error.silentSince, this.calledAt) : now;
-    if (
-      failedAt - this.lastAt >
-      (wasConnected ? STABLE_CONNECTION_MS_MIN : Math.max(FAILURE_GAP_MS_MAX, this.budgetMs))
-    ) {
+    const gapMsMax = wasConnected ? STABLE_CONNECTION_MS_MIN : Math.max(FAILURE_GAP_MS_MAX, this.budgetMs);
+    const beginsSeries = failedAt - this.lastFailureAt > gapMsMax;
+    if (beginsSeries) {
       this.failures = 0;
       this.lateFailures = 0;
-      this.beganAt = failedAt;
+      this.seriesBeganAt = failedAt;
       this.silence = null;
     }
     if (error instanceof SilenceError && error.silentMs > (this.silence?.silentMs ?? 0)) this.silence = error;
-    this.lastAt = now;
+    this.lastFailureAt = now;
     this.failures += 1;
-    const asked = error instanceof RefusedError ? error.retryAfterMs : null;
+    const retryAfterMs = error instanceof RefusedError ? error.retryAfterMs : null;
     const mayBeNodeSpecific =
-      asked === null || (error instanceof RefusedError && NODE_SPECIFIC_REFUSALS.includes(error.kind));
+      retryAfterMs === null || (error instanceof RefusedError && NODE_SPECIFIC_REFUSALS.includes(error.kind));
     if (mayBeNodeSpecific && this.failures < this.nodes) return 0;
-    const isFailover = mayBeNodeSpecific && now - this.beganAt < FAILOVER.lastsMs;
-    const pauseMs = isFailover ? this.roundPauseMs() : (asked ?? this.backOffMs());
-    return now + pauseMs - this.beganAt > this.budgetMs ? null : pauseMs;
+    const isFailover = mayBeNodeSpecific && now - this.seriesBeganAt < FAILOVER.lastsMs;
+    const pauseMs = isFailover ? this.roundPauseMs() : (retryAfterMs ?? this.backOffMs());
+    return now + pauseMs - this.seriesBeganAt > this.budgetMs ? null : pauseMs;
   }
 
   /** Counts a silence that the call has waited out in another's request. False: the budget is spent. */
@@ -133,14 +132,16 @@ export class Retries {
   /** When a silence that began at this time has spent the budget. A token that was refused waits for none. */
   spentAt(silentSince: number): number {
     if (this.denial !== null && !this.token?.wasAccepted) return silentSince;
-    return (silentSince - this.lastAt > STABLE_CONNECTION_MS_MIN ? silentSince : this.beganAt) + this.budgetMs;
+    const beginsSeries = silentSince - this.lastFailureAt > STABLE_CONNECTION_MS_MIN;
+    return (beginsSeries ? silentSince : this.seriesBeganAt) + this.budgetMs;
   }
 
   private afterDenial(error: RlogError, now: number): number | null {
     const { tries = 0, since = now } = this.denial ?? {};
     this.denial = { error, tries: tries + 1, since };
     if (this.token === null) return null;
-    if (tries + 1 < (this.nodes > 1 ? this.nodes : SOLE_ADDRESS_TRIES)) return 0;
+    const immediateTries = this.nodes > 1 ? this.nodes : SOLE_ADDRESS_TRIES;
+    if (tries + 1 < immediateTries) return 0;
     const endsAt = since + Math.min(this.budgetMs, ROTATION.lastsMs);
     const isRotating = this.token.mayRotate || (this.token.wasAccepted && this.nodes === 1);
     return isRotating && now + ROTATION.pauseMs <= endsAt ? ROTATION.pauseMs : null;
@@ -170,7 +171,7 @@ export class Retries {
   reset(): void {
     this.denial = null;
     this.silence = null;
-    this.lastAt = Number.NEGATIVE_INFINITY;
+    this.lastFailureAt = Number.NEGATIVE_INFINITY;
   }
 }
 

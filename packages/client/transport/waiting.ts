@@ -20,16 +20,15 @@ export interface Waiting {
   readonly copies?: { readonly count: number; readonly lastAt: number; readonly uploadMs: number };
 }
 
-/**
- * Probes that are not urgent are sent at this interval. A probe's answer is evidence for a copy for the same
- * time, and a waiting request is overdue after this time at the latest, unless it is resumed instead.
- */
+/** Probes that are not urgent are sent at this interval. */
 export const ROUTINE_PROBE_INTERVAL_MS = 1_000;
+/** A silent request is overdue after this long at the latest, unless its remedy is `resume`. */
+export const OVERDUE_AFTER_MS_MAX = 1_000;
 /**
  * A request fails for the silence of its address only after at least this long. The time is longer than a
  * failover takes, and than the keep-alive interval of an idle tail.
  */
-export const UNRESPONSIVE_AFTER_MS: number = ROUTINE_PROBE_INTERVAL_MS + PROBE_MS_MAX;
+export const UNRESPONSIVE_AFTER_MS: number = OVERDUE_AFTER_MS_MAX + PROBE_MS_MAX;
 
 /** Since when the node has been silent, slow or stale; null: the request has no reason to leave it. */
 export function suspectedSince(cluster: Cluster, { baseUrl, since, needs }: Waiting, now: number): number | null {
@@ -47,10 +46,11 @@ export function isUnfit(stale: string | null | undefined, needs: Waiting['needs'
 
 /**
  * Returns the time from which the request's budget counts, while neither it nor a probe is answered
- * (silence.ts). That is up to `ROUTINE_PROBE_INTERVAL_MS` before the first probe, which is sent late.
+ * (silence.ts). That is up to `OVERDUE_AFTER_MS_MAX` before the first probe, which is sent late.
  */
 export function silentSinceOf(cluster: Cluster, { baseUrl, since }: Waiting, now: number): number {
-  return Math.max(since, now - (cluster.silenceAt(baseUrl)?.currentPartMs(now) ?? 0) - ROUTINE_PROBE_INTERVAL_MS);
+  const probesSilentMs = cluster.silenceAt(baseUrl)?.currentPartMs(now) ?? 0;
+  return Math.max(since, now - probesSilentMs - OVERDUE_AFTER_MS_MAX);
 }
 
 /** When the request fails, if its address stays silent. */
