@@ -1,6 +1,11 @@
-/** Reads the addresses of nodes as people write them. The command line has the same rule. */
+/**
+ * Parses the addresses of nodes as users write them. The client and the command line both use these rules.
+ */
 
-/** `localhost:8000` → `http://localhost:8000`; null: not an http(s) URL, or one with credentials. */
+/**
+ * Returns an address as a URL: `localhost:8000` becomes `http://localhost:8000`. Returns null if the result
+ * is no http(s) URL, or if it contains credentials.
+ */
 export function urlOf(address: string): string | null {
   const text = address.trim();
   const url = text.includes('://') ? text : `http://${text}`;
@@ -9,14 +14,17 @@ export function urlOf(address: string): string | null {
   return username === '' && password === '' ? url : null;
 }
 
-/** Hides everything up to the last `@`, since a password that is not encoded can contain any character. */
+/**
+ * Masks the credentials in an address. Everything up to the last `@` is hidden, because a password that is
+ * not percent-encoded can contain any character.
+ */
 export function withoutCredentials(address: string): string {
   return address.replace(/^(\w+:\/\/)?.*@/s, '$1***@');
 }
 
 /**
- * URLs without a slash at the end.
- * @throws TypeError for anything else than a list of addresses
+ * Returns the addresses as normalised URLs without a trailing slash.
+ * @throws TypeError unless `urls` is a non-empty list of valid addresses
  */
 export function baseUrlsOf(urls: readonly string[]): readonly string[] {
   if (!Array.isArray(urls) || urls.length === 0)

@@ -1,23 +1,39 @@
 import type { Retries } from './retries';
 
-/** One attempt of a call, or one copy of its request. Aborting it closes its connections. */
+/**
+ * One attempt of a call. Aborting the attempt closes its connections.
+ *
+ * hedge.ts gives the original request and each copy a *branch* of the attempt. A branch is an `Attempt` too,
+ * so the loser can be aborted alone.
+ */
 export class Attempt extends AbortController {
-  /** The nodes that its last request went to: the first, and those that it was redirected to. */
+  /**
+   * The addresses that the latest request went to: first the chosen address, then the targets of redirects.
+   */
   route: string[] = [];
-  /** When that request was sent, or last got bytes. */
+  /**
+   * The time at which the latest request was sent, or began to wait for the next chunk of its response body.
+   */
   heardAt = 0;
-  /** The node has refused it for its load, to which new connections would only add. */
+  /**
+   * The node has refused the request because of its load. New connections would add to that load, so the
+   * client keeps its open connections.
+   */
   isShed = false;
   /** A copy was sent, which may take effect whatever the answer says. */
   isHedged = false;
-  /** The branch that carries its latest request: the original, or a copy that has won. */
+  /**
+   * The branch that carries the latest request: the original, or a copy that has won. It is null before the
+   * first request.
+   */
   current: Attempt | null = null;
   private branches: readonly Attempt[] = [];
 
   /**
-   * @param moves how often the call has moved since its last progress. Each move doubles the tolerated
-   * silence, as the path may be slow.
-   * @param retries of the call. A request stays open at a silent address until they are spent; null: it has none.
+   * @param moves the number of times that the call has moved since its last progress. Each move doubles the
+   * tolerated silence, because the network path may simply be slow.
+   * @param retries the call's retry budget. A request stays open at a silent address until that budget is
+   * spent. With null, the request fails there after `UNRESPONSIVE_AFTER_MS`.
    */
   constructor(
     readonly moves: number = 0,
@@ -26,7 +42,7 @@ export class Attempt extends AbortController {
     super();
   }
 
-  /** An attempt that is aborted with this one, or alone. */
+  /** Returns a new branch, which is aborted together with this attempt and can also be aborted alone. */
   branch(): Attempt {
     const branch = new Attempt(this.moves, this.retries);
     if (this.signal.aborted) branch.abort(this.signal.reason);

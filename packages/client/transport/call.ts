@@ -1,6 +1,7 @@
 /**
- * One call of the client over all its attempts: its deadline, its signal, its retry budget, and what
- * is known about whether it stored anything. Appends, reads and all other requests share these rules.
+ * Tracks one call of the client over all its attempts: its deadline, its abort signal, its retry budget, and
+ * whether it may have stored anything. `Call` sends nothing itself. The retry loops in nodes.ts and
+ * append/appender.ts report each attempt to it, and ask it whether to retry and which error to throw.
  */
 import {
   abortedError,
@@ -17,43 +18,59 @@ import { type Contact, contactOf } from './outages';
 import { isNodeSpecific, isRetriable, type Retries, TIMER_MS_MAX } from './retries';
 import { whenAborted } from './shared-aborts';
 
+/** The options that limit how long a call may take. */
 export interface CallOptions {
-  /** One deadline over all attempts, in ms. Left out: as long as it takes. */
+  /**
+   * The deadline for the whole call, including its retries, in milliseconds. When it passes, the call rejects
+   * with a `TimeoutError`. That can take up to 1 s longer, while the client waits for the node to say what is
+   * stored.
+   *
+   * By default there is no deadline, but consecutive failures still end the call after `retryMs`.
+   */
   readonly timeoutMs?: number | undefined;
-  /** Ends the call. An entry that was sent may be appended all the same. */
+  /**
+   * Aborts the call, which then rejects with an `AbortedError`, or with a `TimeoutError` if the signal is
+   * from `AbortSignal.timeout()`. An entry that was already sent may still be appended: see the error's
+   * `stored`.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
 /** The options of a call that the client makes by itself, for an update or a consumer. */
 export interface OwnCallOptions extends CallOptions {
   /**
-   * `timeoutMs` stands for `retryMs`, and is no deadline of the caller. So it skips pauses, as `retryMs`
-   * does.
+   * If true, `timeoutMs` does not count the time for which the application is paused (clock.ts). The client
+   * sets this where `timeoutMs` stands in for `retryMs` and is not a deadline of the user.
    */
   readonly skipsPauses?: boolean;
 }
 
 export interface CallKind {
-  /** `read` stores nothing, `idempotent` may be sent twice, `once` must not take effect twice. */
+  /**
+   * A `read` stores nothing. An `idempotent` call may be sent twice, and a `once` call must not take effect
+   * twice.
+   */
   readonly effect: 'read' | 'idempotent' | 'once';
-  /** The node is given the remaining time, and answers with what it knows when that has passed. */
+  /**
+   * The request tells the node the remaining time. When that has passed, the node answers with what it knows.
+   */
   readonly isTimedByNode: boolean;
-  /** Of the entries that it appends. */
+  /** The ids of the entries that the call appends. */
   readonly ids?: readonly string[];
   /** The caller chose an id, so an earlier call may have stored the entry. */
   readonly hasGivenId?: boolean;
 }
 
 /**
- * A call that the node times waits this long beyond its deadline for the node's own timeout answer, which
- * says more than the client's timeout can.
+ * A call with `isTimedByNode` waits this long beyond its deadline for the node's own timeout answer. Unlike
+ * the client's timeout, that answer says what is stored.
  */
 const NODE_TIMEOUT_GRACE_MS = 1_000;
-/** Less time than this is not worth another attempt. */
+/** Another attempt is made only if more than this time remains. */
 export const ATTEMPT_MS_MIN = 20;
 
 export class Call {
-  /** Only for the calls of a consumer or a subscription. */
+  /** Reports outages to a consumer or a subscription. It is undefined for all other calls. */
   readonly contact: Contact | undefined;
   private hasFailed = false;
   private isInFlight = false;
@@ -61,7 +78,9 @@ export class Call {
   private attempt: Attempt | null = null;
   /** An attempt of this call may have stored the entry. */
   private mayBeStored = false;
-  /** The last refusal by a node, and the number of attempts that have failed since. */
+  /**
+   * The last refusal that another node might not repeat, and the number of attempts that have failed since.
+   */
   private refusal: { readonly error: RefusedError; later: number } | null = null;
   private deadline: number;
   /** Measures the deadline. Without a clock, the deadline is in real time. */
@@ -79,7 +98,10 @@ export class Call {
     this.contact = contactOf(options.signal, retries.clock, () => this.attempt?.current?.route.at(-1));
   }
 
-  /** Remaining time in ms, 0 or more; infinite without a deadline. */
+  /**
+   * The time until the deadline, in milliseconds. It is never negative, and it is infinite without a
+   * deadline.
+   */
   get leftMs(): number {
     return Math.max(0, this.deadline - (this.deadlineClock ?? performance).now());
   }
@@ -100,18 +122,23 @@ export class Call {
     this.contact?.expectAnswer();
     this.unwatch = signal && whenAborted(signal, () => end(abortedError(signal, storedSoFar())));
     if (timeoutMs === undefined || timeoutMs >= TIMER_MS_MAX) return;
-    // A very short timeout asks the node not to wait; the request still needs time to leave.
+    // A very short timeout means that the node should not wait. The request still needs time to reach the
+    // node.
     const ms = this.kind.isTimedByNode ? Math.max(timeoutMs, NODE_TIMEOUT_GRACE_MS / 4) : timeoutMs;
     this.cancelTimer = startTimer(onDeadline, ms, this.deadlineClock);
   }
 
+  /** Records that an attempt is in flight. */
   sent(attempt: Attempt): void {
     this.attempt = attempt;
     this.isInFlight = true;
     this.sentAt = this.retries.clock.now();
   }
 
-  /** The attempt in flight ended with this error; null: it was abandoned without an answer. */
+  /**
+   * Records that the attempt in flight has failed with `error`. Null means that it was abandoned without an
+   * answer.
+   */
   returned(error: RlogError | null): void {
     if (this.isInFlight && error !== null && this.endsWait(error)) this.retries.recordServed(this.sentAt);
     this.isInFlight = false;
@@ -121,20 +148,25 @@ export class Call {
     else if (this.refusal !== null) this.refusal.later += 1;
   }
 
-  /** A copy of the attempt may take effect, whatever the answer says. */
+  /** Records that a copy was sent. The copy may take effect, whatever the answer to the original says. */
   hedged(): void {
     this.mayBeStored = true;
   }
 
-  /** The attempt in flight has done a part of the call. */
+  /**
+   * Records that the attempt in flight has completed a part of the call, and that the rest is still to be
+   * sent.
+   */
   advanced(): void {
     this.isInFlight = false;
   }
 
-  /** The pause before the next attempt, in ms; null: the call ends with this error. */
+  /**
+   * Returns the pause before the next attempt in milliseconds, or null if the call must fail with `error`.
+   */
   pauseAfter(error: RlogError): number | null {
     if (this.kind.effect === 'once' && this.mayBeStored) return null;
-    // A node may have a shorter time limit than the caller.
+    // A node may have a shorter time limit than the caller, so its timeout does not end an idempotent call.
     const timedOutEarly = error instanceof TimeoutError && this.kind.effect === 'idempotent';
     const pauseMs = isNodeSpecific(error) || timedOutEarly ? this.retries.afterFailure(error) : null;
     if (pauseMs === null || (pauseMs === 0 && !timedOutEarly)) return pauseMs;
@@ -145,21 +177,27 @@ export class Call {
     return pauseMs + ATTEMPT_MS_MIN < this.leftMs;
   }
 
-  /** The caller has begun to receive a stream, and from now on sets the pace. */
+  /**
+   * Removes the deadline once a stream has yielded an item, because from then on the caller sets the pace.
+   */
   liftDeadline(): void {
     this.deadline = Number.POSITIVE_INFINITY;
     this.cancelTimer?.();
   }
 
-  /** The error for the caller: with `stored` over all attempts, and the ids to retry with. */
+  /**
+   * Marks the call as failed, and returns the error for the caller. Its `stored` covers all attempts, and its
+   * `ids` allow a safe retry.
+   */
   errorFor(error: RlogError): RlogError {
     this.hasFailed = true;
     return this.causeOf(error).withStored(this.storedAfter(error), this.kind.ids);
   }
 
   /**
-   * Returns the failure that best explains why the call ends with `error`. A round over the nodes may end at
-   * one that is down, while another has said why the log is unavailable, or has kept the call waiting.
+   * Returns the failure that best explains why the call ends with `error`. The last attempt may have met a
+   * node that is down. It is more useful to know that another node refused the token, said why the log is
+   * unavailable, or kept the call waiting in silence.
    */
   causeOf(error: RlogError): RlogError {
     const { refusal } = this;
@@ -177,15 +215,21 @@ export class Call {
     this.contact?.end(!this.hasFailed);
   }
 
-  /** Whether a node has ended a wait that it was serving: at its own limit, its shutdown or a failover. */
+  /**
+   * Whether the error ends a wait that a node was serving normally: the node has reached its own time limit,
+   * is shutting down, or was deposed. Such a wait can renew the retry budget.
+   */
   private endsWait(error: RlogError): boolean {
     if (!this.kind.isTimedByNode) return false;
     if (error instanceof RefusedError) return error.kind === 'shutting-down' || error.kind === 'deposed';
-    // Only the budget ends the timeouts of an append without a deadline.
+    // The timeouts of a write without a deadline must not renew the budget, because nothing else would end
+    // them.
     return error instanceof TimeoutError && (this.kind.effect === 'read' || Number.isFinite(this.deadline));
   }
 
-  /** Adds to a timeout where the request in flight has waited, and for how long the client has listened. */
+  /**
+   * Adds to a timeout's message the address at which the request waits, and for how long it has been silent.
+   */
   private withWaitDetails(timeout: TimeoutError): TimeoutError {
     const { route = [], heardAt = 0 } = this.attempt?.current ?? {};
     const address = route.at(-1);
@@ -194,18 +238,22 @@ export class Call {
     return copyOf(timeout, `${timeout.message}; the request has waited at ${address} for ${seconds} s`);
   }
 
+  /**
+   * Returns the value of `stored` for a call that ends with `error`, taking all its attempts into account.
+   */
   private storedAfter(error: RlogError): Stored {
     if (this.kind.effect === 'read') return false;
     if (mayHaveStored(error)) return error.stored;
     if (this.mayBeStored) return 'unknown';
     if (this.kind.hasGivenId !== true) return false;
-    // Only a node can say that an id is not in the log. With `ids-known`, a part of a bulk append is.
+    // An earlier call may have stored the caller's id, and only a node can rule that out. The refusal
+    // `ids-known` does not, because it means that a part of the bulk append is in the log.
     const isVerdict = error instanceof RefusedError && error.kind !== '' && error.kind !== 'ids-known';
     return isVerdict ? error.stored : 'unknown';
   }
 }
 
-/** Whether the attempt itself may have stored something, whatever earlier ones did. */
+/** Whether the attempt that failed with `error` may have stored something, regardless of earlier attempts. */
 function mayHaveStored(error: RlogError): boolean {
   return error.stored !== false && !(error instanceof RefusedError && error.problem.appended === false);
 }

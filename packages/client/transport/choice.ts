@@ -1,6 +1,9 @@
 /**
- * Chooses the transport of each request. It is node:http while that does what `fetch` would: on Node,
- * unless the program has replaced `fetch` or its dispatcher, for mocks, proxies or certificates.
+ * Chooses whether a request is sent with node:http, with `fetch`, or through an undici dispatcher.
+ *
+ * On Node the client prefers node:http, which is faster. But an application may replace `fetch` or its global
+ * dispatcher, to install mocks, a proxy or certificates, and node:http would bypass those. It can do so at
+ * any time, so the choice is made again for each request.
  */
 import { builtin } from './builtin';
 import { globalDispatch } from './dispatcher';
@@ -9,18 +12,21 @@ import { nodeTransport } from './node-transport';
 import type { Transport, TransportRequest } from './transport';
 
 /**
- * After a request that needs a fresh connection, each request to that host closes its connection for this
+ * After a request that needs a fresh connection, every request to that host closes its connection for this
  * long. That is longer than a call needs to probe and to try again.
  */
 const CONNECTION_DRAIN_MS = 2_000;
 
-/** The last global `fetch` that was examined. */
+/** The global `fetch` that was last examined, and whether it is Node's built-in function. */
 let seen: { readonly fetch?: typeof fetch; readonly isBuiltin: boolean } = { isBuiltin: false };
 
-/** @param given the client's option `fetch` */
+/**
+ * Returns the transport for one client.
+ * @param given the client's `fetch` option. If it is set, it sends every request.
+ */
 export function transportOf(given?: typeof fetch): Transport {
   const draining = drainer();
-  // Next.js would otherwise answer from its cache.
+  // Without `no-store`, Next.js would answer from its cache.
   const byFetch: Transport = (url, request) =>
     (given ?? fetch)(url, { ...draining(url, request), cache: 'no-store' } as RequestInit);
   if (given !== undefined || builtin('timers') === undefined) return byFetch;
@@ -35,7 +41,9 @@ export function transportOf(given?: typeof fetch): Transport {
     return byNode(url, request).catch(async (error: unknown) => {
       const { isUnsent, reason } = networkFailureOf(error);
       if (!isUnsent || reason === 'ECONNREFUSED') throw error;
-      // A program can borrow Node's Agent class to set an authority or a name lookup, and that does not show.
+      // The application may have built an instance of Node's own Agent class with a certificate authority or
+      // a DNS lookup, which the client cannot detect. If `fetch` connects where node:http could not, later
+      // requests use `fetch` too.
       const response = await byFetch(url, request);
       dispatch.through = 'fetch';
       return response;
@@ -43,7 +51,11 @@ export function transportOf(given?: typeof fetch): Transport {
   };
 }
 
-/** Another's pool cannot be emptied. Instead, each request to the host closes its connection for a while. */
+/**
+ * Returns a function that emulates `isFresh` for `fetch` and undici, whose connection pools the client cannot
+ * empty. For a while, the function adds `Connection: close` to every request to the host, which drains the
+ * pool.
+ */
 function drainer(): (url: string, request: TransportRequest) => TransportRequest {
   const drainEnds = new Map<string, number>();
   return (url, { isFresh, isAlone: _, ...request }) => {
@@ -59,6 +71,6 @@ function drainer(): (url: string, request: TransportRequest) => TransportRequest
 function hasBuiltinFetch(): boolean {
   const { fetch } = globalThis;
   if (fetch !== seen.fetch) seen = { fetch, isBuiltin: String(fetch).includes('internal/deps/undici') };
-  // A program may remove it.
+  // An application may have removed `fetch`, and then node:http is the only choice.
   return seen.isBuiltin || fetch === undefined;
 }

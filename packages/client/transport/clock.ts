@@ -1,11 +1,11 @@
 /**
- * The clock by which a client judges nodes. The clock stands still while the application is paused, as by
- * SIGSTOP, a debugger or a blocked event loop, because the client can then neither send a probe nor read an
- * answer.
+ * Provides the clock with which the client measures a node's silence and the retry budget. The clock stands
+ * still while the application is paused, for example by SIGSTOP, a debugger or a blocked event loop. The
+ * client can then neither send a probe nor read an answer, and must not blame the node for that time.
  *
- * The transport sets its timers here, and the clock stops when one of them is overdue by
- * `EVENT_LOOP_LAG_MS_MAX`. The start of each pause therefore counts, so a call to a dead node fails however
- * often the application is paused.
+ * The transport sets its timers on this clock, and the clock stops when a timer is overdue by
+ * `EVENT_LOOP_LAG_MS_MAX`. The first part of each pause therefore still counts, so a call to a dead node
+ * fails however often the application is paused.
  *
  * A caller's deadline, such as `timeoutMs`, counts real time and does not use this clock.
  */
@@ -26,7 +26,7 @@ export interface Timer {
   wakeUp: WakeUp;
 }
 
-/** A callback that the event loop owes the client. */
+/** A callback that the event loop has yet to run. If it is long overdue, the application is paused. */
 interface WakeUp {
   /** The real time at which the callback should run. */
   readonly dueAt: number;
@@ -38,8 +38,9 @@ export class Clock {
   private pausedMs = 0;
   private readonly pending = new Set<WakeUp>();
   /**
-   * No pending wake-up is due before this one. It may have been removed since: the next one is looked up only
-   * when it matters, because a search at each removal would be slow with thousands of calls.
+   * No pending wake-up is due before this wake-up, which may itself have been removed since. `stopsAt` looks
+   * for its successor only when that matters, because a search at each removal would be slow with thousands
+   * of calls.
    */
   private earliest: WakeUp | null = null;
   /** Up to this real time the clock runs, even if a wake-up is overdue. */
@@ -52,8 +53,8 @@ export class Clock {
   }
 
   /**
-   * Converts a value of `performance.now()` to this clock. A pause between then and now makes the result
-   * early.
+   * Converts a value of `performance.now()` to this clock. If the application has been paused since that
+   * time, the result is too early.
    */
   readingAt(real: number): number {
     return real - this.pausedMs;
@@ -75,14 +76,14 @@ export class Clock {
   clearTimer(timer: Timer | undefined): void {
     if (timer === undefined || !this.pending.has(timer.wakeUp)) return;
     clearTimeout(timer.wakeUp.handle);
-    // A promise chain can clear timers while it starves the event loop, so this does not show that the loop
-    // runs.
+    // A promise chain can clear timers while it starves the event loop. Unlike a timer that fires, this call
+    // does not show that the loop runs, so it grants the clock no running time.
     this.remove(timer.wakeUp, 0);
   }
 
   /**
-   * Notices a pause while the client waits for the end of this turn, for which it has no timer. Returns
-   * `turn`.
+   * Returns `turn`, and detects a pause while `turn` is pending. A wait for the end of the event loop's turn
+   * has no timer, so the clock would otherwise miss such a pause.
    */
   during(turn: Promise<void>): Promise<void> {
     const wakeUp = this.add({ dueAt: performance.now() });
@@ -107,8 +108,8 @@ export class Clock {
   }
 
   /**
-   * Adds the time for which the clock has stood still to `pausedMs`. The clock then runs for at least
-   * `runsMs`.
+   * Removes a wake-up, and adds the time for which the clock has stood still to `pausedMs`. The clock then
+   * runs for at least `runsMs`.
    */
   private remove(wakeUp: WakeUp, runsMs: number): void {
     const real = performance.now();
@@ -136,8 +137,8 @@ function earliestOf(wakeUps: Iterable<WakeUp>): WakeUp | null {
 }
 
 /**
- * Calls `action` after `ms` on the clock, or without a clock in real time. Returns a function that cancels
- * that.
+ * Calls `action` after `ms` on the clock, or in real time if there is no clock. Returns a function that
+ * cancels the timer.
  */
 export function startTimer(action: () => void, ms: number, clock: Clock | undefined): () => void {
   if (clock === undefined) {

@@ -1,43 +1,71 @@
 /**
- * The client's view of the cluster: what each node last said, and which node a request should go to.
- * Every response feeds it. It is pure: times are arguments, in milliseconds of a monotonic clock.
+ * Keeps the client's table of the cluster: what each address last answered, how quickly it answers, and
+ * whether it is silent. nodes.ts and prober.ts record responses and failures here, and `pick` chooses the
+ * address for a request. The table does no I/O and reads no clock, so all times are arguments. nodes.ts
+ * defines the terms.
  *
- * The nodes stand in a line, at first in the order of `urls`. Requests go to its front, or to the
- * master if one is known. A node that fails goes to the end, so n failures in a row ask n nodes.
+ * The addresses have an order, which begins as that of `urls`. A request goes to the first address, unless it
+ * needs the master and a master is known. An address that fails moves to the end, so n failures in a row try
+ * n addresses.
  */
 import { Silence } from './silence';
 import type { ResponseHeaders } from './transport';
 
-/** The `Rlog-*` headers of a response. Numbers that it lacks are infinite. */
+/**
+ * The state of a node, from the `Rlog-*` headers of a response. A number whose header is missing is
+ * `Infinity`.
+ */
 export interface NodeState {
-  /** Not every route names it, and nodes up to 0.3.0 never do. The table then keeps the one that it knows. */
+  /**
+   * The node's role, or null if the response names none. Some routes omit it, and nodes up to 0.3.0 always
+   * do. The table then keeps the role from the previous response.
+   */
   readonly role: string | null;
+  /** The reason why the node is stale, such as `lagging` or `no-quorum`, or null if the node is current. */
   readonly stale: string | null;
   readonly epoch: number;
   readonly head: number;
   readonly commit: number;
 }
 
-/** `life` is any response; `positions` is one with head and commit, which `/livez` does not tell. */
+/**
+ * The two things that the client wants to know about an address. The table keeps the latest answer for each.
+ *
+ * - `life`: whether a node responds there, and its role, epoch and staleness. Every recorded response tells
+ *   this, and the probe for it is `GET /livez`.
+ * - `positions`: the node's head and commit. `/livez` omits them, so the probe for them is an empty read.
+ */
 export type Subject = 'life' | 'positions';
 
-/** A choice among the nodes that have told their positions to a request sent at `since` or later. */
+/**
+ * The criteria by which a read chooses a node, such as a node that is not stale. `pick` applies them to the
+ * answers that the table already has. `Liveness.seek` first probes the candidates, and waits for their
+ * answers.
+ */
 export interface Search {
+  /** The addresses of the candidates. */
   readonly among: readonly string[];
+  /**
+   * A candidate counts only if it has reported its positions to a request that was sent at this time or
+   * later.
+   */
   readonly since: number;
-  /** Higher is better; null: the node does not qualify. */
+  /**
+   * Ranks a candidate. Higher is better, and null disqualifies it. `Infinity` ends a running search at once.
+   */
   rank(state: NodeState, url: string): number | null;
 }
 
+/** The node that `pick` should choose: any node, the master, or the best candidate of a search. */
 export type Need = 'any' | 'master' | Search;
 
 interface NodeAnswer {
-  /** Null: the request failed. */
+  /** The node's state, or null if the request failed. */
   readonly state: NodeState | null;
   readonly askedAt: number;
 }
 
-/** How long an address took to answer. */
+/** The times at which a probe was sent and answered. */
 export interface ProbeTiming {
   readonly askedAt: number;
   readonly answeredAt: number;
@@ -48,7 +76,7 @@ export interface ProbeTiming {
  * sooner. The most urgent probes of a waiting request are also paced by this time.
  */
 export const SUSPECT_AFTER_MS_MIN = 50;
-/** Longer than a busy node or a garbage collection takes. */
+/** The timeout of a probe. It is longer than a busy node or a garbage collection delays an answer. */
 export const PROBE_MS_MAX = 2_000;
 /**
  * A silence means nothing until this many usual response times have passed, so a slow path is not taken for a
@@ -60,7 +88,9 @@ export const RESPONSE_TIME_FACTOR = 3;
  * about the nodes.
  */
 const DELAY_EXPIRY_MS = 10_000;
+/** The value of a number in `NodeState` whose header is missing. */
 const UNKNOWN = Number.POSITIVE_INFINITY;
+/** The state that is assumed for an address which another node has named as the master. */
 const NAMED_MASTER: NodeState = { role: 'master', stale: null, epoch: UNKNOWN, head: UNKNOWN, commit: UNKNOWN };
 
 export function stateIn(headers: ResponseHeaders): NodeState {
@@ -70,41 +100,64 @@ export function stateIn(headers: ResponseHeaders): NodeState {
   return { role, stale, epoch: numberIn('Rlog-Epoch'), head: numberIn('Rlog-Head'), commit: numberIn('Rlog-Commit') };
 }
 
-/** Whether a node takes itself for the master. Only a master says `no-quorum`. */
+/** Whether a node believes that it is the master. Only a master reports `no-quorum`. */
 export function isMaster({ role, stale }: NodeState): boolean {
   return stale === 'no-quorum' || (role === 'master' && stale === null);
 }
 
 export class Cluster {
-  /** `urls`, and at most one other: a master that a node has named. */
+  /**
+   * The addresses in the order in which they are tried: `urls`, and at most one unlisted master that a node
+   * has named.
+   */
   private order: readonly string[];
+  /**
+   * For each address, the latest answer on each subject, and the latest answer in which the node was stale.
+   */
   private readonly rows = new Map<string, Partial<Record<Subject | 'stale', NodeAnswer>>>();
   /** An address has a silence from the moment that a probe is sent to it, until it answers. */
   private readonly silences = new Map<string, Silence>();
+  /** The last known role at each address. Unlike `rows`, this survives a failure. */
   private readonly roles = new Map<string, string>();
   private readonly probedAt = new Map<string, number>();
-  /** The answer to the latest probe of each address, and the latest that the master gave there. */
+  /**
+   * For each address, the timing of the latest probe that any node answered, and of the latest that the
+   * master answered. The two can differ behind a load balancer.
+   */
   private readonly timings = new Map<string, { any?: ProbeTiming; master?: ProbeTiming }>();
-  /** When the last copy without evidence was sent, unless a copy has won since. */
+  /** The time of the last blind copy (evidence.ts). It is reset when any copy wins. */
   blindCopyAt: number = Number.NEGATIVE_INFINITY;
-  /** How long each address takes to answer. */
+  /** The *delay* of each address, which is an estimate of its response time. See `recordDelay`. */
   private readonly delays = new Map<string, number>();
   private delaysAt = 0;
-  /** A shorter silence is normal. It follows the quickest address, so one frozen node does not raise it. */
+  /**
+   * The silence after which a node is suspect. It follows the delay of the quickest listed address, so one
+   * frozen node does not raise it.
+   */
   suspectAfterMs: number = SUSPECT_AFTER_MS_MIN;
   /** The addresses whose open connections may lead to a bad node. */
   private readonly needsFreshConnection = new Set<string>();
-  /** The addresses that have answered nothing since a caller gave up on them. */
+  /**
+   * The addresses that have answered nothing since a caller gave up a request there. liveness.ts probes them
+   * at once.
+   */
   private readonly owing = new Set<string>();
   /**
-   * The listed addresses that have answered nothing since they were last probed, or since a connection
-   * failed.
+   * The listed addresses that have answered nothing since they were last probed, or since a connection to
+   * them failed. `recordForwarded` does not direct requests to them.
    */
   private readonly unproven = new Set<string>();
-  /** A master that a secondary forwards to, but that this client may be unable to reach. */
+  /**
+   * The master to which a secondary forwards requests, if this client may be unable to reach it directly.
+   * Otherwise null.
+   */
   bypassedMaster: string | null = null;
+  /** The highest epoch that a current node has reported. */
   private epoch = UNKNOWN;
-  /** When a current node first showed the latest epoch, if an earlier one was known. */
+  /**
+   * The time at which the client noticed the latest election: it then sent the first request to which a
+   * current node reported a higher epoch. The first epoch that the client sees does not count.
+   */
   electedAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(readonly urls: readonly string[]) {
@@ -115,14 +168,14 @@ export class Cluster {
     return this.order;
   }
 
-  /** The other listed addresses, in the order of the line. */
+  /** Returns the listed addresses other than `url`, in their current order. */
   besides(url: string): string[] {
     return this.order.filter((each) => each !== url && this.urls.includes(each));
   }
 
   /**
-   * Takes a response, or with null a failed probe. That of an earlier request does not replace a later
-   * one's.
+   * Records the state in a response, or a failed probe if `answered` is null. Responses can arrive out of
+   * order, so the result of an earlier request does not replace that of a later request.
    */
   record(url: string, answered: NodeState | null, askedAt: number): void {
     const row = this.rows.get(url) ?? {};
@@ -148,7 +201,12 @@ export class Cluster {
     if (epoch > this.epoch || this.epoch === UNKNOWN) this.epoch = epoch;
   }
 
-  /** A caller has given up. @param isOverdue the node had no reason to take so long */
+  /**
+   * Records that a caller has given up a request before its answer came. That counts as a failure of the
+   * address if there is a sign of trouble. Otherwise the address is probed as soon as the next request waits
+   * there.
+   * @param isOverdue the node had no reason to take so long
+   */
   recordUnanswered(url: string, now: number, isOverdue: boolean): void {
     if (isOverdue || this.silentMs(url, now) >= SUSPECT_AFTER_MS_MIN) this.recordFailure(url);
     else this.owing.add(url);
@@ -158,10 +216,13 @@ export class Cluster {
     return this.owing.has(url);
   }
 
-  /** A node at this address has answered a probe. An earlier probe does not replace a later one. */
+  /**
+   * Records the timing of an answered probe. The timing of an earlier probe does not replace that of a later
+   * probe.
+   */
   recordTiming(url: string, role: NodeState['role'], timing: ProbeTiming): void {
     const row = this.timings.get(url) ?? {};
-    // Nodes up to 0.3.0 name no role.
+    // Nodes up to 0.3.0 name no role, so every node but a declared secondary counts as the master.
     for (const by of role === 'secondary' ? (['any'] as const) : (['any', 'master'] as const))
       if (timing.askedAt >= (row[by]?.askedAt ?? timing.askedAt)) row[by] = timing;
     this.timings.set(url, row);
@@ -171,7 +232,7 @@ export class Cluster {
     this.roles.set(url, role);
   }
 
-  /** As it last answered. Unlike its state, this outlasts a failure. */
+  /** Whether the last known role at the address is secondary, even if the address has failed since. */
   wasSecondary(url: string): boolean {
     return this.roles.get(url) === 'secondary';
   }
@@ -180,6 +241,7 @@ export class Cluster {
     return this.timings.get(url)?.[by];
   }
 
+  /** Records that a probe was sent. The address counts as silent until a node answers there. */
   recordProbe(url: string, sentAt: number): void {
     const silence = this.silences.get(url);
     if (silence === undefined) this.silences.set(url, new Silence(sentAt));
@@ -188,21 +250,29 @@ export class Cluster {
     this.recordUnproven(url);
   }
 
-  /** Until the address answers, no forwarded answer leads a call to it. */
+  /**
+   * Records that the address may be unreachable. Until it answers, a forwarded response does not direct
+   * requests to it.
+   */
   recordUnproven(url: string): void {
     if (this.urls.includes(url)) this.unproven.add(url);
   }
 
-  /** Since the last probe of the address, whichever request it was for. */
+  /** Returns the time since the last probe of the address was sent, whichever request that probe was for. */
   unprobedMs(url: string, now: number): number {
     return now - (this.probedAt.get(url) ?? Number.NEGATIVE_INFINITY);
   }
 
+  /** Returns the estimated response time of the address, or 0 if there is no estimate. */
   delayOf(url: string): number {
     return this.delays.get(url) ?? 0;
   }
 
-  /** Only probes raise a delay, since a request may wait for something. Any quicker response lowers it. */
+  /**
+   * Updates the delay of an address. Any quicker response lowers the delay. Only the time for which probes
+   * were unanswered can raise it, because an ordinary request may be slow for a good reason, such as its
+   * write concern.
+   */
   recordDelay(url: string, now: number, responseMs: number = PROBE_MS_MAX): void {
     const ms = Math.min(Math.max(this.delayOf(url), this.silentMs(url, now)), responseMs, PROBE_MS_MAX);
     this.delaysAt = now;
@@ -220,22 +290,29 @@ export class Cluster {
     this.suspectAfterMs = SUSPECT_AFTER_MS_MIN;
   }
 
-  /** No answer to an earlier probe is awaited any more. */
+  /**
+   * Ends all silences when the probes are abandoned. The length of each silence so far goes into the
+   * address's delay.
+   */
   forgetProbes(now: number): void {
     for (const url of this.silences.keys()) this.recordDelay(url, now);
     this.silences.clear();
   }
 
   /**
-   * A secondary has forwarded a request to this master. The next request goes there directly, unless that
-   * path has failed or is not listed: the secondary may reach a master that this client cannot.
+   * Records that a secondary has forwarded a request to `master`. The next request for the master goes there
+   * directly, unless that address is unlisted or unproven: the secondary may reach a master that this client
+   * cannot reach.
    */
   recordForwarded(master: string, now: number): void {
     this.bypassedMaster = this.unproven.has(master) ? master : null;
     if (this.bypassedMaster === null && this.urls.includes(master)) this.recordMaster(master, now);
   }
 
-  /** A node has redirected or forwarded a request to this one. */
+  /**
+   * Records that a node has redirected or forwarded a request to `url`. That address replaces any earlier
+   * master, and an earlier master that is not listed is forgotten.
+   */
   recordMaster(url: string, now: number): void {
     this.recordRole(url, 'master');
     this.order = [...new Set([...this.order.filter((each) => each === url || this.urls.includes(each)), url])];
@@ -247,34 +324,46 @@ export class Cluster {
     this.rows.set(url, { ...this.rows.get(url), life: { state: NAMED_MASTER, askedAt: now } });
   }
 
-  /** A request has failed at this node, for a cause that may pass. Only a failed probe stays on record. */
+  /**
+   * Records a transient failure of a request: moves the address to the end of the order, and forgets its
+   * state. An unlisted address is dropped from the order.
+   * @param keepsConnections the next request to the address may reuse an open connection
+   */
   recordFailure(url: string, keepsConnections: boolean = false): void {
     const positions = this.rows.get(url)?.positions;
     if (!keepsConnections && this.urls.includes(url)) this.needsFreshConnection.add(url);
+    // A failed probe stays on record, so that the next search does not wait for the same silent node again.
     if (positions?.state === null) this.rows.set(url, { positions });
     else this.rows.delete(url);
     this.order = [...this.order.filter((each) => each !== url), url].filter((each) => this.urls.includes(each));
   }
 
-  /** Whether the next request to the address needs a new connection. True once after each failure. */
+  /**
+   * Returns whether the next request to the address needs a new connection, and clears the flag that a
+   * failure has set.
+   */
   takeFreshConnectionFlag(url: string): boolean {
     return this.needsFreshConnection.size > 0 && this.needsFreshConnection.delete(url);
   }
 
-  /** The copy of a request was answered at this node, before the original. */
+  /**
+   * Records that a copy has won at `url`. Later requests start there, and the budget for blind copies is
+   * refunded.
+   */
   recordCopyWon(url: string): void {
     this.blindCopyAt = Number.NEGATIVE_INFINITY;
     this.prefer(url);
   }
 
-  /** Moves a known node to the front of the line. */
+  /** Moves a known address to the front of the order. */
   prefer(url: string): void {
     if (this.order.includes(url)) this.order = [url, ...this.order.filter((each) => each !== url)];
   }
 
   /**
-   * What the node has answered to a request sent at `since` or later; null: it failed; undefined:
-   * nothing. `stale` asks for its last stale answer.
+   * Returns the latest state of an address on a subject, if it comes from a request that was sent at `since`
+   * or later. Returns null if that request failed, and undefined if there is no such result. The subject
+   * `stale` asks for the latest answer in which the node was stale.
    */
   stateOf(
     url: string,
@@ -285,7 +374,10 @@ export class Cluster {
     return answer !== undefined && answer.askedAt >= since ? answer.state : undefined;
   }
 
-  /** For how long the node has answered no probe. */
+  /**
+   * Returns the time since the first probe that the address has left unanswered, or 0 if the address is not
+   * silent.
+   */
   silentMs(url: string, now: number): number {
     return now - (this.silences.get(url)?.since ?? now);
   }
@@ -294,13 +386,14 @@ export class Cluster {
     return this.silences.get(url);
   }
 
+  /** Brings the accounts of all silences up to `now`. See `Silence.count`. */
   countSilences(now: number, hasFreeConnection: boolean): void {
     for (const silence of this.silences.values()) silence.count(now, hasFreeConnection);
   }
 
   /**
-   * A master without a quorum cannot learn that it was replaced, but another node is then current in
-   * another epoch.
+   * Whether the node at `url` is a master without a quorum that has been replaced. Such a master cannot learn
+   * of its successor, but the client can see that another node is current in a different epoch.
    */
   isReplaced(url: string, since?: number): boolean {
     const own = this.stateOf(url, 'life', since);
@@ -309,14 +402,20 @@ export class Cluster {
     return others.some((other) => other?.stale === null && other.epoch !== UNKNOWN && other.epoch !== own.epoch);
   }
 
-  /** 2: the master, as far as is known; 1: it may be, but is silent or has no quorum; null: it is not. */
+  /**
+   * Ranks an address as the master. Returns 2 if it is the master as far as the client knows, and 1 if it
+   * claims to be but is silent or has no quorum. Returns null if it is not known to be the master.
+   */
   leadership(url: string, now: number, since?: number): 1 | 2 | null {
     const state = this.stateOf(url, 'life', since);
     if (!state || !isMaster(state) || this.isReplaced(url, since)) return null;
     return state.stale === null && this.silentMs(url, now) < this.suspectAfterMs ? 2 : 1;
   }
 
-  /** The best node for a need; of equal ones, the first in the line. Null if a search finds none. */
+  /**
+   * Returns the best address for a need. Of addresses with equal rank, the first in the order wins. Returns
+   * null if no candidate of a search qualifies.
+   */
   pick(need: 'any' | 'master', now: number): string;
   pick(need: Need, now: number): string | null;
   pick(need: Need, now: number): string | null {

@@ -1,7 +1,10 @@
 /**
- * Finds the dispatcher that the program has given `fetch` with undici's `setGlobalDispatcher`. A copy of
- * undici from npm installs an Agent as soon as it is imported, and an Agent does not show whether it has
- * options, so requests go through it. Only Node's own Agent is passed by.
+ * Finds out whether the application has given `fetch` a dispatcher with undici's `setGlobalDispatcher`.
+ * choice.ts may bypass `fetch` only if that loses none of the application's settings.
+ *
+ * The undici package from npm installs an Agent as soon as it is imported. An Agent does not reveal whether
+ * it has options, so the client sends its requests through any such Agent. It bypasses only Node's built-in
+ * Agent.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
@@ -15,14 +18,24 @@ interface Dispatcher {
   request?(options: object): Promise<{ statusCode: number; headers: IncomingHttpHeaders; body: Readable }>;
 }
 
-/** How to send. `none` and `default`: the program has no dispatcher, or that of Node. */
+/**
+ * The way in which requests must be sent:
+ *
+ * - `none`: no global dispatcher exists yet, so node:http can be used.
+ * - `default`: the dispatcher is Node's built-in Agent, so node:http is tried first.
+ * - `fetch`: the application has a special dispatcher, and only `fetch` uses it correctly.
+ * - A `Transport`: it sends directly through a plain Agent of the undici package.
+ */
 export interface Dispatch {
   through: 'none' | 'default' | 'fetch' | Transport;
 }
 
-/** Where all copies of undici share it, for each version of the Dispatcher API. */
+/**
+ * The global properties in which all copies of undici share the dispatcher, one for each version of the
+ * Dispatcher API.
+ */
 const SLOTS = [Symbol.for('undici.globalDispatcher.1'), Symbol.for('undici.globalDispatcher.2')];
-/** Undici 8 offers its dispatcher to earlier versions in this. */
+/** The class in which undici 8 wraps its dispatcher for earlier versions. */
 const WRAPPER = 'Dispatcher1Wrapper';
 
 let last: { readonly slots: readonly unknown[]; readonly dispatch: Dispatch } = {
@@ -30,7 +43,10 @@ let last: { readonly slots: readonly unknown[]; readonly dispatch: Dispatch } = 
   dispatch: { through: 'none' },
 };
 
-/** The same object for as long as the dispatcher stays. */
+/**
+ * Returns the way to send. The object stays the same until the dispatcher changes, so choice.ts can correct
+ * it.
+ */
 export function globalDispatch(): Dispatch {
   if (SLOTS.some((slot, at) => Reflect.get(globalThis, slot) !== last.slots[at])) {
     const slots = SLOTS.map((slot) => Reflect.get(globalThis, slot) as Dispatcher | undefined);
@@ -63,13 +79,19 @@ function classOf(dispatcher: Dispatcher): string | undefined {
   return (dispatcher.constructor as { readonly name: string } | undefined)?.name;
 }
 
-/** `compose` and spies replace `dispatch`. */
+/**
+ * Whether a dispatcher is an unmodified Agent. Undici's `compose` and test spies replace its `dispatch`
+ * method.
+ */
 function isPlainAgent(dispatcher: Dispatcher): boolean {
   const prototype = Object.getPrototypeOf(dispatcher) as object;
   return classOf(dispatcher) === 'Agent' && Reflect.get(dispatcher, 'dispatch') === Reflect.get(prototype, 'dispatch');
 }
 
-/** Node does not export the class. An Agent refuses an empty call, and the stack says whose code that is. */
+/**
+ * Whether a dispatcher is an Agent of Node's built-in undici. Node does not export that class. But an Agent
+ * throws if `dispatch` has no arguments, and the stack trace shows whether its code is internal to Node.
+ */
 function isBuiltinAgent(dispatcher: Dispatcher): boolean {
   try {
     if (isPlainAgent(dispatcher)) dispatcher.dispatch?.();

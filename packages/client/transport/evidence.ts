@@ -1,9 +1,11 @@
 /**
- * Decides whether a copy of a silent request is worth sending.
+ * Decides whether a copy of a silent request is worth sending, and to which addresses it may go. failover.ts
+ * decides when it is sent. nodes.ts defines the terms.
  *
- * A node pays for a request even if that is abandoned, so copies can keep an overload alive. A request therefore
- * gets a copy only with *evidence* that the copy will be served sooner: a node that would do the work has promptly
- * answered a probe that was sent later. An overloaded node answers probes late too, and gives no evidence.
+ * A request costs a node work even if the client abandons it, so copies can keep an overload alive. A request
+ * therefore gets a copy only with *evidence* that the copy will be served sooner: a node that would do the
+ * work has promptly answered a probe that was sent after the request. An overloaded node answers probes late
+ * too, so it gives no evidence. The exception is a rare blind copy: see `requestForBlindCopy`.
  */
 
 import type { Cluster, ProbeTiming } from './cluster';
@@ -12,24 +14,25 @@ import { WAIT_RANK } from './request-spec';
 import { ROUTINE_PROBE_INTERVAL_MS, UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
 
 /**
- * On a slow link no answer is prompt, so a probe's answer is also evidence once the request has been silent
- * this many times as long as the probe took. Without evidence, the appender waits this many times as long
- * before it counts a request as lost.
+ * On a slow link no answer is prompt. So a probe's answer is also evidence once the request has been silent
+ * this many times as long as the probe took. The appender uses the same factor: without evidence, it waits
+ * this many times as long before it counts a request as lost.
  */
 export const SLOW_LINK_FACTOR = 10;
-/**
- * A request gets a copy without evidence only after a silence of this long, because most stalls end sooner.
- */
+/** A request gets a blind copy only after this much silence, because most stalls end sooner. */
 const BLIND_COPY_AFTER_MS = UNRESPONSIVE_AFTER_MS + ROUTINE_PROBE_INTERVAL_MS;
 /**
- * A client sends one copy without evidence in this interval, because more could keep an overload alive. A
- * copy that wins does not count.
+ * A client sends at most one blind copy in this interval, because more could keep an overload alive. A copy
+ * that wins lifts the limit.
  */
 const BLIND_COPY_INTERVAL_MS = 15_000;
 /** A probe's answer counts as evidence for this long, which is until the next routine probe is due. */
 const EVIDENCE_EXPIRY_MS = ROUTINE_PROBE_INTERVAL_MS;
 
-/** The addresses that have evidence for a copy, given by the master or by any node. Its own comes last. */
+/**
+ * Returns the addresses that have evidence for a copy of the request, with the request's own address last.
+ * @param by whether a probe's answer counts from any node, or only from the master
+ */
 export function addressesWithEvidence(
   cluster: Cluster,
   { baseUrl, since, needs }: Waiting,
@@ -41,11 +44,15 @@ export function addressesWithEvidence(
   return urls.filter((url) => isEvidence(cluster.timingOf(url, by), since, now));
 }
 
-/** Where a copy may go. One for the master stays at its address while the master answers there. */
+/**
+ * Returns the addresses to which a copy may go. The copy of a request for the master stays at the request's
+ * own address if the master has given evidence there.
+ */
 export function copyTargetsOf(cluster: Cluster, request: Waiting, now: number): string[] {
   const { baseUrl, needs } = request;
   if (needs !== 'master') return addressesWithEvidence(cluster, request, 'any', now);
-  // The master is not to blame if a secondary does not even answer probes.
+  // The request waits at a secondary that does not even answer probes. The master is then not the cause of
+  // the silence, so any other node with evidence can take the copy.
   if (cluster.wasSecondary(baseUrl) && cluster.silentMs(baseUrl, now) >= PROMPT_RESPONSE_MS_MAX)
     return addressesWithEvidence(cluster, request, 'any', now).filter((url) => url !== baseUrl);
   const urls = addressesWithEvidence(cluster, request, 'master', now);
@@ -57,22 +64,27 @@ export function isMasterPrompt(cluster: Cluster, since: number, now: number): bo
   return cluster.known.some((url) => isEvidence(cluster.timingOf(url, 'master'), since, now));
 }
 
+/** Whether a probe was sent at `since` or later, and was answered both recently and promptly. */
 function isEvidence(timing: ProbeTiming | undefined, since: number, now: number): boolean {
   if (timing === undefined || timing.askedAt < since || now - timing.answeredAt > EVIDENCE_EXPIRY_MS) return false;
   return timing.answeredAt - timing.askedAt <= Math.max(PROMPT_RESPONSE_MS_MAX, (now - since) / SLOW_LINK_FACTOR);
 }
 
+/** Returns the time of the request's latest copy, or the start of its wait if that is later. */
 export function lastSentAt({ since, copies }: Waiting): number {
   return Math.max(since, copies?.lastAt ?? since);
 }
 
 /**
- * Where only secondaries answer probes, a frozen one looks like an overloaded master. So the client has a retry
- * budget of one copy without evidence in `BLIND_COPY_INTERVAL_MS`. A copy that wins refunds it.
+ * Returns the request that may get a blind copy now, or null if there is none.
  *
- * The copy goes to the request that has the least reason to wait, and is kept for it until it is due.
- * Otherwise each call that waits for an absent member would delay a lost append by another round. Of equal
- * requests, the one that has been silent longest gets it.
+ * If only secondaries answer probes, a request that is stuck at a frozen secondary looks like a request at an
+ * overloaded master. There will never be evidence, so the client has a budget of one blind copy in each
+ * `BLIND_COPY_INTERVAL_MS`. A copy that wins refunds the budget.
+ *
+ * The copy is reserved for the request that has the least reason to wait, even if that request is not yet due
+ * for it. Otherwise each call that waits for an absent member would delay a lost append by another interval.
+ * Among equal requests, the request that has been silent longest gets the copy.
  */
 export function requestForBlindCopy(cluster: Cluster, forMaster: readonly Waiting[], now: number): Waiting | null {
   if (now - cluster.blindCopyAt < BLIND_COPY_INTERVAL_MS) return null;
@@ -90,7 +102,10 @@ function goesBefore(request: Waiting, other: Waiting): boolean {
   return rank === otherRank ? lastSentAt(request) < lastSentAt(other) : rank < otherRank;
 }
 
-/** A request whose copy has not helped is taken to wait. Otherwise it would get all further copies too. */
+/**
+ * Returns the request's `WAIT_RANK`, of which the lowest gets the blind copy. A request whose earlier copy
+ * has not helped is assumed to wait for a member. Otherwise it would take all further blind copies too.
+ */
 function blindCopyRankOf({ waitRank = WAIT_RANK.none, copies }: Waiting): number {
   return (copies?.count ?? 0) > 0 ? WAIT_RANK.usual : waitRank;
 }

@@ -1,9 +1,12 @@
-/** Detects a gateway that keeps only one value of a repeated parameter, by the count in `Rlog-Filters`. */
+/**
+ * Detects a proxy that keeps only one value of a repeated query parameter, and so silently changes the filter
+ * of a read. A node reports in `Rlog-Filters` how many filter values it has received.
+ */
 import { RlogError } from '../errors';
 import type { Reply } from './reply';
 import type { RequestSpec } from './request-spec';
 
-/** @throws RlogError */
+/** @throws RlogError if the node has not received as many filter values as the request had */
 export function checkFilters({ query }: RequestSpec, { baseUrl, headers }: Reply): void {
   if (query === undefined || (query.prefix ?? query.type ?? query.header) === undefined) return;
   const { prefix = [], type = [], header = [] } = query;
@@ -11,7 +14,9 @@ export function checkFilters({ query }: RequestSpec, { baseUrl, headers }: Reply
   const prefixes = Array.isArray(prefix) && prefix.length > 1 ? prefix.length : 0;
   const sent = [type, header].flat().length + prefixes;
   const applied = headers.get('Rlog-Filters');
-  // Releases up to 0.5.0 send no count. They refuse several prefixes, except 0.1.0, which also lacks Rlog-First.
+  // Releases up to 0.5.0 send no count, so their answers cannot be checked. But they refuse several prefixes,
+  // so a success without a count means that prefixes were lost. The exception is 0.1.0, which also lacks
+  // `Rlog-First`.
   const isUncounted = applied === null && (prefixes === 0 || !headers.has('Rlog-First'));
   if (isUncounted || Number(applied) === sent) return;
   const received =

@@ -1,6 +1,9 @@
 /**
- * A hedged request (Dean and Barroso, "The Tail at Scale"): the original stays open beside its latest copy,
- * and the first final answer wins. A copy that fails changes nothing.
+ * Runs one hedged request (Dean and Barroso, "The Tail at Scale"). The original stays open beside its latest
+ * copy, and the first final answer wins. failover.ts decides when a copy is sent, and where to.
+ *
+ * Any outcome of the original is final. For a copy, the `Sender` decides: a copy without a final answer is
+ * dropped, and the original keeps waiting.
  */
 import { RefusedError, type RlogError, TimeoutError } from '../errors';
 import type { Attempt } from './attempt';
@@ -9,10 +12,13 @@ import { type RequestSpec, waitRankOf } from './request-spec';
 import { isNodeSpecific } from './retries';
 import type { Waiting } from './waiting';
 
-/** How much longer the original must stay silent before a copy's answer wins. */
+/** The grace periods for which a copy's final answer is held back, so that the original can still win. */
 export const GRACE_MS = {
   none: 0,
-  /** The original's answer would say more, and is on its way if both have waited for the same event. */
+  /**
+   * The original's answer would say more, and it is on its way if both requests have waited for the same
+   * event.
+   */
   short: 1_000,
   /** The original's answer may differ. */
   long: 2_000,
@@ -26,18 +32,27 @@ const UPLOAD_BYTES_PER_MS = 100;
 /** The final answer to a copy. */
 export interface CopyAnswer<Result> {
   readonly graceMs: number;
-  /** Called if it wins, once the original is aborted. Never throws. */
+  /**
+   * Returns the copy's result. It is called only if the copy wins, after the original is aborted. It may
+   * return a rejected promise, but must not throw.
+   */
   readonly take: () => Result | Promise<Result>;
 }
 
-/** Null unless the error is a verdict on the request itself. */
+/**
+ * Turns a copy's error into a final answer if the error is a node's timeout, or a refusal that every node
+ * would give. Returns null for other errors.
+ */
 export function refusedCopy(error: unknown): CopyAnswer<never> | null {
   const isFinal =
     error instanceof TimeoutError || (error instanceof RefusedError && error.status < 500 && !isNodeSpecific(error));
   return isFinal ? { graceMs: GRACE_MS.long, take: () => Promise.reject(error) } : null;
 }
 
-/** How a request and its copies are sent. `spec` has the token, and for a copy the address. */
+/**
+ * Sends a request and its copies. The `spec` has the token of a token function, and a copy's `spec` names its
+ * address.
+ */
 export interface Sender<Result> {
   mayCopy(): boolean;
   send(spec: RequestSpec, original: Attempt): Promise<Result>;
@@ -45,11 +60,15 @@ export interface Sender<Result> {
   copy(spec: RequestSpec, copy: Attempt): Promise<CopyAnswer<Result> | null>;
 }
 
-/** A request that names its node does not wait out its call's retries there: the next attempt may pick another. */
+/**
+ * Returns the limits for a request's wait at a silent address. A request that names its node does not wait
+ * out the call's retry budget there, because the next attempt may pick another node.
+ */
 export function waitLimitsOf({ baseUrl }: RequestSpec, attempt: Attempt): Waiting['attempt'] {
   return baseUrl === undefined ? attempt : { moves: attempt.moves, retries: null };
 }
 
+/** The race between an original and its copies. liveness.ts watches it as a `Waiting` request. */
 export class Hedge<Result> implements Waiting {
   readonly copies: { count: number; lastAt: number; readonly uploadMs: number };
   readonly result: Promise<Result>;
@@ -57,6 +76,7 @@ export class Hedge<Result> implements Waiting {
   private isOver = false;
   private readonly original: Attempt;
   private copy: Attempt | null = null;
+  /** The timer of a copy's answer that is in its grace period. No further copy is sent once it is set. */
   private grace: Timer | undefined;
   private resolve!: (result: Result | Promise<Result>) => void;
   private reject!: (error: unknown) => void;
@@ -128,12 +148,17 @@ export class Hedge<Result> implements Waiting {
     });
   }
 
+  /** Fails the request with `error` and aborts both branches, unless the race is already over. */
   end(error: RlogError): void {
     if (!this.declareWinner(this.original)) return;
     this.original.abort(error);
     this.reject(error);
   }
 
+  /**
+   * Ends the race in favour of `winner`, and aborts the other branch. Returns false if the race was already
+   * over.
+   */
   private declareWinner(winner: Attempt): boolean {
     if (this.isOver) return false;
     this.isOver = true;

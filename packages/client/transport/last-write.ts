@@ -1,20 +1,26 @@
-/** Remembers the newest append that a node has acknowledged to this client, for the reads that must show it. */
+/**
+ * Remembers the newest append that a node has acknowledged to this client. read/own-writes.ts uses it to make
+ * the client's reads show its own writes.
+ */
 import type { BulkReceipt, Receipt } from '../answers';
 
 export interface Write {
-  /** Address of the node that acknowledged it, which need not be spelled as in `urls`. */
+  /** The address of the node that acknowledged the append. It need not be spelled as in `urls`. */
   readonly baseUrl: string;
   readonly seq: number;
-  /** 0: not known. */
+  /** The entry's epoch, or 0 if the receipt names none. */
   readonly epoch: number;
-  /** `overdue`: a read has waited for it in vain, and later ones do not wait. `lost`: the master lacks it. */
+  /**
+   * The progress of the write, as reads have seen it. `overdue` means that a read has waited for the write in
+   * vain, so later reads only check briefly. `lost` means that the master does not have the write.
+   */
   state: 'new' | 'committed' | 'overdue' | 'lost';
 }
 
 export class LastWrite {
   private write: Write | null = null;
 
-  /** Null: there is nothing that a read could show. */
+  /** The write that reads should show, or null if there is none or it was lost. */
   get current(): Write | null {
     return this.write?.state === 'lost' ? null : this.write;
   }

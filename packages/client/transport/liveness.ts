@@ -1,6 +1,10 @@
 /**
- * Applies the failover policy to everything that waits. No timer runs and no probe is in flight while nothing
- * waits, so an idle client lets its process exit. Only the probe of a bypassed master may delay that by 2 s.
+ * Watches all waiting requests and running searches of a client, and carries out what failover.ts decides for
+ * them. The policy runs on one shared timer, and again whenever one of its probes ends. nodes.ts defines the
+ * terms.
+ *
+ * While nothing waits, no timer runs and the probes are aborted, so an idle client lets its process exit.
+ * Only the probe of a bypassed master may delay the exit, by up to `PROBE_MS_MAX`.
  */
 import { MovedError, type RlogError } from '../errors';
 import { builtin } from './builtin';
@@ -10,11 +14,15 @@ import { decide, type RunningSearch } from './failover';
 import { PROMPT_RESPONSE_MS_MAX, type Prober } from './prober';
 import { ROUTINE_PROBE_INTERVAL_MS, type Waiting } from './waiting';
 
-/** A polyfill can give a page Node's globals, such as `setImmediate`, but not its modules. */
+/** The test uses a module, because a polyfill can give a web page Node's globals, such as `setImmediate`. */
 const IS_SERVER = builtin('timers') !== undefined || 'EdgeRuntime' in globalThis;
-/** A browser has six connections to a host. If requests hold them all, a probe's silence says nothing. */
+/**
+ * A browser opens at most six connections to a host. If requests hold them all, a probe's silence means
+ * nothing.
+ */
 const CONNECTIONS_MAX = IS_SERVER ? Number.POSITIVE_INFINITY : 6;
 
+/** A request or a search, with the functions that carry out a `Decision` about it. */
 type Watched = (Waiting | RunningSearch) & {
   end(error: RlogError | null): void;
   sendCopy?(baseUrl: string): void;
@@ -31,18 +39,25 @@ export class Liveness {
     private readonly clock: Clock,
   ) {}
 
-  /** Calls `end` at most once. @returns a function that ends the watch */
+  /**
+   * Starts to watch a request or a search, whose `end` is then called at most once.
+   * @returns a function that ends the watch
+   */
   watch(watched: Watched): () => void {
     this.cluster.expireDelays(watched.since);
     if (this.watched.add(watched).size === 1) this.schedule(PROMPT_RESPONSE_MS_MAX);
-    // Callers with deadlines shorter than the tolerated silence would otherwise never leave a frozen node.
+    // An address at which a caller has given up is probed at once. Otherwise, callers whose deadlines are
+    // shorter than the tolerated silence would never cause a probe, and never leave a frozen node.
     if ('baseUrl' in watched && this.cluster.owesAnswer(watched.baseUrl))
       this.prober.ask({ url: watched.baseUrl, subject: 'life', since: watched.since, everyMs: PROMPT_RESPONSE_MS_MAX });
     if ('needs' in watched && watched.needs === 'master') this.probeBypassedMaster(watched.since);
     return () => this.forget(watched);
   }
 
-  /** Resolves with the best node when the search ends or the signal aborts; with null if none qualifies. */
+  /**
+   * Runs a search until it ends or the signal aborts. Resolves with the best address, or with null if none
+   * qualifies.
+   */
   async seek(search: RunningSearch, signal: AbortSignal | undefined): Promise<string | null> {
     await new Promise<void>((resolve) => {
       const end = (): void => {
@@ -59,8 +74,9 @@ export class Liveness {
   }
 
   /**
-   * An answer to this probe leads later calls to the master again, so no call has to try the path. The probe
-   * needs a new connection, so it usually takes longer than the forwarded call beside it.
+   * Probes the master while its requests take a detour through a secondary. An answer directs later calls to
+   * the master again, so no call has to risk the direct path. The probe needs a new connection and usually
+   * takes longer than the forwarded call, so it may outlive that call.
    */
   private probeBypassedMaster(now: number): void {
     const url = this.cluster.bypassedMaster;
@@ -79,6 +95,7 @@ export class Liveness {
     this.timer = this.clock.setTimer(this.applyPolicy, ms);
   }
 
+  /** Carries out one decision for everything that is watched, and schedules the next round. */
   private readonly applyPolicy = (): void => {
     const all = [...this.watched];
     const now = this.clock.now();

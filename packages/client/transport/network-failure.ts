@@ -1,16 +1,23 @@
 /**
- * Classifies the error of a transport. `fetch` wraps the system's error in causes, `node:http` does
- * not, and either may come from another realm, so errors are read by shape along the whole chain.
+ * Classifies the error that a transport has thrown, above all by whether the request can have reached the
+ * node.
+ *
+ * `fetch` wraps the system's error in a chain of causes, while node:http does not. Either error may come from
+ * another realm, where `instanceof` fails. So the whole chain is examined, by its properties.
  */
 
 export interface NetworkFailure {
   /** The error code, or else the message. */
   readonly reason: string;
-  /** No byte of the request has left. Browsers do not say. */
+  /**
+   * It is certain that no byte of the request was sent. Browsers do not reveal this, so there it is false.
+   */
   readonly isUnsent: boolean;
   /** This process could not even try to reach the host, so the failure says nothing about the node. */
   readonly isLocal: boolean;
-  /** Completes "the certificate of URL …"; null for other failures. */
+  /**
+   * The end of the sentence "the certificate of URL …", or null if the failure is not about a certificate.
+   */
   readonly certificateFault: string | null;
 }
 
@@ -18,24 +25,33 @@ interface Cause {
   readonly code?: unknown;
   readonly message?: string;
   readonly syscall?: string;
-  /** One for each address of the host. */
+  /** The errors of an `AggregateError`, one for each IP address of the host. */
   readonly errors?: readonly unknown[];
   readonly cause?: unknown;
 }
 
-/** Bounds a circular chain. */
+/** The most causes that are examined, because a chain can be circular. */
 const CAUSES_MAX = 16;
 
-/** Failures to connect. `fetch` refuses the ports of other protocols as bad. */
+/**
+ * The failures that occur before a connection exists. `bad port` is how `fetch` refuses the ports of other
+ * protocols.
+ */
 const UNSENT = ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'UND_ERR_CONNECT_TIMEOUT', 'bad port'];
 
 /** The process lacks descriptors, ports or memory, cannot resolve the name, or is refused by Node itself. */
 const LOCAL = /^(E[MN]FILE|ENOBUFS|ENOMEM|EADDR\w+|ENOTFOUND|EAI_\w+|ERR_INVALID_\w+|ERR_ACCESS_DENIED)$/;
 
-/** An https:// URL of a plain HTTP port. `node:https` reports it as EPROTO, with this text. */
+/**
+ * The error for an https:// URL whose port speaks plain HTTP. node:https reports it as EPROTO, with this
+ * text.
+ */
 const NOT_TLS = /wrong.version.number|packet.length.too.long/i;
 
-/** Code, fault and advice. Certificates are verified before the request is sent. */
+/**
+ * Each row has a pattern of error codes, the fault, and advice. A certificate is verified before the request
+ * is sent.
+ */
 const CERTIFICATE_FAULTS: readonly (readonly [RegExp, string, string])[] = [
   [
     /SELF_SIGNED_CERT|^UNABLE_TO_(VERIFY_LEAF_SIGNATURE|GET_ISSUER_CERT)/,
@@ -59,7 +75,8 @@ export function networkFailureOf(error: unknown): NetworkFailure {
   if (causes.some(({ code, message }) => NOT_TLS.test(`${code} ${message}`)))
     return { reason: 'the port does not use TLS; try http://', isUnsent: true, isLocal: false, certificateFault: null };
   const reason = codes[0] ?? causes[0]?.message ?? String(error);
-  // The same codes can end an open connection, so the failed system call decides where it is known.
+  // The same error code can come from a failed connect or from an open connection. So the system call
+  // decides, if the error names it.
   const call = causes.find(({ syscall }) => syscall !== undefined)?.syscall;
   const isUnsent =
     call === undefined
@@ -68,7 +85,7 @@ export function networkFailureOf(error: unknown): NetworkFailure {
   return { reason, isUnsent, isLocal: call === 'getaddrinfo' || LOCAL.test(reason), certificateFault: null };
 }
 
-/** Innermost first. */
+/** Returns the error and its chain of causes, with the innermost cause first. */
 function causesOf(error: unknown): readonly Cause[] {
   const causes: Cause[] = [];
   for (let next = error; typeof next === 'object' && next !== null && causes.length < CAUSES_MAX; ) {

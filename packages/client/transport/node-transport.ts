@@ -1,4 +1,7 @@
-/** The transport on Node: node:http, because `fetch` and its web streams add about half to an append's latency. */
+/**
+ * Sends requests with node:http. The client prefers this on Node (choice.ts), because `fetch` and its web
+ * streams add about half to the latency of an append.
+ */
 import type { Agent, IncomingMessage, request } from 'node:http';
 import { StreamResponse } from './stream-response';
 import type { Transport, TransportRequest, TransportResponse } from './transport';
@@ -8,13 +11,22 @@ interface HttpModule {
   readonly request: typeof request;
 }
 
-/** As in `fetch`: below the five seconds after which many servers close an idle connection. */
+/**
+ * The client closes a connection that is idle for this long, as `fetch` does. Many servers close theirs after
+ * five seconds.
+ */
 const IDLE_MS_MAX = 4_000;
 
-/** By protocol, shared by all clients. An idle connection does not keep the process alive. */
+/**
+ * One connection pool for each protocol, shared by all clients. An idle connection does not keep the process
+ * alive.
+ */
 const agents = new Map<string, Agent>();
 
-/** Only where `process.getBuiltinModule` exists, which keeps node:http out of bundles for browsers. */
+/**
+ * Returns a transport that uses node:http. It needs `process.getBuiltinModule`, which it uses instead of an
+ * import to keep node:http out of browser bundles.
+ */
 export function nodeTransport(): Transport {
   let endpoint: Endpoint | undefined;
   return (url, sent) => {
@@ -23,7 +35,10 @@ export function nodeTransport(): Transport {
   };
 }
 
-/** A parsed URL. Consecutive appends usually have the same one. */
+/**
+ * A parsed URL to which requests are sent. The last endpoint is cached, because consecutive appends usually
+ * share a URL.
+ */
 class Endpoint {
   private readonly http: HttpModule;
   private readonly agent: Agent;
@@ -47,9 +62,11 @@ class Endpoint {
   }: TransportRequest): Promise<TransportResponse> {
     const { host, hostname, port, path } = this.parts;
     if (isFresh && !isAlone) this.closeIdle();
-    // `agent: false` would construct the class of the program's global agent, which may be that of a proxy.
+    // A new Agent gives the request its own connection. `agent: false` would instantiate the class of the
+    // application's global agent, which may be a proxy agent.
     const agent = isAlone ? new this.http.Agent() : this.agent;
-    // An object, not a list: instrumentation that wraps `request` spreads the headers.
+    // The headers must be an object rather than a list, because instrumentation that wraps `request` spreads
+    // them.
     const headers = headersOf(given);
     headers.Host = host;
     if (method !== 'GET') headers['Content-Length'] = String(globalThis.Buffer.byteLength(body ?? ''));
@@ -64,7 +81,7 @@ class Endpoint {
       signal.addEventListener('abort', abort);
       outgoing.on('close', () => {
         signal.removeEventListener('abort', abort);
-        // Node emits no error after status 101.
+        // After status 101, Node closes the request without emitting an error.
         if (incoming === undefined) reject(new Error('the connection closed without a response'));
       });
       outgoing.on('error', reject);
@@ -79,7 +96,10 @@ class Endpoint {
   }
 }
 
-/** As `fetch` sends them: trimmed, and with a User-Agent, without which some firewalls refuse a request. */
+/**
+ * Returns the headers as `fetch` would send them: trimmed, and with a User-Agent. Some firewalls refuse a
+ * request that has no User-Agent.
+ */
 export function headersOf(given: TransportRequest['headers'] = {}): Record<string, string> {
   const headers: Record<string, string> = { 'User-Agent': 'node' };
   for (const name in given) headers[name] = (given[name] as string).trim();

@@ -1,7 +1,41 @@
 /**
- * Sends requests to the nodes of a log: to one that answers, and what only the master does to the
- * master. cluster.ts picks the node, and one that is not the master redirects (307). `exchange` is one
- * attempt, and `stream` repeats attempts by the rules of call.ts.
+ * Sends the client's HTTP requests to the nodes of a log. `Nodes` is the entry point of this folder, and this
+ * comment is the folder's map.
+ *
+ * A request passes through these steps:
+ *
+ * 1. `stream` or `json` runs a *call*, which is one operation of the user. The call has a deadline (call.ts),
+ *    and makes *attempts* (attempt.ts) until one succeeds or its retry budget is spent (retries.ts). Appends
+ *    have a retry loop of their own in append/appender.ts, and enter at the next step.
+ * 2. `hedged` runs one attempt. It sends the *original* request, and may later send a *copy* beside it. The
+ *    first final answer wins (hedge.ts).
+ * 3. `send` has cluster.ts pick an address, and follows redirects (307) to the master. The bytes travel by
+ *    node:http or `fetch` (choice.ts), and the caller reads the body from a `Reply` (reply.ts).
+ * 4. While a request waits for bytes, liveness.ts repeatedly asks failover.ts what to do: send probes
+ *    (probe-pace.ts, prober.ts), send a copy (evidence.ts), move the request, or fail it. The answers to
+ *    probes and requests update the table in cluster.ts.
+ *
+ * The folder uses these terms:
+ *
+ * - An *address* is a base URL. It may lead to one node, or to a load balancer in front of several nodes. A
+ *   *listed* address is one of the client's `urls`.
+ * - A *probe* is a cheap request for the state of a node: `GET /livez` or an empty read.
+ * - A request is *silent* while it receives no bytes, and *overdue* once it has been silent long enough to
+ *   cause probes. An address is silent from the time of a probe until a node answers there (silence.ts).
+ * - A node is *stale* if it says in `Rlog-Stale` that it may lack committed entries. Otherwise it is
+ *   *current*.
+ * - A node is *suspect* if it is silent, slow or stale, so that a request should look for another
+ *   (waiting.ts).
+ * - A request is *pinned* if it must stay at its address, because it names its node or must not be sent
+ *   twice.
+ * - A request *moves* when the client ends its attempt with a `MovedError`. The next attempt starts at once,
+ *   and costs no retry.
+ * - *Evidence* is a prompt answer to a probe, which shows that a copy would be served sooner than the
+ *   original. A *blind* copy is sent without evidence.
+ * - A *search* probes several nodes to find the best one for a read (`Search` in cluster.ts).
+ *
+ * All times are in milliseconds. Except for a caller's deadline, they are readings of a clock that stops
+ * while the application is paused (clock.ts). docs/internals/client.md lists the delays that result.
  */
 
 import {
@@ -33,31 +67,41 @@ import type { ResponseHeaders, Transport, TransportRequest, TransportResponse } 
 import { UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
 
 const REDIRECTS_MAX = 5;
-/** A read without entries, for its headers. */
+/** A read that returns no entries. The `positions` probe sends it to get the head and commit headers. */
 const EMPTY_READ = { path: '/messages', query: { from: Number.MAX_SAFE_INTEGER } };
-/** Before the first copy of a write, which costs more than that of a read. */
+/**
+ * The least silence before the first copy of a write. It is longer than a read's, because the copy costs
+ * more.
+ */
 const WRITE_SILENCE_MS_MAX = 1_000;
 
 interface NodesOptions {
-  /** Without a slash at the end. */
+  /** The listed addresses, without a trailing slash. */
   readonly urls: readonly string[];
   readonly token: string | TokenSource | null;
   readonly retryMs: number;
   readonly fetch: Transport;
 }
 
-/** One attempt, as `Nodes.exchange` makes it. */
+/**
+ * Makes one attempt. The read path wraps `Nodes.exchange` in such functions, for example to avoid stale
+ * nodes.
+ */
 export type Exchange = (spec: RequestSpec, attempt: Attempt) => Promise<Reply>;
 
 export interface RequestOptions extends CallOptions {
   /** Replaces `Nodes.exchange` for the attempts of this call. */
   readonly exchange?: Exchange;
   /**
-   * The node waits for something, so each attempt gets the remaining time as `timeoutMs`. Without a
-   * deadline the call ends at the node's own limit (`bounded`), or asks again (`unbounded`).
+   * Is set if the node may hold the request until something happens. Each attempt then passes the remaining
+   * time to the node as `timeoutMs`. If the call has no deadline and the node's own time limit passes, a
+   * `bounded` call fails and an `unbounded` call asks again.
    */
   readonly wait?: 'bounded' | 'unbounded' | undefined;
-  /** Has ended a request that this call shared with others. It counts as the call's first failure. */
+  /**
+   * The silence that ended a request which this call shared with others. It counts as the call's first
+   * failure.
+   */
   readonly silence?: SilenceError | undefined;
   /** Interrupts the call when its caller abandons the iterator. */
   readonly iteration?: { watch(interrupt: ((error: RlogError) => void) | null): void } | undefined;
@@ -69,8 +113,13 @@ export class Nodes {
   readonly clock: Clock = new Clock();
   readonly cluster: Cluster;
   readonly liveness: Liveness;
+  /** Null means that the client has no token. */
   private readonly token: TokenFacts | null;
-  /** Moving averages of the response time, so a slow link or busy cluster gets no copy of each request. */
+  /**
+   * Moving averages of the response time, for requests that a node answers at once and for requests that may
+   * wait (`mayWait`). They delay the first copy, so that a slow link or a busy cluster does not get a copy of
+   * every request.
+   */
   private readonly usualMs = { prompt: 0, waiting: 0 };
 
   constructor(private readonly options: NodesOptions) {
@@ -98,24 +147,36 @@ export class Nodes {
     }
   }
 
-  /** The attempt has failed for a cause that may pass, so the next one goes to another node. */
+  /**
+   * Records a transient failure at every address of the attempt's route, so that the next attempt goes
+   * elsewhere.
+   */
   recordFailure({ route, isShed }: Attempt): void {
     for (const url of route) this.cluster.recordFailure(url, isShed);
   }
 
-  /** The caller's token, if a function gives it; otherwise null. Rejects with an `RlogError`. */
+  /**
+   * Calls the token function, or returns null if the client has none. The promise rejects with an
+   * `RlogError`.
+   */
   currentToken(): Promise<string> | null {
     const { token } = this.options;
     return typeof token === 'function' ? tokenFrom(token, new AbortController().signal) : null;
   }
 
-  /** The state of the node behind a new connection, which the next request reuses; null: no answer in time. */
+  /**
+   * Opens a new connection to an address, for which a load balancer may pick another node. Resolves with the
+   * state of that node, or with null if the probe fails or times out. The next request reuses the connection.
+   */
   async reconnect(baseUrl: string, withinMs: number): Promise<NodeState | null> {
     const signal = AbortSignal.timeout(Math.ceil(withinMs));
     return this.getLivez(baseUrl, { isFresh: true, signal }).then(stateIn, () => null);
   }
 
-  /** Resolves with the JSON body of a 2xx answer. @throws RlogError */
+  /**
+   * Runs a call, and resolves with the JSON body of its 2xx answer.
+   * @throws RlogError
+   */
   async json<Value>(spec: RequestSpec, options: RequestOptions): Promise<Value> {
     async function* body(reply: Reply): AsyncGenerator<Value, void> {
       yield await reply.json<Value>();
@@ -125,9 +186,12 @@ export class Nodes {
   }
 
   /**
-   * Yields what `read` makes of a 2xx answer. When the request or `read` fails with a transient error,
-   * `nextSpec` is called for another attempt, and may resume after the last item. Each item renews the
-   * retry budget, as does an idle tail or a wait that a node has served. The deadline applies until the first item.
+   * Runs a call, and yields the items that `read` parses from its 2xx answer. If the request or `read` fails
+   * with a transient error, `nextSpec` provides the request for the next attempt, which may resume after the
+   * last item.
+   *
+   * The deadline applies only until the first item. Each item renews the retry budget, and so does a tail or
+   * a wait that a node has kept open for a while.
    * @throws RlogError
    */
   async *stream<Item>(
@@ -144,8 +208,10 @@ export class Nodes {
     const throwIfInterrupted = (): void => {
       if (interruption !== undefined) throw interruption;
     };
-    // One for each attempt and the pause before it. In Node 20 a signal costs as much as parsing five entries.
+    // A request that must not be sent twice does not wait out the retry budget at a silent address.
     const retries = effect === 'once' ? null : call.retries;
+    // One `Attempt` covers both a request and the pause before it, because signals are expensive: in Node 20,
+    // creating one costs as much as parsing five entries.
     let attempt = new Attempt(0, retries);
     const interrupt = (error: RlogError): void => {
       interruption ??= error;
@@ -161,11 +227,13 @@ export class Nodes {
         let tailingSince: number | null = null;
         try {
           throwIfInterrupted();
-          // It can be sent only once, so not to a node that hangs.
+          // This request cannot be repeated, so it must not go to a frozen node. A `/livez` request, which
+          // can move, first finds a node that responds.
           if (effect === 'once') {
             const probed = await this.exchange({ path: '/livez', isForMaster: true }, attempt);
             await probed.discard();
-            // The probe passes over a master without a quorum, which may be the only node left.
+            // If a master without a quorum has answered, `send` has moved it to the end of the order. It may
+            // be the only node left, so a retry goes to the node that has answered.
             if (isRetry) spec = { ...spec, baseUrl: probed.baseUrl };
           }
           call.sent(attempt);
@@ -190,12 +258,15 @@ export class Nodes {
           call.returned(error);
           if (effect === 'idempotent' && attempt.isHedged) call.hedged();
           if (tailingSince !== null) call.retries.recordServed(tailingSince);
+          // A node of an earlier release lacks a feature that another node may have, so each node is tried
+          // once.
           outdatedNodes += Number(isOutdatedNode(error));
           const triesNext = isOutdatedNode(error) && !spec.isForMaster && outdatedNodes < this.options.urls.length;
           if (isNodeSpecific(error) || triesNext) this.recordFailure(attempt);
           const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
-          // A tail that has outlived its tolerated silence got keep-alives, which are progress too.
+          // A tail that has stayed open for twice its tolerated silence must have received keep-alives. Those
+          // count as progress, as items do.
           const gotKeepAlives =
             tailingSince !== null && this.clock.now() - tailingSince > 2 * UNRESPONSIVE_AFTER_MS * 2 ** moves;
           if (gotKeepAlives) moves = 0;
@@ -210,7 +281,11 @@ export class Nodes {
     }
   }
 
-  /** One attempt, hedged unless it may be sent only once. Resolves with a 2xx answer. @throws RlogError */
+  /**
+   * Makes one attempt, and resolves with a 2xx answer. The request is hedged unless it must not be sent
+   * twice.
+   * @throws RlogError
+   */
   exchange(spec: RequestSpec, attempt: Attempt): Promise<Reply> {
     return this.hedged(spec, attempt, {
       mayCopy: () => effectOf(spec) !== 'once',
@@ -219,7 +294,11 @@ export class Nodes {
     });
   }
 
-  /** One attempt under the failover policy. @throws RlogError */
+  /**
+   * Makes one attempt under the failover policy, which may copy, move or fail the request while it waits.
+   * @param plain sends the original and its copies
+   * @throws RlogError
+   */
   async hedged<Result>(given: RequestSpec, attempt: Attempt, plain: Sender<Result>): Promise<Result> {
     const { cluster, usualMs } = this;
     const spec = this.token?.mayRotate ? await this.authorized(given, attempt) : given;
@@ -233,7 +312,8 @@ export class Nodes {
     const unwatch = this.liveness.watch(hedge);
     try {
       const result = await hedge.result;
-      // Its node had no reason to be silent, so the search for a current node need not wait for it.
+      // The original's node had no reason to be silent, so its silence is recorded as a failed probe. A later
+      // search for a current node then does not wait for that node.
       if (hedge.hasCopyWon && kind === 'prompt') cluster.record(hedge.baseUrl, null, sentAt);
       if (hedge.hasCopyWon) cluster.recordCopyWon(attempt.route.at(-1) ?? '');
       else usualMs[kind] += (Math.min(this.clock.now() - sentAt, WRITE_SILENCE_MS_MAX) - usualMs[kind]) / 8;
@@ -249,6 +329,7 @@ export class Nodes {
     }
   }
 
+  /** Adds the token function's current token to a request that has no `Authorization` header yet. */
   private async authorized(spec: RequestSpec, { signal }: Attempt): Promise<RequestSpec> {
     const { token } = this.options;
     if (typeof token !== 'function' || spec.headers?.Authorization !== undefined) return spec;
@@ -256,11 +337,12 @@ export class Nodes {
   }
 
   /**
-   * A refusal or a stale answer may be true of that node alone. It counts only at the original's address,
-   * where probes cannot tell whether the original is lost.
+   * Sends a copy, and resolves with its final answer or with null. A refusal or a stale answer may be true of
+   * the answering node alone. It is therefore final only if the copy went to the original's address
+   * (`isFresh`), where probes cannot tell whether the original is lost.
    */
   private async copy(spec: RequestSpec, copy: Attempt): Promise<CopyAnswer<Reply> | null> {
-    // No other node can vouch for this one's life.
+    // An answer from another address would not show that the original's node is alive.
     if (spec.path === '/livez' && !spec.isFresh) return null;
     try {
       const reply = await this.send(spec, copy);
@@ -271,15 +353,20 @@ export class Nodes {
     }
   }
 
-  /** One request, redirects followed. Resolves with a 2xx answer. @throws RlogError */
+  /**
+   * Sends one request, follows its redirects, and resolves with a 2xx answer. The failover policy watches
+   * each read of the reply's body.
+   * @throws RlogError
+   */
   async send(spec: RequestSpec, attempt: Attempt): Promise<Reply> {
     const { baseUrl, response } = await this.follow({ ...spec, path: spec.path + queryOf(spec) }, attempt);
-    // It may have been replaced without knowing, so the next call looks for the master anew.
+    // A stale master may have been replaced without knowing it, so the next call looks for the master again.
     if (spec.isForMaster && response.headers.has('Rlog-Stale')) this.recordFailure(attempt);
     const watch: Watch = (end) => {
       const since = this.clock.now();
       attempt.heardAt = since;
-      // Answers with entries can be resumed. Those of 0.3.0, whose idle tails are silent, lack the header.
+      // A response with entries, recognised by `Rlog-First`, can be resumed. Release 0.3.0 lacks that header,
+      // which keeps its idle tails from being resumed for their normal silence.
       const remedy = effectOf(spec) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
       const silenceMsMax = remedy === null ? WRITE_SILENCE_MS_MAX : UNRESPONSIVE_AFTER_MS * 2 ** attempt.moves;
       const needs = effectOf(spec) === 'read' && spec.baseUrl === undefined ? 'any' : null;
@@ -295,7 +382,7 @@ export class Nodes {
     };
     const reply = new Reply(baseUrl, response, watch, this.clock);
     const isExpected = response.ok || response.status === spec.expectedStatus;
-    // A proxy's sign-in page comes with 200.
+    // A proxy's sign-in page has status 200, so HTML counts as a refusal too.
     if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) {
       const refusal = await reply.refusal();
       attempt.isShed = response.status === 429 || isRefusal(refusal, 'overloaded');
@@ -305,6 +392,10 @@ export class Nodes {
     return reply;
   }
 
+  /**
+   * Sends a request to the best address and follows redirects. Returns the last response, whatever its
+   * status.
+   */
   private async follow(spec: RequestSpec, attempt: Attempt): Promise<{ baseUrl: string; response: TransportResponse }> {
     const askedAt = this.clock.now();
     let baseUrl = spec.baseUrl ?? this.cluster.pick(spec.isForMaster ? 'master' : 'any', askedAt);
@@ -314,7 +405,8 @@ export class Nodes {
       attempt.heardAt = this.clock.now();
       let response = await this.fetchFrom(baseUrl, spec, 'manual', attempt);
       let next = baseUrlOf(response.headers.get('Location'), spec.path);
-      // A browser hides where a redirection leads until it has followed it, without the token.
+      // A browser hides the target of a redirect. The request is sent again for the browser to follow, which
+      // reveals the target but drops the token.
       const isHidden = response.type === 'opaqueredirect';
       if (isHidden) {
         response = await this.fetchFrom(baseUrl, spec, 'follow', attempt);
@@ -326,10 +418,12 @@ export class Nodes {
       if (!isRedirected || next === null || this.wouldLeak(baseUrl, next)) return { baseUrl, response };
       this.cluster.recordMaster(next, askedAt);
       baseUrl = next;
+      // After a 401, the loop sends the request straight to the target, with the token.
       if (isHidden && response.status !== 401) return { baseUrl, response };
       await new Reply(baseUrl, response).discard();
     }
-    // Behind a load balancer, or during a failover, a later attempt does arrive.
+    // The error is retriable, because a later attempt can reach the master behind a load balancer or after a
+    // failover.
     throw new UnreachableError(`${baseUrl} did not lead to the master within ${REDIRECTS_MAX} redirects`, false);
   }
 
@@ -339,15 +433,16 @@ export class Nodes {
     return this.getLivez(baseUrl, { signal: attempt.signal, ...connection });
   }
 
+  /** Sends `GET /livez`, and records the node's state and response time in the cluster table. */
   private async getLivez(baseUrl: string, request: TransportRequest): Promise<ResponseHeaders> {
-    // Browsers refuse `fetch` as a method of another object.
+    // Browsers throw if `fetch` is called as a method of another object.
     const { fetch } = this.options;
     const askedAt = this.clock.now();
     const { status, headers, body } = await fetch(`${baseUrl}/livez`, request);
     const { cluster } = this;
     const now = this.clock.now();
     const state = stateIn(headers);
-    // With 5xx, a proxy answers for a node that it cannot reach.
+    // A 5xx status comes from a proxy that cannot reach the node.
     const isAnswered = status < 500;
     if (isAnswered) {
       cluster.recordDelay(baseUrl, now, now - askedAt);
@@ -359,7 +454,10 @@ export class Nodes {
     return headers;
   }
 
-  /** The headers of a forwarded answer are the master's. */
+  /**
+   * Updates the cluster table from a response. A forwarded response names the master in `Rlog-Master`. Its
+   * other headers describe the master too, so they are not recorded as the state of `baseUrl`.
+   */
   private record(baseUrl: string, { method }: RequestSpec, { headers, ok }: TransportResponse, askedAt: number): void {
     const { cluster } = this;
     const now = this.clock.now();
@@ -370,7 +468,10 @@ export class Nodes {
     else if (ok && headers.has('Rlog-Epoch')) cluster.record(baseUrl, stateIn(headers), askedAt);
   }
 
-  /** No token goes from an encrypted connection to one that is not. */
+  /**
+   * Whether following a redirect would send the token from an encrypted connection to an unencrypted
+   * connection.
+   */
   private wouldLeak(from: string, to: string): boolean {
     return this.options.token !== null && from.startsWith('https:') && !to.startsWith('https:');
   }
@@ -404,18 +505,22 @@ export class Nodes {
   }
 }
 
+/** Returns the kind of node that can serve a request, or null if the request is pinned. */
 function needsOf(spec: RequestSpec): Waiting['needs'] {
   if (spec.baseUrl !== undefined || effectOf(spec) === 'once') return null;
   return spec.isForMaster ? 'master' : 'any';
 }
 
-/** The node's own limit (MAX_WAIT_MS) ended a wait for which the caller has more time. */
+/** Whether the node's own time limit (`MAX_WAIT_MS`) has ended a wait for which the caller has more time. */
 function isWaitCutShort(error: RlogError, call: Call, { wait }: RequestOptions): boolean {
   if (!(error instanceof TimeoutError) || wait === undefined) return false;
   return Number.isFinite(call.leftMs) ? call.hasTimeAfter(0) : wait === 'unbounded';
 }
 
-/** The address of the node in a URL that ends with `path`; null when it does not. */
+/**
+ * Returns the address in a redirect's URL by removing `path` from its end, or null if the URL has another
+ * form.
+ */
 function baseUrlOf(url: string | null, path: string): string | null {
   const baseUrl = url?.endsWith(path) ? url.slice(0, -path.length) : '';
   // The URL of a sign-in page can end with the path too, in its query.

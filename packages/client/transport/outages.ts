@@ -1,6 +1,10 @@
 /**
- * Tells a consumer whether its calls reach the log, which they otherwise retry in silence. A call is recognised
- * by its signal, so that reads, tails, appends and leases need no option for it.
+ * Tells a consumer or a subscription whether its calls reach the log. Those calls retry internally, so an
+ * outage would otherwise stay invisible until their retry budget is spent.
+ *
+ * The consumer registers its abort signal with `Outages.observe`. Every call that has this signal gets a
+ * `Contact`, through which it reports answers and failures. Reads, tails, appends and leases thus need no
+ * option for it.
  */
 import { MovedError, RefusedError, type RlogError, UnreachableError } from '../errors';
 import type { Clock, Timer } from './clock';
@@ -14,10 +18,10 @@ export const OUTAGE_AFTER_MS = 5_000;
 
 const BY_SIGNAL = new WeakMap<AbortSignal, Outages>();
 
-/** Returns the node that has the request of a call; undefined if none was sent. */
+/** Returns the address at which a call's request waits, or undefined if no request was sent. */
 type AddressOf = () => string | undefined;
 
-/** Undefined unless the signal is observed. */
+/** Returns a `Contact` for a new call, or undefined if no `Outages` observes the call's signal. */
 export function contactOf(signal: AbortSignal | undefined, clock: Clock, addressOf: AddressOf): Contact | undefined {
   const outages = signal && BY_SIGNAL.get(signal);
   return outages && new Contact(outages, clock, addressOf);
@@ -28,12 +32,12 @@ export class Outages {
   /** A node has answered one of the calls. */
   hasAnswer = false;
   private readonly failing = new Map<Contact, RlogError>();
-  /** Of a call that has given up. The outage lasts until another one is answered. */
+  /** The last error of a call that has given up. The outage lasts until another call is answered. */
   private last: RlogError | undefined;
 
   constructor(private readonly onChange: () => void) {}
 
-  /** Undefined: there is no outage. */
+  /** The error behind the current outage, or undefined if there is no outage. */
   get cause(): RlogError | undefined {
     return this.failing.values().next().value ?? this.last;
   }
@@ -42,7 +46,7 @@ export class Outages {
     BY_SIGNAL.set(signal, this);
   }
 
-  /** @param error undefined: the call was answered */
+  /** Records that a call has failed with `error`, or that it was answered if `error` is undefined. */
   record(contact: Contact, error: RlogError | undefined): void {
     if (error === undefined && this.cause === undefined && this.hasAnswer) return;
     this.hasAnswer ||= error === undefined;
@@ -62,7 +66,7 @@ export class Outages {
   }
 }
 
-/** Reports on one call, over all its attempts. */
+/** Reports the answers, failures and silences of one call to its `Outages`, over all attempts. */
 export class Contact {
   private timer: Timer | undefined;
   private hasEnded = false;
@@ -73,7 +77,10 @@ export class Contact {
     private readonly addressOf: AddressOf,
   ) {}
 
-  /** The call waits for an answer, or for the next bytes of one. */
+  /**
+   * Starts the wait for an answer or for its next bytes. A silence of `OUTAGE_AFTER_MS` is then reported as a
+   * failure.
+   */
   expectAnswer(): void {
     this.clock.clearTimer(this.timer);
     if (this.hasEnded || this.outages.isFailing(this)) return;
@@ -84,7 +91,10 @@ export class Contact {
     this.record(undefined);
   }
 
-  /** A refusal that no other node would lift is an answer, and a move to a better node is no failure. */
+  /**
+   * Reports a failed attempt. A move is no failure. A refusal that every node would give counts as an answer,
+   * because the call has reached the log.
+   */
   recordFailure(error: RlogError): void {
     if (error instanceof MovedError) this.expectAnswer();
     else this.record(error instanceof RefusedError && !isNodeSpecific(error) ? undefined : error);

@@ -1,4 +1,7 @@
-/** Sends probes. Concurrent waits share them. */
+/**
+ * Sends the probes that liveness.ts orders, and records their failures in the cluster table. Many waiting
+ * requests order probes of the same address, so the prober skips an order that a recent probe already covers.
+ */
 import { Attempt } from './attempt';
 import type { Clock } from './clock';
 import { type Cluster, PROBE_MS_MAX, type Subject } from './cluster';
@@ -11,27 +14,34 @@ import type { TransportRequest } from './transport';
  */
 export const PROMPT_RESPONSE_MS_MAX = 300;
 
+/** The kind of connection that a probe needs. */
 export type Connection = Pick<TransportRequest, 'isFresh' | 'isAlone'>;
 
-/** Sends a probe whose response feeds the cluster. Rejects without one. */
+/** Sends a probe, and records its response in the cluster table. Rejects if no node responds. */
 export type SendProbe = (url: string, subject: Subject, attempt: Attempt, connection: Connection) => Promise<unknown>;
 
-/** No probe is needed if one was sent at `since` or later, and ended within `everyMs`. */
+/**
+ * An order for a probe. It is skipped if the last probe was sent at `since` or later, and ended less than
+ * `everyMs` ago. It is also skipped while the last probe is unanswered and younger than `repeatMs`.
+ */
 export interface ProbeOrder {
   readonly url: string;
   readonly subject: Subject;
   readonly since: number;
   readonly everyMs: number;
-  /** After so long, an unanswered probe is repeated. Left out: once it has timed out. */
+  /** The time after which an unanswered probe is repeated. The default is the probe's timeout. */
   readonly repeatMs?: number;
-  /** As `TransportRequest.isAlone`. */
+  /** The probe opens a connection of its own, and leaves the pooled connections alone. */
   readonly isAlone?: boolean;
   /** The probe runs to its end, even if no call waits any more. */
   readonly outlivesCalls?: boolean;
 }
 
 export class Prober {
-  /** The last probe for each node and subject. One that has timed out counts as still unanswered. */
+  /**
+   * The last probe for each subject and address. `endedAt` is null while the probe is unanswered, even after
+   * its timeout.
+   */
   private readonly last = new Map<string, { readonly sentAt: number; endedAt: number | null }>();
   private readonly inFlight = new Map<Attempt, { readonly outlivesCalls: boolean }>();
 
@@ -41,6 +51,10 @@ export class Prober {
     private readonly clock: Clock,
   ) {}
 
+  /**
+   * Sends a probe unless a recent probe covers the order. Calls `onEnded` when the probe ends, unless it was
+   * abandoned.
+   */
   ask(
     { url, subject, since, everyMs, repeatMs = PROBE_MS_MAX, isAlone = false, outlivesCalls = false }: ProbeOrder,
     onEnded?: () => void,
@@ -66,7 +80,8 @@ export class Prober {
         this.cluster.record(url, null, now);
         const silence = this.cluster.silenceAt(url);
         if (silence !== undefined) silence.failure = attempt.signal.aborted ? null : networkFailureOf(error);
-        // Neither a refused connection nor one lost probe among answered ones is a sign of load.
+        // The delay rises only if the probe has timed out and no later probe was answered. Neither a refused
+        // connection nor one lost probe among answered probes is a sign of load.
         if (attempt.signal.aborted && this.cluster.stateOf(url, 'life', now) === null)
           this.cluster.recordDelay(url, this.clock.now());
       })
@@ -77,6 +92,7 @@ export class Prober {
       });
   }
 
+  /** Aborts the probes when nothing waits any more, except for probes with `outlivesCalls`. */
   abandon(): void {
     if (this.last.size === 0) return;
     for (const [attempt, { outlivesCalls }] of this.inFlight) {

@@ -1,20 +1,27 @@
 /**
- * Reads the body of an answer. Every way in which a body can fail ends in an `RlogError`: a lost
- * connection, a node that hangs in the middle, or a cut that a proxy passes on as the end.
+ * Reads the body of a response as bytes, text, lines or JSON. Every failure of the body becomes an
+ * `RlogError`: a lost connection, a node that freezes halfway, or truncated JSON that a proxy passes on as a
+ * complete body.
  */
 import { cutOffError, RlogError, refusalIn } from '../errors';
 import { Clock } from './clock';
 import type { ResponseHeaders, TransportResponse } from './transport';
 
-/** Watches the node while bytes are awaited. @returns a function that ends the watch */
+/**
+ * Puts one read of the body under the failover policy, which calls `onLost` if it gives up on the node.
+ * @returns a function that ends the watch
+ */
 export type Watch = (onLost: (error: RlogError) => void) => () => void;
 
-/** A node that has begun an answer continues it without waiting for anything but its disk. */
+/**
+ * The default limit on the wait for the next bytes of a body. A node that has begun a response waits only for
+ * its disk.
+ */
 const SILENT_MS_MAX = 10_000;
 
 export class Reply {
   constructor(
-    /** Address of the node. */
+    /** The address that has answered, after any redirects. */
     readonly baseUrl: string,
     private readonly response: TransportResponse,
     private readonly watch: Watch = () => () => undefined,
@@ -30,8 +37,8 @@ export class Reply {
   }
 
   /**
-   * Yields the bytes as they arrive. Ending the iteration closes the connection.
-   * @param silentMs longest wait for a byte; null: as long as the node answers probes
+   * Yields the bytes as they arrive. Ending the iteration early cancels the body.
+   * @param silentMs the longest wait for the next bytes. With null, only the failover policy ends the wait.
    */
   async *chunks(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<Uint8Array, void> {
     const reader = this.response.body?.getReader();
@@ -50,7 +57,7 @@ export class Reply {
     }
   }
 
-  /** Like `chunks`, decoded as UTF-8. */
+  /** Yields the body as it arrives, decoded as UTF-8. `silentMs` limits each wait, as in `chunks`. */
   async *texts(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<string, void> {
     const decoder = new TextDecoder();
     for await (const chunk of this.chunks(silentMs)) yield decoder.decode(chunk, { stream: true });
@@ -69,21 +76,25 @@ export class Reply {
     if (rest !== '') yield [rest];
   }
 
-  /** Passes the lines of an NDJSON body to `take` until it returns false. A body that has arrived needs no stream. */
+  /**
+   * Passes the lines of an NDJSON body to `take`, until `take` returns false. A body that has fully arrived
+   * is split directly, without the cost of a stream.
+   */
   async eachLine(take: (line: string) => boolean): Promise<void> {
     const arrived = this.response.takeArrived?.() ?? null;
     if (arrived !== null) arrived.split('\n').every((line) => line === '' || take(line));
     else for await (const lines of this.lines(null)) if (!lines.every(take)) return;
   }
 
-  /** The value of a JSON body; null for 204. */
+  /** Resolves with the value of a JSON body, or with null for status 204. */
   async json<Value>(): Promise<Value> {
     return this.parse<Value>(this.status === 204 ? 'null' : await this.text());
   }
 
-  /** The error for an answer that is not 2xx. Rejects when the body is cut off. */
+  /** Resolves with the error that a refusal describes. Rejects if the body is cut off. */
   async refusal(): Promise<RlogError> {
     const text = await this.text();
+    // `parse` throws for a truncated problem, which would otherwise be taken for the page of a proxy.
     if (this.headers.get('Content-Type')?.includes('problem+json')) this.parse(text);
     return refusalIn(this.response, text);
   }
@@ -110,6 +121,7 @@ export class Reply {
     }
   }
 
+  /** Waits for `read`, but rejects if the failover policy gives up on the node or `silentMs` passes. */
   private whileAlive<Result>(read: Promise<Result>, silentMs: number | null): Promise<Result> {
     return new Promise((resolve, reject) => {
       const end = (): void => {

@@ -1,26 +1,35 @@
-/** A request as the client describes it, and what follows from that description. */
+/**
+ * Defines how the client describes a request, and derives from that description whether the request may be
+ * repeated and whether it may wait at the node.
+ */
 import type { CallKind } from './call';
 
 /** One HTTP request. */
 export interface RequestSpec {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
-  /** Undefined values are left out; a list repeats the parameter. */
+  /** The query parameters. An undefined value is omitted, and a list repeats the parameter. */
   readonly query?: Readonly<Record<string, number | boolean | string | readonly string[] | undefined>>;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
   readonly isForMaster?: boolean;
-  /** It may be sent twice. The default is true for PUT. */
+  /**
+   * A request other than GET may be sent twice only if this is true. The default is true for PUT, and false
+   * otherwise.
+   */
   readonly isIdempotent?: boolean;
-  /** Address of the node to ask. Left out: the cluster picks it. */
+  /** The address to which the request is pinned. By default, the cluster table picks an address. */
   readonly baseUrl?: string;
-  /** It is a copy to the original's address, and so needs a new connection. */
+  /**
+   * The request is a copy to the original's address. It needs a new connection, so that a load balancer can
+   * pick another node.
+   */
   readonly isFresh?: boolean;
   /** A status that counts as an answer, as 2xx does. */
   readonly expectedStatus?: number;
 }
 
-/** The request with the remaining time of its call, for a node that waits. */
+/** Adds the remaining time of the call as the parameter `timeoutMs`, unless the call has no deadline. */
 export function withTimeout(spec: RequestSpec, leftMs: number): RequestSpec {
   return leftMs > Number.MAX_SAFE_INTEGER ? spec : { ...spec, query: { ...spec.query, timeoutMs: Math.ceil(leftMs) } };
 }
@@ -30,11 +39,17 @@ export function effectOf({ method = 'GET', isIdempotent = method === 'PUT' }: Re
   return isIdempotent ? 'idempotent' : 'once';
 }
 
+/**
+ * Whether a healthy node may hold the request, for example until a write concern is met or an entry arrives.
+ */
 export function mayWait({ isForMaster, query: { minSeq, at, holds = '' } = {}, headers }: RequestSpec): boolean {
   return Boolean(isForMaster || minSeq || at || String(holds) || headers?.['Last-Event-ID']);
 }
 
-/** The higher its rank, the likelier a silent request waits for a member that is away, and is not lost. */
+/**
+ * Ranks how likely it is that a silent request is not lost, but waits for an absent member. evidence.ts gives
+ * the blind copy to the request with the lowest rank.
+ */
 export const WAIT_RANK = {
   /** A healthy master answers the request at once. */
   none: 0,
@@ -46,7 +61,7 @@ export const WAIT_RANK = {
   usual: 3,
 } as const;
 
-/** Ranks a request for the master. */
+/** Returns the `WAIT_RANK` of a request for the master. */
 export function waitRankOf({ method, query = {} }: RequestSpec): number {
   const { w, minSeq } = query;
   const needsThree = Number(w) >= 3;
@@ -56,6 +71,7 @@ export function waitRankOf({ method, query = {} }: RequestSpec): number {
   return 'w' in query && w === undefined ? WAIT_RANK.unknown : WAIT_RANK.none;
 }
 
+/** Returns the query string with its leading `?`, or '' if there are no parameters. */
 export function queryOf({ query = {} }: RequestSpec): string {
   let text = '';
   for (const name in query) {

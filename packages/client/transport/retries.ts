@@ -1,39 +1,61 @@
-/** Decides when a failed call is tried again, and when it is given up. */
+/**
+ * Decides whether a failed call is tried again, and after which pause.
+ *
+ * Consecutive failures form a *series*, which may last as long as the *retry budget*, the client's `retryMs`.
+ * A series first tries every address without a pause. It then tries them in quick rounds for as long as a
+ * failover can take, and after that it backs off exponentially. A node's `Retry-After` replaces the backoff.
+ * Progress ends the series.
+ *
+ * A *denial* is a 401 response. Denials have their own, shorter rules, because a token is either wrong or
+ * being rotated.
+ */
 import { MovedError, RefusedError, type RlogError, SilenceError, UnreachableError } from '../errors';
 import { Clock, startTimer } from './clock';
 import { nextTurn } from './next-turn';
 
-/** A longer timer would fire at once. */
+/** The longest delay that `setTimeout` accepts. A longer timer would fire at once. */
 export const TIMER_MS_MAX: number = 2 ** 31 - 1;
 const BACKOFF_MS = { base: 100, max: 2_000 };
-/** So long, a failure may be a failover: all nodes are asked in rounds, with this pause between them. */
+/**
+ * For the first `lastsMs` of a series, the cause may be a failover. All addresses are then tried in rounds,
+ * with up to `pauseMs` between the rounds.
+ */
 const FAILOVER = { lastsMs: 3_000, pauseMs: 60 };
 /**
- * Failures that are further apart than this, and than the retry budget, are no series, so the later one
- * starts a new budget.
+ * A failure begins a new series if the time since the previous failure exceeds both this limit and the retry
+ * budget.
  */
 const FAILURE_GAP_MS_MAX = 60_000;
 /**
- * The loss of a connection that has lasted longer than this starts a new retry budget, because a tail or a
- * long wait may lose many sound connections.
+ * A lost connection begins a new series if the previous failure is longer ago than this. A tail or a long
+ * wait may lose many healthy connections over time, and those losses must not add up.
  */
 const STABLE_CONNECTION_MS_MIN = 6_000;
-/** A tail or a wait that a node has kept open so long was a success. Less for a short budget, down to `min`. */
+/**
+ * A tail or a wait counts as progress once a node has kept it open for half the retry budget, clamped to this
+ * range.
+ */
 const SERVED_MS = { min: 250, max: 1_000 };
 
-/** Client and node do not see a new token at the same instant: a node polls its file every second. */
+/**
+ * While a token may be rotating, denials are retried for `lastsMs`, with `pauseMs` between the attempts. The
+ * client and the nodes do not see a new token at the same instant, because a node polls its token file every
+ * second.
+ */
 const ROTATION = { lastsMs: 5_000, pauseMs: 250 };
-/** A sole address may be a balancer, so a token is tried on so many new connections. */
+/** A sole address may be a load balancer, so a denied token is tried on this many connections. */
 const SOLE_ADDRESS_TRIES = 5;
 
-/** What is known of the client's token. */
+/** The facts about the client's token that decide how a denial is retried. All calls share them. */
 export interface TokenFacts {
-  /** A function gives it, so it may change. */
+  /** The token comes from a function, so it may change. */
   readonly mayRotate: boolean;
   wasAccepted: boolean;
 }
 
-/** These may be true of one node only, so the others are tried before `Retry-After` is honoured. */
+/**
+ * These refusals may be true of one node only, so the other nodes are tried before `Retry-After` is honoured.
+ */
 const NODE_SPECIFIC_REFUSALS = [
   'no-master',
   'no-quorum',
@@ -51,7 +73,10 @@ export function isRetriable(error: RlogError): boolean {
   return [408, 429, 502, 503].includes(error.status) || isProxyTimeout(error);
 }
 
-/** Whether another node may answer differently. During a rotation, nodes disagree about the token. */
+/**
+ * Whether another attempt may get a different answer: the error is retriable, or it is a denial. During a
+ * rotation, the nodes disagree about the token.
+ */
 export function isNodeSpecific(error: RlogError): boolean {
   return isRetriable(error) || isDenial(error);
 }
@@ -60,27 +85,34 @@ function isDenial(error: RlogError): boolean {
   return error instanceof RefusedError && error.status === 401;
 }
 
+/** Whether the error is a 504 from a proxy. A node's own 504 becomes a `TimeoutError`. */
 function isProxyTimeout(error: RlogError): boolean {
   return error instanceof RefusedError && error.status === 504 && error.kind === '';
 }
 
 /** The retries of one call. */
 export class Retries {
-  /** The last 401, unless a node has accepted the token since, and the attempts from the first one on. */
+  /**
+   * The current run of denials: the last 401, the number of attempts since the first 401 (inclusive), and the
+   * time of the first. Progress resets it to null, and so do most other failures (see `afterFailure`).
+   */
   denial: { readonly error: RlogError; readonly tries: number; readonly since: number } | null = null;
   /** The longest silence in the current series of failures. */
   silence: SilenceError | null = null;
   private failures = 0;
-  /** Those of the failures that came after a failover would have ended. */
+  /** The number of failures in this series that have led to an exponential backoff. */
   private lateFailures = 0;
   private seriesBeganAt = 0;
   private lastFailureAt = Number.NEGATIVE_INFINITY;
+  /** The time at which the call began. A silence counts against the budget from this time at the earliest. */
   private calledAt: number;
 
   constructor(
-    /** How long a series of failures may last. */
+    /** The longest time that a series of failures may last. */
     private readonly budgetMs: number,
-    /** Number of nodes; each is asked once, whatever the budget. */
+    /**
+     * The number of listed addresses. A series may try each of them once, even if that exceeds the budget.
+     */
     readonly nodes: number,
     private readonly token: TokenFacts | null = null,
     readonly clock: Clock = new Clock(),
@@ -89,13 +121,15 @@ export class Retries {
   }
 
   /**
-   * Notes the failure of an attempt, as it was thrown. Returns the pause before the next attempt, in
-   * ms; null: the budget is spent.
+   * Records the failure of an attempt. Returns the pause before the next attempt in milliseconds, or null if
+   * the budget is spent.
+   * @param error the error as the attempt threw it, before `Call.errorFor` has changed it
    */
   afterFailure(error: RlogError): number | null {
     if (error instanceof MovedError) return 0;
     const now = this.clock.now();
-    // A token that has never worked is probably wrong, so the call does not wait for a node that is down.
+    // A denied token that has never worked is probably wrong. A node that is down then counts as another
+    // denial, so that the call does not wait for that node.
     const isDown = error instanceof UnreachableError || (error instanceof RefusedError && error.kind === '');
     const keepsDenial = isDown && !this.token?.wasAccepted;
     const denied = isDenial(error) ? error : keepsDenial && this.denial?.error;
@@ -123,19 +157,29 @@ export class Retries {
     return now + pauseMs - this.seriesBeganAt > this.budgetMs ? null : pauseMs;
   }
 
-  /** Counts a silence that the call has waited out in another's request. False: the budget is spent. */
+  /**
+   * Charges the budget with a silence that the call has already waited out in a shared request. Returns false
+   * if the budget is spent.
+   */
   takeOver(error: SilenceError): boolean {
     this.calledAt = error.silentSince;
     return this.afterFailure(error) !== null;
   }
 
-  /** When a silence that began at this time has spent the budget. A token that was refused waits for none. */
+  /**
+   * Returns the time at which a silence that began at `silentSince` spends the budget. A call whose token was
+   * denied and has never worked has no budget for a silence.
+   */
   spentAt(silentSince: number): number {
     if (this.denial !== null && !this.token?.wasAccepted) return silentSince;
     const beginsSeries = silentSince - this.lastFailureAt > STABLE_CONNECTION_MS_MIN;
     return (beginsSeries ? silentSince : this.seriesBeganAt) + this.budgetMs;
   }
 
+  /**
+   * Records a denial, and returns the pause before the next attempt, or null if the call must fail. Each
+   * address is tried at once. After that, the call continues only if the token may be rotating.
+   */
   private afterDenial(error: RlogError, now: number): number | null {
     const { tries = 0, since = now } = this.denial ?? {};
     this.denial = { error, tries: tries + 1, since };
@@ -156,12 +200,18 @@ export class Retries {
     return jittered(Math.min(BACKOFF_MS.base * 2 ** this.lateFailures, BACKOFF_MS.max));
   }
 
-  /** As `afterFailure`, for a call that waits behind the failed one; true: the budget is spent. */
+  /**
+   * Records the failure of a request behind which this call is queued, and returns whether the call must fail
+   * too. Except for a denial, the first failure of a series never ends a queued call.
+   */
   isSpentAfter(error: RlogError): boolean {
     return this.afterFailure(error) === null && (this.failures > 1 || this.denial !== null);
   }
 
-  /** A node has served a tail or a wait since then. One that it drops at once renews nothing, so it cannot loop. */
+  /**
+   * Ends the series if a node has served a tail or a wait for long enough, counted from `since`. A connection
+   * that the node drops at once renews nothing, because the call could otherwise loop for ever.
+   */
   recordServed(since: number): void {
     const neededMs = Math.max(SERVED_MS.min, Math.min(SERVED_MS.max, this.budgetMs / 2));
     if (this.clock.now() - since >= neededMs) this.reset();
@@ -180,8 +230,9 @@ function jittered(ms: number): number {
 }
 
 /**
- * Resolves after `ms`, or as soon as the signal aborts.
- * @param clock measures the pause between two attempts. Without a clock, the pause counts real time.
+ * Resolves after `ms`, or as soon as the signal aborts. A pause of 0 waits for the end of the event loop's
+ * turn.
+ * @param clock the clock that measures the pause. Without a clock, the pause counts real time.
  */
 export function pause(ms: number, signal?: AbortSignal, clock?: Clock): Promise<void> {
   const turn = ms === 0 ? nextTurn() : null;

@@ -1,13 +1,13 @@
 /**
- * Calls many functions when one signal aborts, by one listener. A caller may share a signal among
- * many appends, and Node 20 warns of a leak at more than ten listeners. `AbortSignal.any` would add
- * none, but in Node 20 and 22 each of its signals takes memory for as long as the shared one lives.
+ * Lets many functions wait for one abort signal through a single listener. A caller may share a signal among
+ * many appends, and Node 20 warns of a leak at more than ten listeners. `AbortSignal.any` would need no
+ * listener, but in Node 20 and 22 each derived signal takes memory for as long as the shared signal lives.
  */
 const waiting = new WeakMap<AbortSignal, Link>();
 
 /**
- * A member of a circular list. With a `Set` under constant churn, the tables that V8 has replaced
- * keep finished calls alive until a full garbage collection.
+ * A member of a circular doubly linked list. A `Set` would be simpler, but under constant churn the hash
+ * tables that V8 has replaced keep finished calls alive until a full garbage collection.
  */
 class Link {
   previous: Link = this;
@@ -15,7 +15,7 @@ class Link {
 
   constructor(readonly run: () => void) {}
 
-  /** Does nothing the second time. */
+  /** Removes this link from its list. A second call does nothing. */
   remove(): void {
     this.previous.next = this.next;
     this.next.previous = this.previous;
@@ -24,7 +24,10 @@ class Link {
   }
 }
 
-/** Calls `run` once, when the signal aborts. @returns a function that ends the wait */
+/**
+ * Calls `run` once when the signal aborts. If the signal has already aborted, `run` is not called.
+ * @returns a function that ends the wait
+ */
 export function whenAborted(signal: AbortSignal, run: () => void): () => void {
   const head = waiting.get(signal) ?? listenTo(signal);
   const link = new Link(run);

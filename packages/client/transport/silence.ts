@@ -1,21 +1,24 @@
 /**
- * Divides the time for which an address has answered no probe. The node is to blame only for the time in
- * which the client could ask it. The time in which probes failed in this process has a count of its own, and
- * a call fails when either count reaches `retryMs`. Neither count restarts until the node answers, so every
- * wait ends.
+ * Accounts for the time in which an address has answered no probe. cluster.ts keeps a `Silence` for each such
+ * address, and waiting.ts derives from it when a request fails.
+ *
+ * The node is to blame only for the time in which the client could send probes. The time in which probes
+ * failed inside this process is counted separately, and a call fails when either count reaches `retryMs`.
+ * Neither count restarts when the other takes over, so a call also fails if the two causes alternate.
  */
 import type { NetworkFailure } from './network-failure';
 
 export class Silence {
   /**
-   * Why the last probe that has ended got no answer. Null means that it timed out, or that none has ended.
+   * The reason why the last finished probe got no answer. Null means that it timed out, or that no probe has
+   * finished.
    */
   failure: NetworkFailure | null = null;
-  /** The time in which probes failed in this process, as for lack of a file descriptor. */
+  /** The time in which probes failed inside this process, for example for lack of a file descriptor. */
   private unsentMs = 0;
   /**
-   * The time in which requests held all connections of a browser. Probes were queued, and no call fails for
-   * it.
+   * The time in which requests held all connections of a browser, so that probes were queued. It counts
+   * against no call.
    */
   private queuedMs = 0;
   private countedAt: number;
@@ -24,7 +27,10 @@ export class Silence {
     this.countedAt = since;
   }
 
-  /** Counts the time from now on against the node, unless the new probe fails in this process too. */
+  /**
+   * Records a new probe. The time from now on counts against the node, unless this probe also fails inside
+   * the process.
+   */
   recordProbe(): void {
     if (this.failure?.isLocal) this.failure = null;
   }
@@ -39,8 +45,8 @@ export class Silence {
   }
 
   /**
-   * Returns the count that is growing: `unsentMs` while probes cannot be sent, and otherwise the node's
-   * silence.
+   * Returns the count that is currently growing: `unsentMs` while probes cannot be sent, and otherwise the
+   * time for which the node is to blame.
    */
   currentPartMs(now: number): number {
     return this.failure?.isLocal ? this.unsentMs : now - this.since - this.unsentMs - this.queuedMs;

@@ -1,14 +1,17 @@
-/** Gives a response whose body is a Node stream the interface of one from `fetch`. */
+/**
+ * Adapts a response of node:http or undici, whose body is a Node stream, to the interface of a `fetch`
+ * response.
+ */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { BodyReader, ResponseHeaders, TransportResponse } from './transport';
 
-/** The connection pauses while so much of a body waits for its reader. */
+/** The stream is paused while at least this much of the body is buffered and unread. */
 const UNREAD_BYTES_MAX = 256 * 1024;
 
 /**
- * One object serves as the response, its headers, its body and the body's reader. It listens for `data`
- * from the start, because instrumentation may make the body flow.
+ * One object serves as the response, its headers, its body and the body's reader. It listens for `data` from
+ * the start, because instrumentation may put the stream into flowing mode, and chunks would then be lost.
  */
 export class StreamResponse implements TransportResponse, ResponseHeaders, BodyReader {
   readonly type = 'basic';
@@ -24,7 +27,7 @@ export class StreamResponse implements TransportResponse, ResponseHeaders, BodyR
     readonly url: string,
     readonly status: number,
     private readonly fields: IncomingHttpHeaders,
-    /** `complete`: node:http has received all of it. */
+    /** The body. node:http sets `complete` once it has received the whole body. */
     private readonly incoming: Readable & { readonly complete?: boolean },
   ) {
     this.ok = this.status >= 200 && this.status < 300;
@@ -66,7 +69,7 @@ export class StreamResponse implements TransportResponse, ResponseHeaders, BodyR
     }
   }
 
-  /** Keeps the connection if the whole body has arrived. */
+  /** Discards the body. The connection is closed, unless the whole body has already arrived. */
   async cancel(): Promise<void> {
     if (this.outcome === 'open' && !this.incoming.complete) this.incoming.destroy();
     else this.take();

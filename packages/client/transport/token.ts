@@ -5,7 +5,11 @@ import { builtin } from './builtin';
 import type { Sender } from './hedge';
 import type { RequestSpec } from './request-spec';
 
-/** Returns the current bearer token. Called before every request. */
+/**
+ * A function that returns the current bearer token, so that the token can be rotated while the client runs.
+ * The client calls it before every request that needs a token. If it throws or rejects, the client retries as
+ * it does after a lost connection. The token must be one line of ASCII text.
+ */
 export type TokenSource = () => string | Promise<string>;
 
 interface AsyncHooks {
@@ -13,8 +17,9 @@ interface AsyncHooks {
 }
 
 /**
- * Gives each copy the current token. A token function may depend on its caller's async context, which the
- * timer that sends copies lacks. Where that cannot be restored, copies keep the original's token.
+ * Wraps a sender so that each copy of a hedged request gets the current token. A token function may depend on
+ * its caller's async context, which the timer that sends copies lacks, so the wrapper restores that context.
+ * In a runtime without `async_hooks`, copies keep the original's token.
  */
 export function reauthorizing<Result>(
   sender: Sender<Result>,
@@ -32,7 +37,10 @@ export function reauthorizing<Result>(
   return { mayCopy: () => sender.mayCopy(), send: (spec, original) => sender.send(spec, original), copy };
 }
 
-/** Stops waiting when the signal aborts; the request then fails as any aborted one does. */
+/**
+ * Calls the token function, and validates its result. Resolves with '' as soon as the signal aborts, and the
+ * request then fails like any aborted request.
+ */
 export async function tokenFrom(source: TokenSource, signal: AbortSignal): Promise<string> {
   if (signal.aborted) return '';
   let stop = (): void => undefined;
@@ -45,7 +53,7 @@ export async function tokenFrom(source: TokenSource, signal: AbortSignal): Promi
     token = await Promise.race([source(), aborted]);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    // Its source may be back in a moment, like a node.
+    // The error is retriable, because the token's source may be back in a moment.
     throw new UnreachableError(`the token function failed: ${reason}`, false, { cause });
   } finally {
     signal.removeEventListener('abort', stop);

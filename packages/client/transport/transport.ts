@@ -1,15 +1,28 @@
-/** A transport sends one HTTP request. It is the part of `fetch` that the client uses. */
+/**
+ * Defines a transport: a function that sends one HTTP request. Its interface is the part of `fetch` that the
+ * client uses, plus two hints about connections. choice.ts picks the implementation, and nodes.ts has the map
+ * of this folder.
+ */
 
 export interface TransportRequest {
   readonly method?: string;
   readonly headers?: Record<string, string>;
-  /** Only `fetch` follows; the client needs that after an `opaqueredirect`, which browsers alone give. */
+  /**
+   * Only `fetch` can follow a redirect. The client asks for that after an `opaqueredirect`, which only
+   * browsers return.
+   */
   readonly redirect?: 'manual' | 'follow';
   readonly body?: string | null;
   readonly signal: AbortSignal;
-  /** Replaces the open connections to the host, because a balancer chooses a node only for a new one. */
+  /**
+   * Replaces the pooled connections to the host, because a load balancer chooses a node only for a new
+   * connection.
+   */
   readonly isFresh?: boolean;
-  /** Uses a connection of its own and leaves the open ones, whatever `isFresh` says. Only node:http can. */
+  /**
+   * Opens a connection for this request alone, and keeps the pooled connections even if `isFresh` is set.
+   * Only the node:http transport supports this.
+   */
   readonly isAlone?: boolean;
 }
 
@@ -25,7 +38,10 @@ export interface BodyReader {
 export interface TransportResponse extends Pick<Response, 'status' | 'ok' | 'url' | 'type'> {
   readonly headers: ResponseHeaders;
   readonly body: { getReader(): BodyReader; cancel(): Promise<void> } | null;
-  /** Takes the body as text if all of it has arrived; otherwise null. */
+  /**
+   * Consumes the body and returns it as text if all of it has arrived. Otherwise returns null and consumes
+   * nothing.
+   */
   takeArrived?(): string | null;
 }
 

@@ -1,22 +1,38 @@
-/** Describes a request that waits, and what the silence of its address means for it. */
+/**
+ * Describes a waiting request as the failover policy sees it, and says when its node is suspect and when the
+ * request fails. failover.ts, probe-pace.ts and evidence.ts share these rules. nodes.ts defines the terms.
+ */
 import type { Attempt } from './attempt';
 import { type Cluster, PROBE_MS_MAX } from './cluster';
 import { PROMPT_RESPONSE_MS_MAX } from './prober';
 
-/** A request whose answer, or its next bytes, are awaited. */
+/** A request that waits for its response, or for the next chunk of the response body. */
 export interface Waiting {
+  /** The address at which the request waits. */
   readonly baseUrl: string;
-  /** When it was sent, or last got bytes. */
+  /** The time at which the wait began: the request was sent, or it began to wait for the next chunk. */
   readonly since: number;
-  /** The other nodes that could serve it; null: none. */
+  /**
+   * The kind of node to which the request could move: the master, or any node. Null means that the request is
+   * pinned to its address, because it names its node, must not be sent twice, or is a write whose response
+   * has begun.
+   */
   readonly needs: 'master' | 'any' | null;
-  /** After `silenceMsMax` of silence: send a copy, or resume behind the last item. Null: neither. */
+  /**
+   * The action after `silenceMsMax` of silence. `hedge` sends a copy, and `resume` ends the attempt so that
+   * the next attempt continues after the last item. Null means neither, but the request is still probed and
+   * can move or fail.
+   */
   readonly remedy: 'hedge' | 'resume' | null;
+  /** The *tolerated silence*, after which the remedy may be applied. */
   readonly silenceMsMax: number;
   readonly attempt: Pick<Attempt, 'moves' | 'retries'>;
   /** How likely the request is to wait for a member, as one of `WAIT_RANK`. */
   readonly waitRank?: number;
-  /** The copies so far, and the time that each needs to arrive. */
+  /**
+   * The number of copies so far, the time of the latest copy, and the estimated time to upload the request's
+   * body.
+   */
   readonly copies?: { readonly count: number; readonly lastAt: number; readonly uploadMs: number };
 }
 
@@ -30,30 +46,38 @@ export const OVERDUE_AFTER_MS_MAX = 1_000;
  */
 export const UNRESPONSIVE_AFTER_MS: number = OVERDUE_AFTER_MS_MAX + PROBE_MS_MAX;
 
-/** Since when the node has been silent, slow or stale; null: the request has no reason to leave it. */
+/**
+ * Returns the time since which the request's node has been suspect, or null if the request has no reason to
+ * leave. A stale node can be suspect for any request. Silence and slowness count only for a request that
+ * needs the master.
+ */
 export function suspectedSince(cluster: Cluster, { baseUrl, since, needs }: Waiting, now: number): number | null {
   const silentMs = cluster.silentMs(baseUrl, now);
   if (needs === 'master' && silentMs >= cluster.suspectAfterMs) return Math.max(since, now - silentMs);
-  // A slow address is rarely probed, so its silence would show late.
+  // A slow address is rarely probed, so its silence would show late. It is therefore suspect from the start.
   if (needs === 'master' && cluster.delayOf(baseUrl) > PROMPT_RESPONSE_MS_MAX) return since;
   return isUnfit(cluster.stateOf(baseUrl, 'life', since)?.stale, needs) ? since : null;
 }
 
-/** A lagging node still forwards. */
+/**
+ * Whether a node's staleness makes it unfit for a request. A lagging node is unfit only for reads that any
+ * node could serve, because it still forwards requests to the master.
+ */
 export function isUnfit(stale: string | null | undefined, needs: Waiting['needs']): boolean {
   return typeof stale === 'string' && (needs === 'any' || stale !== 'lagging');
 }
 
 /**
- * Returns the time from which the request's budget counts, while neither it nor a probe is answered
- * (silence.ts). That is up to `OVERDUE_AFTER_MS_MAX` before the first probe, which is sent late.
+ * Returns the time from which the silence of a request's address counts against the retry budget
+ * (silence.ts). The first probe is sent only when the request is overdue, so the result is up to
+ * `OVERDUE_AFTER_MS_MAX` before that probe.
  */
 export function silentSinceOf(cluster: Cluster, { baseUrl, since }: Waiting, now: number): number {
   const probesSilentMs = cluster.silenceAt(baseUrl)?.currentPartMs(now) ?? 0;
   return Math.max(since, now - probesSilentMs - OVERDUE_AFTER_MS_MAX);
 }
 
-/** When the request fails, if its address stays silent. */
+/** Returns the time at which the request fails if its address stays silent. */
 export function failsAt(cluster: Cluster, request: Waiting, now: number): number {
   const silentSince = silentSinceOf(cluster, request, now);
   return Math.max(silentSince + UNRESPONSIVE_AFTER_MS, request.attempt.retries?.spentAt(silentSince) ?? 0);

@@ -1,14 +1,16 @@
 /**
- * Writes a value as JSON, and refuses what `JSON.stringify` would silently drop, or store as null or {}.
- * A `toJSON` method decides for its object, and an undefined member counts as absent.
+ * Serialises a value as JSON, and throws where `JSON.stringify` would silently lose data: it drops a
+ * function, and writes `NaN` as null and a `Map` as {}. An object with a `toJSON` method is judged by that
+ * method's result, and an undefined member counts as absent.
  */
 
+/** An object on the path from the root to the current value, with its key in its own parent. */
 interface Ancestor {
   readonly value: object;
   readonly key: string;
 }
 
-/** Their state is invisible to JSON, even if a subclass adds members. */
+/** The built-in types whose state is invisible to JSON, even if a subclass adds members. */
 const OPAQUE_TAGS = ['Error', 'RegExp', 'Date', 'String', 'Number', 'Boolean', 'Promise', 'Arguments'];
 
 /** @throws TypeError that names the path of the first value that JSON cannot represent */
@@ -26,7 +28,10 @@ export function jsonText(root: unknown): string {
   return text;
 }
 
-/** What would be lost; null: nothing. @param value `holder[key]`, after its `toJSON` */
+/**
+ * Describes the value if JSON cannot represent it, and otherwise returns null.
+ * @param value the result of `toJSON` if `holder[key]` has that method, and otherwise `holder[key]` itself
+ */
 function lossOf(value: unknown, holder: Record<string, unknown>, key: string): string | null {
   if (typeof value === 'string' || typeof value === 'boolean') return null;
   if (typeof value === 'number') return Number.isFinite(value) ? null : String(value);
@@ -37,6 +42,7 @@ function lossOf(value: unknown, holder: Record<string, unknown>, key: string): s
   return isOpaque(value) ? `an object of type ${value.constructor?.name || tagOf(value)}` : null;
 }
 
+/** Whether an object has state that `JSON.stringify` would not write. */
 function isOpaque(value: object): boolean {
   const tag = tagOf(value);
   if (value instanceof Error || OPAQUE_TAGS.includes(tag)) return true;
@@ -44,7 +50,10 @@ function isOpaque(value: object): boolean {
   return Object.keys(value).length === 0 ? tag !== 'Object' || hasHiddenState(value) : hasHiddenMembers(value);
 }
 
-/** Inherited data, or getters beside private fields. Other getters derive from the members that are stored. */
+/**
+ * Whether an object with members has further state: inherited data, or getters beside private fields. Without
+ * private fields, a getter is assumed to derive its value from the members that are stored.
+ */
 function hasHiddenMembers(value: object): boolean {
   const inherited = prototypesOf(value).flatMap((each) => Object.entries(Object.getOwnPropertyDescriptors(each)));
   const isData = ([name, member]: [string, PropertyDescriptor]): boolean =>
@@ -55,7 +64,10 @@ function hasHiddenMembers(value: object): boolean {
   return inherited.some(isData) || (inherited.some(([, { get }]) => get !== undefined) && hasPrivateFields(value));
 }
 
-/** Tells an object that only looks empty from an instance of a class without fields. */
+/**
+ * Whether an object without enumerable members only looks empty. An instance of a class without fields is
+ * really empty.
+ */
 function hasHiddenState(value: object): boolean {
   const isState = ({ get, enumerable, value }: PropertyDescriptor): boolean =>
     get !== undefined || (enumerable === true && typeof value !== 'function');
@@ -66,22 +78,32 @@ function hasHiddenState(value: object): boolean {
   );
 }
 
-/** Only the source of a class reveals its #private fields. */
+/**
+ * Whether an object's class uses #private fields. Reflection cannot see them, so the class's source text is
+ * searched.
+ */
 export function hasPrivateFields(value: object): boolean {
   return prototypesOf(value).some((each) => /\.#[\p{L}_$]|[{;}\n]\s*#[\w$]+\s*[=;}\n]/u.test(String(each.constructor)));
 }
 
-/** Without `Object.prototype`, of whichever realm. */
+/**
+ * Returns the prototype chain of an object without its last member, which is the `Object.prototype` of its
+ * realm.
+ */
 function prototypesOf(value: object): object[] {
   const prototype = Object.getPrototypeOf(value) as object | null;
   return prototype === null || Object.getPrototypeOf(prototype) === null ? [] : [prototype, ...prototypesOf(prototype)];
 }
 
-/** Such as `Map`. Unlike `instanceof`, it also knows the objects of another realm. */
+/**
+ * Returns the built-in type of a value, such as `Map`. Unlike `instanceof`, this also works for objects of
+ * another realm.
+ */
 export function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice(8, -1);
 }
 
+/** Returns the path of a member for an error message, such as ` in "items[2].price"`, or '' for the root. */
 function placeOf(ancestors: readonly Ancestor[], key: string): string {
   const steps = ancestors.map(({ value }, at) => {
     const step = ancestors[at + 1]?.key ?? key;

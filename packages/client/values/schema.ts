@@ -1,15 +1,25 @@
 /** Turns a schema, or a schema for each type of event, into one function that parses a value. */
 import { type Awaitable, isThenable } from './awaitable';
 
+/**
+ * One problem that a Standard Schema has found in a value. `path` leads to the member that has the problem.
+ */
 export interface Issue {
   readonly message: string;
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
+/**
+ * The result of a Standard Schema's validation: the parsed value, or the issues that make the value invalid.
+ */
 export type Verdict<Value> =
   { readonly value: Value; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
 
-/** What the client uses of https://standardschema.dev, which Zod, Valibot and ArkType implement. */
+/**
+ * The part of the Standard Schema interface (https://standardschema.dev) that the client uses. The schemas of
+ * Zod, Valibot and ArkType implement it. `Value` is the type that readers get, and `Input` the type that
+ * writers pass.
+ */
 export interface StandardSchema<Value = unknown, Input = Value> {
   readonly '~standard': {
     readonly validate: (value: unknown) => Verdict<Value> | Promise<Verdict<Value>>;
@@ -17,11 +27,14 @@ export interface StandardSchema<Value = unknown, Input = Value> {
   };
 }
 
-/** A function returns the parsed value, or throws. Both kinds may be async. */
+/**
+ * A check for the values of entries: a Standard Schema, or a function that returns the parsed value and
+ * throws if the value is invalid. Both kinds may be async.
+ */
 export type Schema<Value = unknown, Input = Value> =
   StandardSchema<Value, Input> | ((value: unknown) => Awaitable<Value>);
 
-/** What a schema gives to readers. */
+/** The type of the values that readers get from a schema, after any transformation. */
 export type ValueOf<Of> =
   Of extends StandardSchema<infer Value, unknown>
     ? Value
@@ -29,15 +42,26 @@ export type ValueOf<Of> =
       ? Awaited<Value>
       : never;
 
-/** What a schema takes from writers. */
+/**
+ * The type of the values that writers pass to a schema. For a function, it is the type that the function
+ * returns.
+ */
 export type InputOf<Of> = Of extends StandardSchema<unknown, infer Input> ? Input : ValueOf<Of>;
 
-/** Gets a value as `JSON.parse` returns it, and the `type` of its entry. Throws if it is invalid. */
+/**
+ * Parses a value as `JSON.parse` returned it, given the `type` of its entry. Throws or rejects if the value
+ * is invalid.
+ */
 export type Parse = (value: unknown, type: string | undefined) => Awaitable<unknown>;
 
-/** @throws TypeError */
+/**
+ * Returns the parser for one schema.
+ * @param name the words by which an error message refers to the schema
+ * @throws TypeError if `schema` is neither a function nor a Standard Schema
+ */
 export function parserOf(schema: Schema, name = 'a schema'): Parse {
-  // Some Standard Schemas are functions too, which return their issues instead of throwing them.
+  // Standard Schemas are recognised first, because some are also functions that return their issues instead
+  // of throwing.
   const standard = (schema as Partial<StandardSchema> | null)?.['~standard'];
   if (typeof standard?.validate === 'function')
     return (value) => {
@@ -52,7 +76,10 @@ export function parserOf(schema: Schema, name = 'a schema'): Parse {
   throw new TypeError(`${name} must be a function or a Standard Schema, not ${schema === null ? null : typeof schema}`);
 }
 
-/** @throws TypeError */
+/**
+ * Returns a parser that picks the schema by an entry's type, and that throws for a type without a schema.
+ * @throws TypeError unless `schemas` maps at least one type to a schema
+ */
 export function eventParserOf(schemas: Readonly<Record<string, Schema>>): Parse {
   if (typeof schemas !== 'object' || schemas === null || '~standard' in schemas || Object.keys(schemas).length === 0)
     throw new TypeError('events takes an object with a schema for each type, such as { paid: schema }');
@@ -66,13 +93,17 @@ export function eventParserOf(schemas: Readonly<Record<string, Schema>>): Parse 
   };
 }
 
-/** A function such as `safeParse` returns its failure, which would pass for a value. */
+/**
+ * Throws the error in a result such as that of Zod's `safeParse`, which would otherwise pass for a valid
+ * value.
+ */
 function unlessFailure(parsed: unknown): unknown {
   const { success, error } = Object(parsed) as { readonly success?: unknown; readonly error?: unknown };
   if (success === false && error instanceof Error) throw error;
   return parsed;
 }
 
+/** Returns the value of a verdict, or throws a `TypeError` that lists its issues. */
 function accepted<Value>(verdict: Verdict<Value>): Value {
   if (!verdict.issues) return verdict.value;
   const texts = verdict.issues.map(({ message, path = [] }) => {

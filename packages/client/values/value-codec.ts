@@ -1,6 +1,8 @@
 /**
- * Converts between values and messages. A write is checked as a reader will see it, after the round
- * trip through JSON. The input is stored, not the schema's output, which readers would transform again.
+ * Converts between the values of a view, `json()` or `events()`, and the messages of entries.
+ *
+ * The schema checks a write as a reader will see it, after the round trip through JSON. The writer's input is
+ * stored rather than the schema's output, because readers would transform that output a second time.
  */
 import type { Entry } from '../answers';
 import { copyOf, membersFault } from '../append/arguments';
@@ -12,30 +14,46 @@ import { type Awaitable, mapInOrder, settle } from './awaitable';
 import { jsonText } from './json-text';
 import type { Parse } from './schema';
 
+/** An entry as `json()` and `events()` return it, with its message parsed into `value`. */
 export interface JsonEntry<Value> extends Entry {
-  /** The parsed message. If that is invalid, accessing it throws, so other writers' entries can be skipped. */
+  /**
+   * The parsed message. If the message is not JSON or fails the schema, accessing this property throws an
+   * `RlogError`. The read itself does not fail, so you can skip the entries of other writers.
+   */
   readonly value: Value;
 }
 
+/** An entry to append through `json()` or `events()`. */
 export interface NewJsonEntry<Value> extends EntryFields {
+  /**
+   * The value, which is stored as JSON. The append fails with a `TypeError` if JSON cannot represent it or
+   * the schema refuses it.
+   */
   readonly value: Value;
 }
 
 export class ValueCodec {
   constructor(
-    /** Null: every JSON value is valid. */
+    /** The view's schema, or null if every JSON value is valid. */
     private readonly parse: Parse | null,
     private readonly requiresType: boolean = false,
-    /** Of a strict view: the types that it knows. */
+    /** The event types that a strict view knows, or null if the view is not strict. */
     private readonly types: readonly string[] | null = null,
   ) {}
 
-  /** A strict view passes over the positions and fences of consumers, which are no events. */
+  /**
+   * Whether the view yields an entry. A strict view skips the positions and fences of consumers, which are
+   * not events.
+   */
   shows(entry: Entry): boolean {
     return this.types === null || isInput(entry);
   }
 
-  /** @throws RlogError for a type that a strict view does not know, unless `takesUnknown` */
+  /**
+   * Returns the entry with its `value`. If the message is invalid, the error is deferred until `value` is
+   * accessed.
+   * @throws RlogError for a type that a strict view does not know, unless `takesUnknown` is set
+   */
   decode(entry: Entry, takesUnknown = false): Awaitable<JsonEntry<unknown>> {
     const { seq, type } = entry;
     if (!takesUnknown && this.types?.includes(type ?? '') === false) {
@@ -59,7 +77,13 @@ export class ValueCodec {
     );
   }
 
-  /** Reads all values before it returns, so the caller may then change them. Checks pass as they are, and with `takesText` lines with a message. @throws TypeError */
+  /**
+   * Turns lines with values into lines with messages, and checks them against the schema. All values are
+   * serialised before this method returns, so the caller may then change them. Check lines
+   * (append/check-lines.ts) have no value, and pass through.
+   * @param takesText a line that has a `message` and no `value` passes through too
+   * @throws TypeError for an invalid line or value
+   */
   encode(lines: readonly object[], takesText = false): Awaitable<BulkLine[]> {
     const texts = new Set(takesText ? lines.filter((line) => 'message' in line && !('value' in line)) : []);
     const encoded = Array.from(lines, (line) => (texts.has(line) ? (line as NewEntry) : this.lineOf(line)));
@@ -84,7 +108,10 @@ export class ValueCodec {
   }
 }
 
-/** As `JSON.parse`, whose own error quotes the text. That would reach logs, where no erasure finds it. */
+/**
+ * Parses stored JSON, and throws an error that does not quote the text. The error of `JSON.parse` does quote
+ * it, and would carry the data into application logs, which erasing the entry does not reach.
+ */
 export function parseStored(text: string, what = 'the message'): unknown {
   try {
     return JSON.parse(text);
