@@ -23,9 +23,10 @@ export interface CallOptions {
   /**
    * The deadline for the whole call, including its retries, in milliseconds. When it passes, the call rejects
    * with a `TimeoutError`. That can take up to 1 s longer, while the client waits for the node to say what is
-   * stored.
+   * stored. In `read()`, the deadline limits only the wait for the first response.
    *
-   * By default there is no deadline, but consecutive failures still end the call after `retryMs`.
+   * By default there is no deadline, so the wait for `w` is unbounded. Consecutive failures still end the
+   * call after `retryMs`.
    */
   readonly timeoutMs?: number | undefined;
   /**

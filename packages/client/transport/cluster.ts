@@ -138,8 +138,8 @@ export class Cluster {
   /** The addresses whose open connections may lead to a bad node. */
   private readonly needsFreshConnection = new Set<string>();
   /**
-   * The addresses that have answered nothing since a caller gave up a request there. liveness.ts probes them
-   * at once.
+   * The addresses that have answered nothing since a caller gave up a request there. liveness.ts probes such
+   * an address as soon as another request waits there.
    */
   private readonly owing = new Set<string>();
   /**
@@ -155,8 +155,8 @@ export class Cluster {
   /** The highest epoch that a current node has reported. */
   private epoch = UNKNOWN;
   /**
-   * The time at which the client noticed the latest election: it then sent the first request to which a
-   * current node reported a higher epoch. The first epoch that the client sees does not count.
+   * The time of the latest election, as far as the client knows. It is the time of the first request to which
+   * a current node reported a higher epoch. The first epoch that the client sees is not an election.
    */
   electedAt: number = Number.NEGATIVE_INFINITY;
 

@@ -59,7 +59,10 @@ export function copyTargetsOf(cluster: Cluster, request: Waiting, now: number): 
   return urls.includes(baseUrl) ? [baseUrl] : urls;
 }
 
-/** Whether there is evidence that the master would serve a request sooner than the one that was sent at `since`. */
+/**
+ * Whether there is evidence that the master would serve a request sooner than the one that was sent at
+ * `since`.
+ */
 export function isMasterPrompt(cluster: Cluster, since: number, now: number): boolean {
   return cluster.known.some((url) => isEvidence(cluster.timingOf(url, 'master'), since, now));
 }

@@ -51,7 +51,10 @@ export interface Decision {
 
 /** The interval between the copies of a request doubles up to this limit. */
 const COPY_BACKOFF_MS_MAX = 15_000;
-/** A copy is withdrawn once both the copy and the probes of the request's address are unanswered for this long. */
+/**
+ * A copy is withdrawn once both the copy and the probes of the request's address are unanswered for this
+ * long.
+ */
 const WITHDRAW_COPY_AFTER_MS = 1_000;
 /** Unless a better node is known, a request waits at least this long before it leaves a replaced master. */
 const LEAVE_REPLACED_MASTER_AFTER_MS = 1_000;
@@ -109,7 +112,10 @@ function overdueAfterMs(cluster: Cluster, { needs, silenceMsMax }: Waiting, reme
   return Math.min(Math.max(toleratedMs, cluster.suspectAfterMs), OVERDUE_AFTER_MS_MAX);
 }
 
-/** Ends a search that has found its node or run out of time. Otherwise asks the candidates for their positions. */
+/**
+ * Ends a search that has found its node or run out of time. Otherwise asks the candidates for their
+ * positions.
+ */
 function decideSearch(cluster: Cluster, search: RunningSearch, now: number): Decision {
   const { among, since } = search;
   const endsAt = search.endsAt();
@@ -123,7 +129,8 @@ function decideSearch(cluster: Cluster, search: RunningSearch, now: number): Dec
 
 /**
  * Returns the error that ends a request because its address answers nothing, or null if the request keeps
- * waiting. Normally the request waits until `failsAt`, because an earlier retry would only go to the same node.
+ * waiting. Normally the request waits until `failsAt`, because an earlier retry would only go to the same
+ * node.
  */
 function endAfterSilence(cluster: Cluster, request: Waiting, now: number): RlogError | null {
   const { baseUrl, needs, attempt } = request;

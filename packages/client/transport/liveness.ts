@@ -14,7 +14,7 @@ import { decide, type RunningSearch } from './failover';
 import { PROMPT_RESPONSE_MS_MAX, type Prober } from './prober';
 import { ROUTINE_PROBE_INTERVAL_MS, type Waiting } from './waiting';
 
-/** The test uses a module, because a polyfill can give a web page Node's globals, such as `setImmediate`. */
+/** A server is recognised by Node's modules, because a polyfill can give a web page Node's globals. */
 const IS_SERVER = builtin('timers') !== undefined || 'EdgeRuntime' in globalThis;
 /**
  * A browser opens at most six connections to a host. If requests hold them all, a probe's silence means

@@ -93,9 +93,9 @@ export interface RequestOptions extends CallOptions {
   /** Replaces `Nodes.exchange` for the attempts of this call. */
   readonly exchange?: Exchange;
   /**
-   * Is set if the node may hold the request until something happens. Each attempt then passes the remaining
-   * time to the node as `timeoutMs`. If the call has no deadline and the node's own time limit passes, a
-   * `bounded` call fails and an `unbounded` call asks again.
+   * This option is set if the node may hold the request until something happens. Each attempt then passes the
+   * remaining time to the node as `timeoutMs`. If the call has no deadline and the node's own time limit
+   * passes, a `bounded` call fails and an `unbounded` call asks again.
    */
   readonly wait?: 'bounded' | 'unbounded' | undefined;
   /**
@@ -365,8 +365,8 @@ export class Nodes {
     const watch: Watch = (end) => {
       const since = this.clock.now();
       attempt.heardAt = since;
-      // A response with entries, recognised by `Rlog-First`, can be resumed. Release 0.3.0 lacks that header,
-      // which keeps its idle tails from being resumed for their normal silence.
+      // A response with entries can be resumed, and is recognised by `Rlog-First`. Release 0.3.0 lacks that
+      // header, so its idle tails, which are always silent, are not resumed.
       const remedy = effectOf(spec) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
       const silenceMsMax = remedy === null ? WRITE_SILENCE_MS_MAX : UNRESPONSIVE_AFTER_MS * 2 ** attempt.moves;
       const needs = effectOf(spec) === 'read' && spec.baseUrl === undefined ? 'any' : null;

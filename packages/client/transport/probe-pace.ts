@@ -1,7 +1,7 @@
 /**
  * Decides which addresses the client probes for an overdue request, and how often. failover.ts calls
- * `probesOf`, and uses the answers to decide whether the request keeps waiting, gets a copy, or moves. nodes.ts
- * defines the terms.
+ * `probesOf`, and uses the answers to decide whether the request keeps waiting, gets a copy, or moves.
+ * nodes.ts defines the terms.
  *
  * Two facts shape the rules:
  *
@@ -33,7 +33,9 @@ interface Overdue {
   readonly request: Waiting;
   /** The time since which the request's node has been suspect, or null if the node is not suspect. */
   readonly suspectedAt: number | null;
-  /** The request needs the master, but the latest answer from its address during the wait was a secondary's. */
+  /**
+   * The request needs the master, but the latest answer from its address during the wait was a secondary's.
+   */
   readonly isAtSecondary: boolean;
   /**
    * The request fails within `UNRESPONSIVE_AFTER_MS` if its address stays silent. The client then probes more
@@ -43,8 +45,8 @@ interface Overdue {
 }
 
 /**
- * Returns the probes that an overdue request needs now, without the addresses that are still in their backoff.
- * The `Prober` may skip further probes, according to the `everyMs` and `repeatMs` of each order.
+ * Returns the probes that an overdue request needs now, without the addresses that are still in their
+ * backoff. The `Prober` may skip further probes, according to the `everyMs` and `repeatMs` of each order.
  */
 export function probesOf(cluster: Cluster, request: Waiting, times: Times): ProbeOrder[] {
   const { baseUrl, since, needs } = request;
@@ -64,7 +66,9 @@ export function probesOf(cluster: Cluster, request: Waiting, times: Times): Prob
     .map((url) => (url === baseUrl ? ownProbe(cluster, overdue, times) : otherProbe(cluster, url, overdue, times)));
 }
 
-/** Returns the time that must pass after the last probe of `url`, whichever request that probe was sent for. */
+/**
+ * Returns the time that must pass after the last probe of `url`, whichever request that probe was sent for.
+ */
 function backoffMs(cluster: Cluster, url: string, { request, isAboutToFail }: Overdue, times: Times): number {
   const { now, masterAwaitedAt } = times;
   const delayMs = cluster.delayOf(url);
@@ -77,8 +81,8 @@ function backoffMs(cluster: Cluster, url: string, { request, isAboutToFail }: Ov
   if (isAboutToFail && isUnprobedDuringWait) return 0;
 
   // The address answers, but its delay can mislead. Behind a load balancer with three nodes, the secondaries
-  // answer two probes promptly, while every third probe burdens an overloaded master. So the backoff also grows
-  // with the time for which requests have waited without a prompt answer from the master.
+  // answer two probes promptly, while every third probe burdens an overloaded master. So the backoff also
+  // grows with the time for which requests have waited without a prompt answer from the master.
   const awaitsMasterHere = request.needs === 'master' && url === request.baseUrl;
   const masterStalledMs = awaitsMasterHere ? now - Math.max(masterAwaitedAt, promptMasterAnswerAt(cluster, url)) : 0;
   return Math.max(RESPONSE_TIME_FACTOR * delayMs, masterStalledMs / 4);
@@ -90,8 +94,9 @@ function ownProbe(cluster: Cluster, overdue: Overdue, { newestAt }: Times): Prob
   const { baseUrl, since, needs, silenceMsMax } = request;
 
   // A busy node serves its open connections before it accepts new connections. A probe on a pooled connection
-  // could thus overtake a request in the accept queue, and its prompt answer would be false evidence for a copy.
-  // So probes open their own connection, until a probe that was sent after the newest request is answered.
+  // could thus overtake a request in the accept queue, and its prompt answer would be false evidence for a
+  // copy. So probes open their own connection, until a probe that was sent after the newest request is
+  // answered.
   const lastAnswered = cluster.timingOf(baseUrl, needs === 'master' ? 'master' : 'any');
   const isAlone = (lastAnswered?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
 
@@ -104,12 +109,13 @@ function ownProbe(cluster: Cluster, overdue: Overdue, { newestAt }: Times): Prob
 
 /** Returns the probe of an address other than the request's own. */
 function otherProbe(cluster: Cluster, url: string, { request, suspectedAt }: Overdue, { now }: Times): ProbeOrder {
-  // If the master has just failed, another node is about to be elected. For as long as a failover can take, the
-  // other addresses are probed at the highest rate, so that the client finds the new master quickly.
+  // If the master has just failed, another node is about to be elected. For as long as a failover can take,
+  // the other addresses are probed at the highest rate, so that the client finds the new master quickly.
   const mayBeFailingOver =
     request.needs === 'master' && suspectedAt !== null && now - suspectedAt < UNRESPONSIVE_AFTER_MS;
   const intervalMs = mayBeFailingOver ? SUSPECT_AFTER_MS_MIN : normalIntervalMs(request);
-  // A master that stays slow is suspect for every new request, and must not cause a flood of probes elsewhere.
+  // A master that stays slow is suspect for every new request, and must not cause a flood of probes
+  // elsewhere.
   const everyMs = Math.max(intervalMs, cluster.delayOf(request.baseUrl) / 2);
   return { url, subject: 'life', since: request.since, everyMs };
 }
@@ -119,7 +125,9 @@ function normalIntervalMs({ needs }: Waiting): number {
   return needs === 'master' ? PROMPT_RESPONSE_MS_MAX : ROUTINE_PROBE_INTERVAL_MS;
 }
 
-/** Returns the time of the master's latest answer to a probe of `url`, or 0 if it was slow or there is none. */
+/**
+ * Returns the time of the master's latest answer to a probe of `url`, or 0 if it was slow or there is none.
+ */
 function promptMasterAnswerAt(cluster: Cluster, url: string): number {
   const timing = cluster.timingOf(url, 'master');
   return timing !== undefined && timing.answeredAt - timing.askedAt <= PROMPT_RESPONSE_MS_MAX ? timing.answeredAt : 0;

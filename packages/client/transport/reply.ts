@@ -63,7 +63,10 @@ export class Reply {
     for await (const chunk of this.chunks(silentMs)) yield decoder.decode(chunk, { stream: true });
   }
 
-  /** Yields the lines of an NDJSON body, as many at a time as have arrived. The caller checks that none is missing. */
+  /**
+   * Yields the lines of an NDJSON body, as many at a time as have arrived. The caller checks that none is
+   * missing.
+   */
   async *lines(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<string[], void> {
     const arrived = this.response.takeArrived?.() ?? null;
     let rest = '';
