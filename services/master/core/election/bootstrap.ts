@@ -1,39 +1,41 @@
 /**
- * Decides whether a master may bootstrap a log. If two logs are bootstrapped under one name, the entries that
- * were acknowledged in the first look lost. So a master with an empty store bootstraps a log only where it
- * can know that there is none.
+ * Decides whether a master may bootstrap a log, that is, write its first records. If two logs are
+ * bootstrapped under one name, the entries that were acknowledged in the first look lost. So a master with an
+ * empty store bootstraps a log only if it has evidence that none exists. campaign.ts asks on each verdict.
  *
- * A log leaves traces in two places. Its acknowledged entries are on the disks of nodes. The broker has its
- * entries exchange, which only a leader declares. The rules are:
+ * A log leaves traces in two places: its records on the nodes' disks, and its entries exchange at the broker,
+ * which only a leader declares. A broker without that exchange is *fresh*. The rules are:
  *
- * - In every mode, no node that was heard may hold a log, under any name. Connected nodes get the
- *   time to answer first. A node that holds a log says so in every message. Once one was heard, a
- *   broker that knows of no log is no longer evidence.
- * - `auto`: the broker must know of no log. The exchange is declared once the first configuration is durable
- *   here, so a master that stops in between finds a broker that knows of no log, or a log of its own. The
- *   broker may have lost its data, so enough secondaries to form a majority with this master must also have
- *   answered this vote request and be blank. A second log then needs three things at once: this master's disk
- *   is lost, the broker's data is lost, and that many blank nodes answer while the nodes with the log are
- *   away. These nodes never had the log (it is *young*) or lost it too. `LOG_ID` excludes the case.
- * - In memory, a log ends when all of its nodes have restarted. A master in memory bootstraps a log on any
- *   broker once every secondary has answered, is in memory and is blank. If the settings name no secondary,
- *   no other node had the log.
- * - `new`: an operator states that there is no log. The master listens for a while, and bootstraps a log
- *   unless a node holds a log.
- * - `never` (a log id in `LOG_ID`, or a standby): the master bootstraps no log.
+ * - In every mode, no node that was heard may hold a log, under any node name. A node that holds a log says
+ *   so in every message, and connected nodes get time to answer first. Once such a node was heard, a fresh
+ *   broker is no longer evidence.
+ * - `auto`: the broker must be fresh. It may be fresh because it lost its data, so enough secondaries to form
+ *   a majority with this master must also have answered the vote request as blank.
+ * - `auto`, in memory: such a log ends when all of its nodes have restarted. So the broker need not be fresh
+ *   if this master and every secondary are in memory, and every secondary has answered as blank. If the
+ *   settings name no secondary, no other node can have had the log.
+ * - `new`: an operator states that there is no log. The master first listens until it must have heard every
+ *   node that is up. The same rule applies to `rlog force --new`, in any mode.
+ * - `never` (a log id in `LOG_ID`, or a standby): the master bootstraps no log by itself.
  *
- * Blank means that the log has no members record. If the first write was torn after its first record, the log
- * is bootstrapped again under the id in that record. Only the store that the record names may do so: a store
- * that has fetched only the first records of a log would bootstrap it a second time.
+ * In `auto`, a second log needs three things at once: this master's disk is lost, the broker's data is lost,
+ * and enough blank nodes answer while the nodes with the log are away. Those blank nodes have lost the log
+ * too, or never received it because the log is *young*. `LOG_ID` excludes this case. A crash during a
+ * bootstrap is harmless, because the exchange is declared only once the first configuration is durable. The
+ * restarted master therefore finds either a fresh broker or a log of its own.
+ *
+ * A log exists once it has a configuration (a `members` record). If the first write was torn after its first
+ * record, the log is bootstrapped again under the id in that record. Only the store that the record names may
+ * do so. Otherwise a node that has fetched only the first records of a log would bootstrap it a second time.
  */
 import type { Voter } from '#protocol/record';
 import { sameVoter } from '#protocol/voters';
 import { majority, nodeCount } from '#protocol/write-concern';
 
-/** The cases in which a master may bootstrap a log: see the rules above. */
+/** The setting that selects one of the rules at the top of this file. */
 export type BootstrapMode = 'auto' | 'new' | 'never';
 
-/** The facts that a node reports when it has adopted the epoch of this vote request. */
+/** The facts that a node reports in its answer to the vote request, whether it grants the vote or not. */
 export interface VoterAnswer {
   /** The node holds a log, or has followed one. */
   readonly holdsLog: boolean;
@@ -43,23 +45,29 @@ export interface VoterAnswer {
 /** The facts that decide whether a log may be bootstrapped. */
 export interface BootstrapFacts {
   readonly mode: BootstrapMode;
-  /** This node's log has no members record. */
+  /**
+   * This node has no log that a bootstrap would replace. Its log has no configuration, and it either belongs
+   * to no log or holds only its own torn first write.
+   */
   readonly isBlank: boolean;
-  /** This node's store ends with the process. */
+  /** This node's store is in memory, and ends with the process. */
   readonly inMemory: boolean;
-  /** The broker knows of no log, and no node has reported one since this process started. */
+  /** The broker has no entries exchange, and no node has reported a log to this master while it was blank. */
   readonly freshBroker: boolean;
-  /** Members that the settings name. */
+  /** The other members that the settings name. */
   readonly secondaries: readonly string[];
   /** The answers of the nodes that have adopted the epoch of this vote request, by node. */
   readonly answered: ReadonlyMap<string, VoterAnswer>;
-  /** A node was heard, by any message and under any name, that holds another log than this one. */
+  /** Some node, whether a member or not, has recently reported a log other than this master's. */
   readonly someoneHoldsALog: boolean;
-  /** This node has listened so long that every node that is up was heard. */
+  /** This node has listened long enough to have heard every node that is up. */
   readonly hasListened: boolean;
-  /** Connected nodes have had the time to answer this vote request: more answers may follow the first. */
+  /**
+   * Connected nodes have had time to answer the vote request. Without this wait, the first blank answers
+   * could decide before a node with a log has answered.
+   */
   readonly hasSettled: boolean;
-  /** An operator has ordered a new log because there is none. */
+  /** An operator has ordered a new log with `rlog force --new`. */
   readonly isForced: boolean;
   /** False with QUORUM_APPEND=false, where one node is enough. */
   readonly needsVotes: boolean;
@@ -77,17 +85,17 @@ export function mayBootstrap(facts: BootstrapFacts): boolean {
 }
 
 /**
- * Was the first write of a log without a configuration torn in this store? It was if the first record names
- * this store as the bootstrap node.
- * @param bootstrapVoter the store that the first record names; null: the log has no such record
+ * Returns whether this store began a bootstrap that it did not finish. The caller has checked that the log
+ * has no configuration.
+ * @param bootstrapVoter the store that the log's first record names, or null if there is no such record
  */
 export function isTornBootstrap(bootstrapVoter: Voter | null, self: Voter): boolean {
   return bootstrapVoter !== null && sameVoter(bootstrapVoter, self);
 }
 
 /**
- * Number of blank secondaries that must have answered before a log is bootstrapped on a broker that knows of
- * no log. With this node they are a majority. 0 if no votes are needed.
+ * Returns how many blank secondaries must answer before a log is bootstrapped on a fresh broker: enough to
+ * form a majority with this node, or 0 if no votes are needed.
  */
 export function blanksNeeded({ secondaries, needsVotes }: Pick<BootstrapFacts, 'secondaries' | 'needsVotes'>): number {
   return needsVotes ? majority(nodeCount(secondaries.length)) - 1 : 0;

@@ -1,20 +1,26 @@
 /**
- * Runs one campaign of a master: its vote request, the votes, and the fetches of the records it lacks.
+ * Runs one campaign of a master: it sends the vote request for one epoch, counts the votes (election.ts), and
+ * fetches the records that the master lacks (catch-up.ts). phases/candidate.ts feeds it events and acts on
+ * its `verdict`.
  *
- *     saving its vote ──the vote is durable──▶ requesting votes
+ *     saving its own vote ──the vote is durable──▶ requesting votes
  *     requesting votes ──a majority grants──▶ `won`
- *                   ├──no log exists, one may be bootstrapped (bootstrap.ts)──▶ `won`
- *                   ├──an operator forces it, no log is ahead──▶ `won`
- *                   └──refused as behind──▶ catching up
+ *                   ├──no log exists, and one may be bootstrapped (bootstrap.ts)──▶ `won`
+ *                   ├──an operator forces it, and no node reports a log that is ahead──▶ `won`
+ *                   ├──it holds the log, and needs no votes (QUORUM_APPEND=false)──▶ `won`
+ *                   └──a node refuses because its log is ahead──▶ catching up
  *     catching up ──done, or the source is silent──▶ `retry`
  *     catching up ──the source lacks records that are committed here──▶ `contradicted`
  *
- * `retry` means that the master campaigns again, one epoch higher. The vote request is repeated, because a
- * node that was away or changing its role has not received it: quickly at first, then every heartbeat
- * interval.
+ * `retry` means that the master campaigns again in a higher epoch. `contradicted` needs an operator, who must
+ * choose one of the two logs.
  *
- * A nominated node requests votes while it saves its own vote, so that all votes are synced at the same time
- * and the voters hear from it meanwhile. It counts no vote before its own is durable.
+ * The vote request is repeated, because a node that was away or changing its role has missed it. It is
+ * repeated quickly at first, and then once per heartbeat interval.
+ *
+ * A master normally saves its own vote before it requests others. A *nominated* node (one that has won a
+ * pre-vote, or is the named successor) does both at once. All votes are then synced in parallel, and the
+ * voters hear from it meanwhile. It still cannot win before its own vote is durable.
  */
 
 import { electionTimeoutMs, repeatMs, type Timers } from '#protocol/election-timeout';
@@ -32,52 +38,60 @@ import { VotePace } from './vote-pace';
 
 /** The facts that a campaign begins with. */
 interface CampaignOptions extends Timers {
-  /** The request's `log` is the log that this node wants to lead; null if this node knows of none. */
+  /**
+   * The epoch and reign for which this node requests votes, and the log that it wants to lead. `log` is null
+   * if this node knows of none.
+   */
   readonly voteRequest: Sender;
   readonly self: Voter;
-  /** Members named by the settings. */
+  /** The other members that the settings name. */
   readonly secondaries: readonly string[];
-  /** False: this master leads without votes. */
+  /** False with QUORUM_APPEND=false, where a master leads without votes. */
   readonly needsVotes: boolean;
-  /** An operator has given up a lost majority: the best log that was heard is enough. */
+  /** An operator has forced the log to continue without a majority, from the best log that was heard. */
   readonly forced: boolean;
-  /** A majority stands behind this node. Left out: it has the lock instead. */
+  /** This node may request votes without the lock. The default is false. */
   readonly isNominated?: boolean;
-  /** Catch-ups in a row that have stalled before. Left out: none. */
+  /** The number of consecutive earlier catch-ups that ended without progress. The default is 0. */
   readonly stalls?: number;
 }
 
-/** The facts about the bootstrap of a log that may change during a campaign. */
+/** The bootstrap facts that the caller supplies with each call. The campaign adds the others itself. */
 export type BootstrapSituation = Omit<
   BootstrapFacts,
   'answered' | 'secondaries' | 'needsVotes' | 'isBlank' | 'hasSettled'
 >;
 
 /**
- * Heartbeat intervals between the vote request and the start of the leadership, if no vote is needed. A node
- * with a log that is ahead gets the time to answer.
+ * The number of heartbeat intervals for which a forced candidate or a sole voter waits for answers. Neither
+ * needs a vote, but a node whose log is ahead must get the time to say so.
  */
 const ANSWER_INTERVALS = 2;
 
 /**
- * Heartbeat intervals in which connected nodes answer a vote request. Answers take milliseconds, so half an
- * interval is ample.
+ * The number of heartbeat intervals for which a bootstrap waits for the answers of connected nodes. Answers
+ * take milliseconds, so half an interval is ample.
  */
 const SETTLING_INTERVALS = 0.5;
 
-/** One vote request and the steps after it. Positions are indexes of records, times are milliseconds. */
+/** One campaign, in one epoch. Times are in milliseconds. */
 export class Campaign {
-  /** As of the last tick, a vote may still be on its way to a disk. */
+  /**
+   * Whether a vote may still be waiting for a sync, here or on a voter, as of the last tick (vote-pace.ts).
+   */
   waitsForDisks = true;
-  /** The waits for the other nodes' answers count from this time. */
+  /**
+   * The time at which the own vote became durable, or infinity until then. Waits for answers count from it.
+   */
   ownVoteDurableAt: number = Number.POSITIVE_INFINITY;
   private readonly pace: VotePace;
   private readonly election: Election;
-  /** Last index of this node's log at the time of the vote request. */
+  /** The last index of this node's log when the campaign began. */
   private readonly requestLastIndex: number;
   private isOwnVoteDurable = false;
   private nextRequestAt = 0;
   private catchUp: CatchUp | null = null;
+  /** The catch-up is complete or has stalled, so the master must campaign again. */
   private isOver = false;
   private isForced: boolean;
 
@@ -93,6 +107,9 @@ export class Campaign {
     this.pace = new VotePace(repeatMs(options));
   }
 
+  /**
+   * The epoch, reign and log that this campaign's vote request names. `message` builds the request itself.
+   */
   get voteRequest(): Sender {
     return this.options.voteRequest;
   }
@@ -101,60 +118,67 @@ export class Campaign {
     return this.catchUp !== null;
   }
 
-  /** The node whose log is fetched; null: no fetch is under way. */
+  /** The node whose log is being fetched, or null if there is no catch-up. */
   get source(): Refuser | null {
     return this.catchUp?.source ?? null;
   }
 
-  /** Changes with every step of a catch-up; 0 without one. */
+  /** The number of batches and truncations that the catch-up has applied, or 0 without a catch-up. */
   get progress(): number {
     return this.catchUp?.steps ?? 0;
   }
 
-  /** Is this node's own vote enough? Then no other node was asked whether it holds another log. */
+  /**
+   * Whether this is an ordinary campaign in a log with a sole voter. That voter wins without an answer from
+   * any other node, so it would not learn that they hold another log.
+   */
   get needsNobody(): boolean {
     const { members } = this.log.outline.newestConfiguration();
     return members?.voters.length === 1 && !this.isForced && this.options.needsVotes;
   }
 
-  /** Names of the voters whose node has another store now. */
+  /** The names of the voters whose node now runs with another store. */
   get lostVoters(): readonly string[] {
     return this.election.lost.map(({ node }) => node);
   }
 
-  /** Are so many of the voters' stores lost that this election cannot be won? */
+  /** Whether so many of the voters' stores are lost that the others cannot form a majority. */
   get lacksVoters(): boolean {
     const { knownVoters: voters, lost } = this.election;
     const isPending = this.catchUp === null && !this.isForced && this.options.needsVotes;
     return isPending && lost.length > 0 && voters.length - lost.length < majority(voters.length);
   }
 
-  /** Such a store may end, and be replaced by another master as soon as this node loses the lock. */
+  /**
+   * Whether a node with an in-memory store has answered, with a grant or a refusal. Once this node loses the
+   * lock, such a store may end and another master may replace it (members/readmission.ts).
+   */
   get hasVoteFromMemory(): boolean {
     return [...this.election.answered.values()].some(({ inMemory }) => inMemory);
   }
 
-  /** Has the node answered this vote request? */
+  /** Returns whether `node` has adopted this campaign's epoch and answered, with a grant or a refusal. */
   hasHeard(node: string): boolean {
     return this.election.hasHeard(node);
   }
 
-  /** Has a connected node with a log that is ahead had the time to say so? */
+  /** Returns whether a connected node whose log is ahead has had the time to say so. */
   hadTimeToAnswer(now: number): boolean {
     return now >= this.ownVoteDurableAt + ANSWER_INTERVALS * this.options.heartbeatIntervalMs;
   }
 
-  /** An operator forces this campaign. */
+  /** Lets this campaign win without a majority, on an operator's order. */
   force(): void {
     this.isForced = true;
   }
 
+  /** Returns the outcome so far. The diagram at the top of this file shows the cases. */
   verdict(now: number, bootstrap: BootstrapSituation): 'pending' | 'won' | 'retry' | 'contradicted' {
     if (!this.isOwnVoteDurable) return 'pending';
     if (this.catchUp?.isContradicted === true) return 'contradicted';
     if (this.isOver) return 'retry';
-    // Votes are granted to the log as the vote request described it. A catch-up may have changed the log
-    // since.
+    // The votes were granted for the log that the vote request described. They do not count once a catch-up
+    // has changed that log.
     const isUnchanged = this.log.outline.lastIndex === this.requestLastIndex && this.log.isIdle && this.progress === 0;
     if (this.election.won && isUnchanged && this.isWhole) return 'won';
     if (this.catchUp !== null) return 'pending';
@@ -165,14 +189,14 @@ export class Campaign {
   }
 
   /**
-   * Is there no log yet, as far as is known? Then no log has to be recovered: the master only waits for the
-   * nodes with which to bootstrap one.
+   * Returns whether no log exists yet, as far as this node knows. The master then has nothing to recover, and
+   * only waits for the nodes with which to bootstrap a log.
    */
   isBootstrapping({ mode, freshBroker, someoneHoldsALog }: BootstrapSituation): boolean {
     return this.isBlank && !someoneHoldsALog && (mode === 'new' || (mode === 'auto' && freshBroker));
   }
 
-  /** This node has begun to save its own vote. */
+  /** Starts the campaign. The caller has just begun to save this node's own vote. */
   start(now: number, out: MasterEffect[]): void {
     this.pace.start(now);
     this.sendVoteRequest(now, out);
@@ -186,9 +210,11 @@ export class Campaign {
     this.sendVoteRequest(now, out);
   }
 
+  /** Broadcasts the vote request, if it may be sent yet, and schedules its repetition. */
   sendVoteRequest(now: number, out: MasterEffect[]): void {
     const { heartbeatIntervalMs: intervalMs, isNominated = false } = this.options;
-    // A node whose disk has stopped falls silent, and lets another one stand.
+    // A nominated node requests votes before its own is durable, but only for a limited time. If its disk has
+    // stopped, it falls silent so that another node can campaign.
     const isAwaited = isNominated && this.waitsForDisks;
     if (!this.isOwnVoteDurable && !isAwaited) return;
     const isRecent = isAwaited || now - this.ownVoteDurableAt < electionTimeoutMs(this.options);
@@ -196,11 +222,14 @@ export class Campaign {
     out.push({ do: 'broadcast', message: this.message() });
   }
 
-  /** Sends the vote request to a node that has not received it. */
+  /** Sends the vote request to the queue of a node that has missed it. */
   sendVoteRequestTo(to: string, out: MasterEffect[]): void {
     if (this.isOwnVoteDurable) out.push({ do: 'send', to, message: this.message() });
   }
 
+  /**
+   * Records a grant or a refusal. Starts a catch-up if a node is ahead and the votes have not decided yet.
+   */
   recordVote(now: number, vote: MessageOf<'vote'>, replyTo: string | null, out: MasterEffect[]): void {
     if (isSameEpoch(vote, this.voteRequest)) this.pace.recordVote(now);
     this.election.recordVote(vote, replyTo);
@@ -215,7 +244,7 @@ export class Campaign {
     this.catchUp.ask(now, out);
   }
 
-  /** Takes an answer of the source of the catch-up. */
+  /** Handles an answer to one of the catch-up's fetches. */
   receive(now: number, message: MessageOf<'entries' | 'diverged' | 'trimmed'>, out: MasterEffect[]): void {
     if (this.catchUp === null || !isSameEpoch(message, this.voteRequest)) return;
     if (message.type === 'entries') this.catchUp.receive(now, message, out);
@@ -224,7 +253,7 @@ export class Campaign {
     this.checkIsOver(now);
   }
 
-  /** Fetched records are durable. */
+  /** Continues the catch-up after fetched records have become durable. */
   recordStored(now: number, out: MasterEffect[]): void {
     this.catchUp?.proceed(now, out);
     this.checkIsOver(now);
@@ -237,7 +266,7 @@ export class Campaign {
     this.checkIsOver(now);
   }
 
-  /** The missing condition, as words that follow "waiting for". */
+  /** Describes for an operator what the campaign lacks, in words that can follow "waiting for". */
   waitingFor(bootstrap: BootstrapSituation): string {
     const force = this.lacksVoters ? ', or else for an operator to force the log (rlog force)' : '';
     if (this.lacksVoters && (this.isBlank || !this.isWhole))
@@ -259,35 +288,39 @@ export class Campaign {
   }
 
   /**
-   * A log exists once it has a configuration: the first write may have been torn after its first
-   * record.
+   * Whether this node's log has no configuration. The log may still have a record, because a first write can
+   * be torn after its first record.
    */
   private get isBlank(): boolean {
     return this.log.outline.newestConfiguration().members === null;
   }
 
   /**
-   * Do the records belong to the log that the vote request names? A master cannot lead a later branch of
-   * which it knows only the identity, unless an operator gives that branch up.
+   * Whether this node's records belong to the log and branch that the vote request names. A master cannot
+   * lead a later branch of which it knows only the identity, unless an operator gives that branch up.
    */
   private get isWhole(): boolean {
     return this.log.outline.identity !== null && this.log.outline.identity === this.voteRequest.log;
   }
 
-  /** Did this store bootstrap the log, with a first write that was torn after its first record? */
+  /**
+   * Whether the log's first record names this store. In a log without a configuration, this means that the
+   * store's own first write was torn.
+   */
   private get isTornBootstrap(): boolean {
     return this.isWhole && isTornBootstrap(this.log.outline.bootstrapVoter, this.options.self);
   }
 
   private bootstrapFacts(now: number, bootstrap: BootstrapSituation): BootstrapFacts {
     const { secondaries, needsVotes } = this.options;
-    // A node that belongs to a log without holding it bootstraps none. Neither does a node that has fetched
-    // only the first records of a log.
+    // A node that belongs to a log without holding it must not bootstrap one. Neither must a node that has
+    // fetched only the first records of a log.
     const isBlank = this.isBlank && (this.voteRequest.log === null || this.isTornBootstrap);
     const hasSettled = now >= this.ownVoteDurableAt + SETTLING_INTERVALS * this.options.heartbeatIntervalMs;
     return { ...bootstrap, isBlank, secondaries, needsVotes, answered: this.election.answered, hasSettled };
   }
 
+  /** Does the work of `waitingFor` for a node that does not hold the log that it would lead. */
   private wordOfALog({ mode, freshBroker, someoneHoldsALog }: BootstrapSituation): string {
     const silent = this.options.secondaries.filter((node) => !this.election.hasHeard(node));
     const from = silent.length === 0 ? '' : `; no answer yet: ${silent.map(nodeLabel).join(', ')}`;

@@ -1,17 +1,19 @@
 /**
- * Fetches the records that a candidate lacks from the most up-to-date node that refused its vote.
- * Where the two logs part, the candidate truncates its own tail.
+ * Fetches the records that a candidate lacks from the *source*: the most up-to-date node that refused its
+ * vote. If the two logs diverge, the candidate first truncates its own tail. campaign.ts drives the catch-up.
  *
  *     fetching ──records──▶ storing ──durable──▶ fetching … ──the last record is here──▶ done
- *        │──no fitting answer in time──▶ stalled (campaign again)
+ *        ├──no usable answer in time──▶ stalled (campaign again)
  *        └──the source lacks records that are committed here──▶ contradicted (no truncation, no campaign)
  *
  * The source has adopted the candidate's epoch, so its log does not grow meanwhile. But a source that lost
- * records after it voted could make this node truncate committed ones. Each fetch therefore carries
- * `expects`, the store and the end of the source's log. A node that no longer matches does not answer; an
- * answer without records is no progress.
+ * records after it answered could make this node truncate committed ones. Each fetch therefore names the
+ * source's store and the end of its log in `expects`. A node that no longer matches does not answer, and an
+ * answer without records does not count as progress.
  *
- * An unanswered fetch is followed by probes, as in secondary/core/entries/gap-repair.ts.
+ * An unanswered fetch is not simply repeated, because its records may still be on a slow link. The candidate
+ * sends *probes* instead, which are fetches for no records. An answered probe shows that the records were
+ * lost (see secondary/core/entries/gap-repair.ts).
  */
 
 import { BATCH_RECORDS_MAX } from '#protocol/limits';
@@ -22,20 +24,23 @@ import { type MessageOf, type Sender, saidEnd } from '#protocol/wire/messages';
 import type { MasterEffect } from '../events';
 import type { Refuser } from './election';
 
-/** Time after which an unanswered fetch is followed by a probe. */
+/** The time after which an unanswered fetch or probe is followed by a probe. */
 const RETRY_MS = 500;
-/** Time without a fitting answer after which the source is abandoned. It doubles with each one in a row, for narrow links. */
+/**
+ * The time without a usable answer after which the catch-up has stalled. It doubles with each consecutive
+ * stall, so that a batch can eventually cross a slow link.
+ */
 const GIVE_UP_MS = { first: 3_000, longest: 24_000 };
 
-/** One catch-up from one source. Times are milliseconds. */
+/** One catch-up from one source. Times are in milliseconds. */
 export class CatchUp {
   /** The source lacks entries that are known to be committed here. */
   isContradicted = false;
-  /** Number of appended batches and truncations. */
+  /** The number of batches appended and truncations made so far. */
   steps = 0;
   private askAt: number;
   private awaits: 'nothing' | 'records' | 'probe' = 'nothing';
-  /** Time of the last fitting answer. */
+  /** The time of the last usable answer or completed write. The stall timeout counts from it. */
   private heardAt: number;
 
   constructor(
@@ -43,7 +48,7 @@ export class CatchUp {
     readonly source: Refuser & { readonly replyTo: string },
     private readonly asker: Sender & { readonly node: string },
     now: number,
-    /** Catch-ups in a row that have stalled before this one. */
+    /** The number of consecutive earlier catch-ups that ended without progress. */
     private readonly stalls = 0,
   ) {
     this.askAt = now;
@@ -58,7 +63,7 @@ export class CatchUp {
     return now - this.heardAt >= Math.min(GIVE_UP_MS.first * 2 ** this.stalls, GIVE_UP_MS.longest) && this.log.isIdle;
   }
 
-  /** Fetches the next records, unless a fetch or a write is under way. */
+  /** Sends a fetch or a probe if one is due, unless records or a trim point are still being saved. */
   ask(now: number, out: MasterEffect[]): void {
     if (now < this.askAt || this.isDone || !this.log.isIdle || !this.log.trimPoint.isSaved) return;
     this.askAt = now + RETRY_MS;
@@ -73,8 +78,8 @@ export class CatchUp {
   }
 
   /**
-   * Appends the records of an answer. An answer that does not follow the end of the log is late and
-   * is ignored: it does not count as progress, so a source whose answers never fit is abandoned.
+   * Appends the records of an answer. An answer that does not continue this log is late, and is ignored. It
+   * does not count as progress, so a source whose answers never fit is abandoned.
    */
   receive(now: number, batch: MessageOf<'entries'>, out: MasterEffect[]): void {
     const { log } = this;
@@ -88,13 +93,16 @@ export class CatchUp {
     log.flush(out);
   }
 
-  /** The source has dropped the next records: this node needs a snapshot, and begins again with it. */
+  /** Requests a snapshot, because the source has deleted the records that this node needs next. */
   trimmed(now: number, message: MessageOf<'trimmed'>, out: MasterEffect[]): void {
     this.heardAt = now;
     this.log.takeSnapshot(message, this.source.replyTo, out);
   }
 
-  /** The logs part: truncates the tail, which no majority holds, and fetches from there. */
+  /**
+   * Truncates the tail that conflicts with the source's log, and fetches from there. If that would remove
+   * committed records, it sets `isContradicted` instead.
+   */
   diverged(now: number, ends: MessageOf<'diverged'>, out: MasterEffect[]): void {
     const truncation = this.log.truncateFor(ends, { source: this.source.node }, out);
     if (truncation === null) return;
@@ -108,7 +116,7 @@ export class CatchUp {
     this.proceed(now, out);
   }
 
-  /** The fetched records are durable: fetches the next ones, if any are missing. */
+  /** Fetches the next records, if any are missing, after a write or a truncation. */
   proceed(now: number, out: MasterEffect[]): void {
     this.heardAt = now;
     this.askAnew(now, out);

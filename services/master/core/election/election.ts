@@ -1,13 +1,15 @@
 /**
- * Counts the votes for one campaign: Raft's election (§5.2, §5.4.1), with votes counted by (node, store).
+ * Counts the votes for one campaign (campaign.ts). This is Raft's election (§5.2, §5.4.1), except that a
+ * voter is a pair of a node and its store.
  *
- *     open ──a majority of the voters has granted──▶ won
- *     open ──a node refused because its log is ahead──▶ behind (fetch, then campaign one epoch higher)
- *     open ──a node has adopted a higher epoch──▶ outbid (campaign again above it)
+ *     open ──a majority of the voters has granted──▶ `won`
+ *     open ──a node refused because its log is ahead──▶ `mostUpToDate` (fetch, then campaign again)
  *
- * The voters are those of the candidate's own newest configuration. The candidate counts itself
- * only if it is one of them with its present store. So a wiped master or a standby needs a majority
- * of the other voters. Only nodes of the candidate's own log can be ahead of it.
+ * An answer from a higher epoch ends the campaign before it gets here (peers.ts).
+ *
+ * The voters are those of the candidate's own newest configuration. The candidate counts itself only if it is
+ * one of them with its present store, so a wiped master or a standby needs a majority from the other voters
+ * alone. Only nodes of the candidate's own log can be ahead of it.
  */
 import type { Identity } from '#protocol/identity';
 import { isAtLeastAsUpToDate, type LogEnd } from '#protocol/log/outline';
@@ -21,30 +23,30 @@ import type { VoterAnswer } from './bootstrap';
 export interface Refuser {
   readonly node: string;
   readonly store: string;
-  /** End of its log. */
+  /** The end of the node's log. */
   readonly last: LogEnd;
-  /** Seq of its last entry; 0: none. */
+  /** The seq of the node's last entry, or 0 if it has none. */
   readonly lastSeq: number;
-  /** Queue for messages to it; null: not known, so it cannot be asked for records. */
+  /** The queue for messages to the node. Null means that it is unknown, so no records can be fetched. */
   readonly replyTo: string | null;
 }
 
-/** The votes for one campaign. */
 export class Election {
-  /** Nodes that have granted their vote, each with its store; some may not be voters. */
+  /** The nodes that have granted their vote, each with its store. Some of them may not be voters. */
   readonly granted: Voter[] = [];
   /** The answers of the nodes that have adopted the epoch of this vote request. */
   private readonly answers = new Map<string, VoterAnswer>();
   /** The store that each node has answered with. */
   private readonly stores = new Map<string, string>();
-  /** The voters that the last node with a configuration has reported. */
+  /** The voters named in the latest answer that named any. */
   private reported: readonly Voter[] = [];
   private ahead: Refuser | null = null;
 
   /**
-   * @param voteRequest its `log` is the log that the candidate wants to lead; null: this node knows of none
-   * @param last end of the candidate's log
-   * @param voters empty: the candidate's log has no configuration, and the election cannot be won
+   * @param voteRequest the campaign's epoch, and the log that the candidate wants to lead (null if it knows
+   * of none)
+   * @param last the end of the candidate's log
+   * @param voters empty if the candidate's log has no configuration, in which case no majority is possible
    */
   constructor(
     readonly voteRequest: EpochId & { readonly log: Identity | null },
@@ -82,7 +84,7 @@ export class Election {
     return isMajority(this.voters, (voter) => includesVoter(this.granted, voter));
   }
 
-  /** The most up-to-date node that refused because its log is ahead; null: none. */
+  /** The most up-to-date node that refused because its log is ahead, or null if none did. */
   get mostUpToDate(): Refuser | null {
     return this.ahead;
   }
@@ -92,20 +94,22 @@ export class Election {
     return this.answers;
   }
 
-  /** The voters of the candidate's log, or else of the log that other nodes hold. */
+  /**
+   * The voters of the candidate's log or, if it has no configuration, those that another node has reported.
+   */
   get knownVoters(): readonly Voter[] {
     return this.voters.length > 0 ? this.voters : this.reported;
   }
 
-  /** The voters whose node has another store now, the candidate's own included. */
+  /** The voters whose node now runs with another store. The candidate's own node may be among them. */
   get lost(): readonly Voter[] {
     const storeOf = (node: string) => (node === this.self.node ? this.self.store : this.stores.get(node));
     return this.knownVoters.filter(({ node, store }) => (storeOf(node) ?? store) !== store);
   }
 
   /**
-   * Number of votes that are still needed, and the voters that could give them. A former store is
-   * named as such.
+   * The number of votes that are still needed, and the names of the voters that could give them. A lost voter
+   * is named as its node's "former store".
    */
   get missing(): { readonly votes: number; readonly from: readonly string[] } {
     const open = this.voters.filter((voter) => !includesVoter(this.granted, voter));

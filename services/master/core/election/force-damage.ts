@@ -1,18 +1,22 @@
 /**
- * Decides what a force does about a hole in the log that it would continue: this master's, or the one that it
- * fetches. The plan truncates that log before the hole. Other nodes may truncate theirs elsewhere, but the
- * force then continues the longest one, so it loses no more than the plan names.
+ * Adjusts the plan of a force (force.ts) if the log that it would continue has a *hole*: damaged records for
+ * which no copy has been found. That log is this master's, or the one that it fetches.
+ * requests/damaged-force.ts calls these functions with the ordinary plan, named `intact` here because it
+ * ignores holes.
+ *
+ * The adjusted plan truncates the log before the hole. Other nodes may truncate theirs elsewhere. But the
+ * force then continues the longest log, so it loses no more than the plan says.
  */
 import type { Unrepaired } from '#protocol/log/repair-truncation';
 import type { ForcePlan } from './force';
 
-/** The holes that a master knows of. */
+/** The holes that a master knows of, in its own log and in those of other nodes. Null means no hole. */
 export interface KnownHoles {
   readonly unrepaired: Unrepaired | null;
   unrepairedOn(node: string): Unrepaired | null;
 }
 
-/** The hole that is in the way of the plan for an intact log; null: none is. */
+/** Returns the hole that prevents the ordinary plan from being carried out, or null if there is none. */
 export function obstacleTo(intact: ForcePlan, holes: KnownHoles): Unrepaired | null {
   if (!('plan' in intact || isLeading(intact))) return null;
   const { unrepaired } = holes;
@@ -21,10 +25,14 @@ export function obstacleTo(intact: ForcePlan, holes: KnownHoles): Unrepaired | n
   return ofSource !== null && intact.lastSeq >= ofSource.lastSeq ? ofSource : null;
 }
 
-/** The plan that replaces `intact`. Its id changes with what it undoes. */
+/**
+ * Returns the plan that gives up the hole and everything after it, or a refusal if the rest of the log could
+ * not be led. The plan's id changes with what the truncation undoes.
+ */
 export function planWithout(hole: Unrepaired, intact: ForcePlan): ForcePlan {
   const { node, seq, keptSeq, lastSeq, trimBefore } = hole;
-  // Entries follow the first configuration.
+  // Older releases do not report `cut`. Entries come after the first configuration, so a log that keeps an
+  // entry also keeps a configuration.
   const { canRun, undone } = hole.cut ?? { canRun: keptSeq > 0, undone: ['any later trim or change of members'] };
   const damage = `${node} cannot read ${seq > keptSeq ? `entry ${seq}` : `the control record after entry ${seq}`}.`;
   const canTrim = trimBefore !== undefined && isLeading(intact);
@@ -40,6 +48,7 @@ export function planWithout(hole: Unrepaired, intact: ForcePlan): ForcePlan {
   return { state: 'ready', plan: ['damaged', keptSeq, ...undone].join(':'), from: node, lastSeq: keptSeq, detail };
 }
 
+/** Returns whether the ordinary force was refused because the master leads with a majority. */
 function isLeading(intact: ForcePlan): boolean {
   return intact.state === 'refused' && intact.problem === 'not-recovering';
 }

@@ -1,26 +1,30 @@
 /**
- * Keeps an operator's order to force a configuration or a new log until it has taken effect.
+ * Remembers an operator's order to force a branch or a new log until it has taken effect. While an operator
+ * waits for this master, the master must not release the lock for lack of progress (lock-yield.ts).
  *
- *     none ──asked, not ready──▶ prepared (the lock is kept for 60 s) ──asked again, ready──▶ given
- *     given ──the leadership begins, or the lock is lost──▶ none
+ *     none ──asked, the plan is not ready──▶ prepared (for `PREPARED_MS`)
+ *     none, prepared ──asked, the plan is ready──▶ given
+ *     given ──the leadership begins, or the order is revoked──▶ none
  *
- * The rules for when an order is ready are in force.ts.
+ * force.ts decides when a plan is ready, and forced-recovery.ts makes the transitions.
  */
 
-/** Time for which the lock is kept after a request, to listen and to fetch the best log. */
+/** The time for which `prepare` keeps the lock, so that the master can listen and fetch the best log. */
 const PREPARED_MS = 60_000;
-/** Time for which the lock is kept after an operator has polled for the plan. */
+/** The time for which `hold` keeps the lock, so that the operator can ask again. */
 const HELD_MS = 3_000;
 
-/** One operator's order at most. Times are milliseconds. */
+/** At most one order at a time. Times are in milliseconds. */
 export class ForceOrder {
   /** The next leadership begins a new configuration with this node as its only voter. */
   isBranchForced = false;
-  /** Time at which the log of that branch was restored from a backup, as far as is known; null: it was not. */
+  /**
+   * The time to record as that of a restore, if the forced log seems to come from a backup. Otherwise null.
+   */
   restoredAt: string | null = null;
-  /** A new log may be bootstrapped. */
+  /** An operator has ordered the bootstrap of a new log. */
   isNewLogForced = false;
-  /** 0: no order is prepared. */
+  /** The time until which an order is prepared, or 0 if none is. */
   private preparedUntil = 0;
   private heldUntil = 0;
 
@@ -41,7 +45,10 @@ export class ForceOrder {
     return this.isGiven ? Number.POSITIVE_INFINITY : Math.max(this.preparedUntil, this.heldUntil);
   }
 
-  /** Keeps the lock so that listening can finish. Unlike `prepare`, it lets no log be adopted. */
+  /**
+   * Keeps the lock briefly, so that listening can finish. Unlike `prepare`, this does not let the master
+   * adopt the log that a force would continue.
+   */
   hold(now: number): void {
     this.heldUntil = now + HELD_MS;
   }
@@ -51,8 +58,8 @@ export class ForceOrder {
   }
 
   /**
-   * The lock is lost: another master may be elected and take appends.
-   * @returns true if an order was given, which is void now
+   * Cancels a given order, for example because the lock is lost and another master may accept appends.
+   * @returns true if an order had been given
    */
   revoke(): boolean {
     const { isGiven } = this;
@@ -61,7 +68,7 @@ export class ForceOrder {
     return isGiven;
   }
 
-  /** The order has begun a leadership. */
+  /** Clears the order and its preparation when a leadership begins. */
   finish(): void {
     this.revoke();
     this.preparedUntil = 0;

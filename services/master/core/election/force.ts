@@ -1,21 +1,21 @@
 /**
- * Decides what an operator's force would do. A force is the last resort when a majority of the
- * voters is lost for good (Kafka: unclean leader election). It begins a new configuration, and with
- * it a branch of the log, from the best log that is left. Entries that only the lost voters had are
- * lost.
+ * Decides what an operator's force would do, and describes that as a *plan*. A force is the last resort when
+ * a majority of the voters is lost for good (Kafka: unclean leader election). It begins a new configuration,
+ * and with it a branch of the log, from the best log that is left. Entries that only the lost voters had are
+ * lost. forced-recovery.ts gathers the facts and carries the plan out.
  *
- *     asked ──no voter is missing, or no node holds a log──▶ refused
- *     asked ──▶ listening ──▶ fetching ──▶ ready (begins when asked again)
+ *     asked ──a majority is up, or no node holds a log──▶ refused
+ *     asked ──▶ listening ──▶ fetching ──▶ ready (the force begins when the operator asks again)
  *
- * A force is never automatic. The master first listens for the longest time that a node that is up
- * may be silent. Then it fetches the best log that it heard, and only then begins.
+ * A force is never automatic. The master first listens for the longest time that a node that is up may be
+ * silent. Then it fetches the best log that it has heard of, and only then begins.
  *
- * A plan has an id that names its outcome: the log that is kept and the voters that are abandoned.
- * The id is the same before and after the fetch, and on every node that hears the same nodes. An
- * order that carries an id is refused once the outcome differs.
+ * A plan has an id that names its outcome: the log that is kept and the voters that are abandoned. The id is
+ * the same before and after the fetch, and on every node that hears the same nodes. An order that carries an
+ * id is refused if the outcome has changed since the operator approved it.
  *
- * `new` bootstraps a log where there is none and the ordinary bootstrap is stuck. It is refused while a node
- * that was heard holds a log.
+ * `planNew` handles `rlog force --new`, which bootstraps a log where there is none and the ordinary bootstrap
+ * is stuck. It is refused while a node that was heard holds a log.
  */
 import { keptEntries } from '#protocol/entry';
 import type { Identity } from '#protocol/identity';
@@ -24,17 +24,20 @@ import { isAtLeastAsUpToDate, type LogEnd } from '#protocol/log/outline';
 import type { ForeignNode } from './foreign-nodes';
 import type { HeardLog } from './heard-logs';
 
-/** Why a force is refused; clients see it as the problem's name. */
+/** The reason for which a force is refused. Clients see it as the name of the problem. */
 export type ForceRefusal =
   'not-recovering' | 'standby' | 'nothing-to-force' | 'ambiguous' | 'log-exists' | 'plan-changed';
 
 /** The facts that a force is decided by. */
 export interface ForceFacts {
-  /** Name of this node. */
+  /** The name of this node. */
   readonly self: string;
-  /** Is a majority of the voters missing? */
+  /**
+   * This master cannot go on without help: it is a candidate, a leader without a majority of the voters, or a
+   * standby whose catch-up was contradicted.
+   */
   readonly isStuck: boolean;
-  /** Node whose log is ahead and lacks entries that are committed here; null: none. */
+  /** The node whose log is ahead but lacks entries that are committed here, or null if there is none. */
   readonly contradictedBy: string | null;
   /** Another process has the lock of this log. */
   readonly isLockedOut: boolean;
@@ -43,36 +46,37 @@ export interface ForceFacts {
    * while the connection was lost.
    */
   readonly isLeader: boolean;
-  /** This node has listened so long that every node that is up was heard. */
+  /** This node has listened long enough to have heard every node that is up. */
   readonly hasListened: boolean;
-  /** The broker blocks publishers: no node can be heard. */
+  /** The broker blocks publishers, so no node can be heard. */
   readonly isBlocked: boolean;
-  /** The log that this node belongs to; null: it is blank. */
+  /** The log that this node belongs to, or null if the node is blank. */
   readonly identity: Identity | null;
-  /** The log that a force would continue; null: neither this node nor one that was heard has any. */
+  /** The log that a force would continue, or null if neither this node nor a node that was heard has one. */
   readonly continued: Identity | null;
-  /** End of this node's log. */
+  /** The end of this node's log. */
   readonly own: LogEnd;
-  /** Seq of the first entry that this node's log keeps; above `ownSeq` when it keeps none. */
+  /** The seq of the first entry that this node retains. It is above `ownSeq` if the node retains none. */
   readonly ownFirst: number;
-  /** Seq of the last entry in this node's log; 0: none. */
+  /** The seq of the last entry in this node's log, or 0 if there is none. */
   readonly ownSeq: number;
   /** This node's log has a configuration. */
   readonly hasConfiguration: boolean;
   readonly heard: readonly HeardLog[];
-  /** The most up-to-date log of those that this master could take; null: none. */
+  /** The most up-to-date of the reported logs that this master could continue, or null if there is none. */
   readonly best: HeardLog | null;
-  /** Several logs or branches could be taken, and only an operator can choose one. */
+  /** Several logs or branches could be continued, and only an operator can choose among them. */
   readonly isAmbiguous: boolean;
   /** Nodes that hold another log than this master. */
   readonly foreign: readonly ForeignNode[];
-  /** Voters whose log was not heard: nodes that are away, and former stores of other nodes. */
+  /** The names of the voters that were not heard: nodes that are away, and former stores of other nodes. */
   readonly missing: readonly string[];
 }
 
 /**
- * What a force would do now. `detail` is a sentence for the operator, `from` the node whose log is
- * taken (null: not known yet), `lastSeq` the seq of its last entry (0: none), `plan` the plan's id.
+ * What a force would do now. `detail` is a text for the operator, and `plan` is the plan's id. `from` is the
+ * node whose log is continued, or null while that is unknown. `lastSeq` is the seq of the last entry in that
+ * log, or 0 if it has none.
  */
 export type ForcePlan =
   | { readonly state: 'refused'; readonly problem: ForceRefusal; readonly detail: string }
@@ -92,7 +96,7 @@ export type ForcePlan =
       readonly lastSeq: number;
     };
 
-/** Decides what a forced configuration would begin with. */
+/** Returns the plan for continuing the best reachable log without a majority. */
 export function planForce(facts: ForceFacts): ForcePlan {
   const { isStuck, isLockedOut, isLeader, hasListened, own, ownSeq, heard, best, isAmbiguous } = facts;
   if (isLockedOut) return lockedOut(facts);
@@ -121,7 +125,7 @@ export function planForce(facts: ForceFacts): ForcePlan {
   return ready(facts);
 }
 
-/** Decides whether a log may be bootstrapped on an operator's order. */
+/** Returns the plan for bootstrapping a new log on an operator's order. */
 export function planNew(facts: ForceFacts): ForcePlan {
   const { self, isStuck, isLockedOut, hasListened, hasConfiguration, identity, own, heard, foreign } = facts;
   const holders = heard.filter(({ log }) => log !== null && log !== identity);
@@ -145,13 +149,15 @@ export function planNew(facts: ForceFacts): ForcePlan {
   };
 }
 
-/** Refuses a plan other than the one that the operator approved; undefined approves any plan. */
+/**
+ * Returns `plan`, or a refusal if the operator approved another plan id. An undefined id approves any plan.
+ */
 export function ifApproved(plan: ForcePlan, approved: string | undefined): ForcePlan {
   if (approved === undefined || !('plan' in plan) || plan.plan === approved) return plan;
   return refuse('plan-changed', `Nothing was forced. The plan is now: ${plan.detail}`);
 }
 
-/** Whether a force has to fetch the log that ends at `end`. */
+/** Returns whether the log that ends at `end` is strictly more up to date than the one that ends at `own`. */
 export function isAhead(end: LogEnd, own: LogEnd): boolean {
   return isAtLeastAsUpToDate(end, own) && !isAtLeastAsUpToDate(own, end);
 }
@@ -166,11 +172,17 @@ const NOT_A_CANDIDATE: ForcePlan = {
 /** The branches of a log share its id, so LOG_ID cannot choose between them. */
 const CHOOSE_A_LOG = "Stop the nodes of all but one log, or, if the ids differ, name one in the master's LOG_ID.";
 
-/** A master that starts during an alarm can be kept from the lock before it has learnt of the alarm. */
+/**
+ * The text also mentions an alarm, because a master that starts during one can be kept from the lock before
+ * it has learnt of the alarm.
+ */
 const LOCKED_OUT =
   "Another process has the lock of this log: send the request to that process. If there is none, clear the broker's alarm.";
 
-/** What a master waits for whose committed entries are missing from the log of a node that is ahead. */
+/**
+ * Returns the words that follow "waiting for" when the log of `node` is ahead but lacks entries that are
+ * committed here.
+ */
 export function contradiction(node: string): string {
   return `an operator: entries that are committed here are missing from the log of ${node}, which is ahead. Decide which of the two logs to keep, and empty the folders of the other one`;
 }
@@ -185,7 +197,9 @@ function refuse(problem: ForceRefusal, detail: string): ForcePlan {
   return { state: 'refused', problem, detail };
 }
 
-/** An alarm keeps a master from the lock, whether or not another process has it. */
+/**
+ * Returns the refusal of a master without the lock. An alarm keeps it from the lock even if the lock is free.
+ */
 function lockedOut({ isBlocked }: ForceFacts): ForcePlan {
   return refuse(
     'standby',
@@ -212,6 +226,7 @@ function planId(kept: LogEnd, { continued, missing }: ForceFacts): string {
   return [continued, kept.index, kept.epoch, kept.reign, ...missing].join(':');
 }
 
+/** Describes for the operator what is lost if the log that ends at `kept` is continued. */
 function losses(kept: LogEnd, { continued, missing }: ForceFacts): string {
   const lost =
     missing.length === 0
@@ -225,8 +240,8 @@ function losses(kept: LogEnd, { continued, missing }: ForceFacts): string {
 }
 
 /**
- * Is there a log with a configuration, here or on a node that can be fetched from? An identity
- * without records is no log, nor is a torn first write.
+ * Returns whether there is a log with a configuration, here or on a node that can be fetched from. Neither an
+ * identity without records nor a torn first write counts as a log.
  */
 function holdsLog({ hasConfiguration, best }: ForceFacts): boolean {
   return hasConfiguration || (best !== null && best.voters.length > 0);

@@ -1,30 +1,31 @@
 /**
- * Keeps the nodes that hold another log than this master. They are shown to an operator. Their messages count
- * for no decision except that no log is bootstrapped beside theirs.
+ * Remembers the nodes that hold another log than this master. Their votes and acks do not count, but their
+ * presence matters: the master shows them to an operator, and bootstraps no log beside theirs. If they are
+ * members and too few others follow, it also rejects appends (`MasterState.isOutnumbered`).
  */
 import type { Identity } from '#protocol/identity';
 import type { WireMessage } from '#protocol/wire/messages';
 
 /** A node that holds another log, as its messages say. */
 export interface ForeignNode {
-  /** Name of the node. */
+  /** The name of the node. */
   readonly id: string;
-  /** Null: its messages do not name a log. */
+  /** The node's log, or null if its messages name none. */
   readonly log: Identity | null;
-  /** Highest seq that it reports; 0: no entry. */
+  /** The last seq that the node has reported, or 0 if it has reported no entry. */
   readonly lastSeq: number;
 }
 
-/** Time without a message after which a node is forgotten; a foreign node is heard more often. */
+/** The time without a message after which a node is forgotten. A running foreign node is heard more often. */
 const KEPT_MS = 60_000;
-/** More nodes than a log has. The node that was heard longest ago is dropped. */
+/** A bound above the size of any cluster. Beyond it, the node that was heard longest ago is forgotten. */
 const NODES_MAX = 1_024;
 
-/** The foreign nodes that were heard lately. Times are milliseconds. */
+/** The foreign nodes that were heard recently. Times are in milliseconds. */
 export class ForeignNodes {
   private readonly nodes = new Map<string, ForeignNode & { readonly at: number }>();
 
-  /** @returns true when the node was not known to hold that log */
+  /** Records a message of a foreign node. Returns true if the node was not yet known to hold that log. */
   record(now: number, message: WireMessage & { readonly node: string }): boolean {
     const { node: id, log } = message;
     const known = this.nodes.get(id);
@@ -38,12 +39,12 @@ export class ForeignNodes {
     return known?.log !== log;
   }
 
-  /** A node of this name was heard that holds this master's log, or none. */
+  /** Forgets a node because it now reports this master's log, or no log. */
   forget(node: string): void {
     this.nodes.delete(node);
   }
 
-  /** For a cheap check at every append. */
+  /** A check that is cheap enough for every append. Unlike `all`, it still counts nodes that have expired. */
   get isEmpty(): boolean {
     return this.nodes.size === 0;
   }

@@ -1,12 +1,13 @@
 /**
- * Keeps the log that each heard node reports. Before this master leads, these reports decide three questions:
- * is there a log at all, which log may this master adopt, and from which node would an operator's force
- * begin.
+ * Remembers which log each node has recently reported to this master. The reports mainly decide three
+ * questions: whether there is a log at all, which log this master may adopt, and from which node an
+ * operator's force would continue. To *adopt* a log is to save its identity as this node's own.
  *
- * If only a minority of a log's voters is heard, the log may be a stray: an old disk, or a copy. So
- * a master that knows of no log, or only of an earlier branch, adopts a log once it has heard a
- * majority of the voters in that log's newest configuration, or when the settings or a force name
- * it.
+ * If only a minority of a log's voters is heard, the log may be a stray one, such as an old disk or a copy.
+ * So a master that knows of no log, or only of an earlier branch, adopts a log once it has heard a majority
+ * of the voters in that log's newest configuration. The settings or a force can also name the log.
+ *
+ * Throughout this file, the parameter `own` is the identity of this master's log, or null if it is blank.
  */
 import { extendsLog, type Identity, isPrefixOf } from '#protocol/identity';
 import { isAtLeastAsUpToDate, type LogEnd } from '#protocol/log/outline';
@@ -14,39 +15,44 @@ import type { Voter } from '#protocol/record';
 import { isMajority, sameVoter } from '#protocol/voters';
 import { endOf, type MessageOf, type Sender, senderKnowsStreams, type WireMessage } from '#protocol/wire/messages';
 
-/** The log of a node and its store, as the node's messages say. */
+/** A node, its store and its log, as the node's messages report them. */
 export interface HeardLog extends Voter {
-  /** The log that the node belongs to; null: it is blank. */
+  /** The log that the node belongs to, or null if the node is blank. */
   readonly log: Identity | null;
-  /** End of its records; index 0 and no log until the node has reported it. */
+  /**
+   * The end of the node's records, which only votes and joins report. Until then the index is 0 and the log
+   * null. `end.log` is shorter than `log` if the node has followed a branch of which it has no record yet.
+   */
   readonly end: LogEnd;
-  /** Seq of its last entry; 0: none. */
+  /** The seq of the node's last entry, or 0 if it has none. */
   readonly lastSeq: number;
-  /** Voters of its newest configuration; empty: it has none, or has not reported them. */
+  /**
+   * The voters of the node's newest configuration. Empty if it has none, or has not reported them in a vote.
+   */
   readonly voters: readonly Voter[];
 }
 
 interface Heard {
-  /** Time of the node's last message. */
+  /** The time of the node's last message. */
   readonly at: number;
-  /** The epoch that it follows. */
+  /** The epoch that the node follows. */
   readonly epoch: number;
   readonly log: HeardLog;
-  /** Null: it has not said yet. */
+  /** Whether the node can follow a log of format 3, or null if it has not said so yet. */
   readonly knowsStreams: boolean | null;
 }
 
-/** More nodes than a log has. The node that was heard longest ago is dropped. */
+/** A bound above the size of any cluster. Beyond it, the node that was heard longest ago is forgotten. */
 const HEARD_MAX = 1_024;
 
-/** The reports of the nodes that were heard lately. Times are milliseconds. */
+/** The reports of the nodes that were heard recently. Times are in milliseconds. */
 export class HeardLogs {
   private readonly heard = new Map<string, Heard>();
 
-  /** @param keptMs a report that was not repeated for so long is forgotten */
+  /** @param keptMs the time after which a report that was not repeated is forgotten */
   constructor(private readonly keptMs: number) {}
 
-  /** Takes the report in a message, if the message has one. */
+  /** Records the report in a message, if the message has one. */
   record(now: number, message: WireMessage & { readonly node: string }): void {
     const known = this.heard.get(message.node);
     const log = heardIn(message, known?.log ?? null);
@@ -60,19 +66,19 @@ export class HeardLogs {
     }
   }
 
-  /** The connection is lost: nodes that are up will be heard again. */
+  /** Forgets all reports after the connection or the lock is lost. Nodes that are up will be heard again. */
   clear(): void {
     this.heard.clear();
   }
 
-  /** The reports that are not older than `keptMs`. */
+  /** Returns the reports that are not older than `keptMs`. */
   all(now: number): readonly HeardLog[] {
     return this.recent(now).map(({ log }) => log);
   }
 
   /**
-   * The highest epoch that a node follows after this one: a later epoch of the same log, or any epoch of
-   * a later branch. Null: no node does.
+   * Returns the highest epoch that a node has moved on to from `own`, or null if no node has. That is a later
+   * epoch of the same log, or any epoch of a later branch.
    */
   epochAfter(now: number, own: Pick<Sender, 'epoch' | 'log'>): number | null {
     const later = this.recent(now).filter(
@@ -81,19 +87,19 @@ export class HeardLogs {
     return later.length === 0 ? null : Math.max(...later.map(({ epoch }) => epoch));
   }
 
-  /** Nodes that cannot follow a log of format 3. */
+  /** Returns the nodes whose release is too old to follow a log of format 3. */
   older(now: number): readonly string[] {
     return this.recent(now).flatMap(({ log, knowsStreams }) => (knowsStreams === false ? [log.node] : []));
   }
 
-  /** Nodes that hold or have followed another log than `own`. */
+  /** Returns the nodes that hold or have followed another log than `own`. */
   holders(now: number, own: Identity | null): readonly HeardLog[] {
     return this.all(now).filter(({ log }) => log !== null && log !== own);
   }
 
   /**
-   * The longest log that extends `own` and of which a majority of its voters was heard.
-   * @returns null when there is none, or when there are several that do not extend each other
+   * Returns the longest identity that extends `own` and was heard from a majority of its voters. Returns null
+   * if there is none, or if there are several that do not extend each other.
    */
   adoptable(now: number, own: Identity | null, self: Voter): Identity | null {
     const all = this.all(now);
@@ -102,9 +108,9 @@ export class HeardLogs {
   }
 
   /**
-   * The most up-to-date log, which a force would take. If no node has a record of the branch that `own`
-   * names, it is one of the logs that the branch began from.
-   * @returns null when no node has one, or when there are several that do not extend each other
+   * Returns the most up-to-date log, which a force would fetch. If no node has a record of the branch `own`,
+   * the result is a log from which that branch began. Returns null if no node has reported records, or if the
+   * choice is ambiguous.
    */
   best(now: number, own: Identity | null): HeardLog | null {
     const candidates = this.candidates(now, own);
@@ -116,16 +122,16 @@ export class HeardLogs {
   }
 
   /**
-   * The log that a force continues: the newest branch that any node names of the most up-to-date log.
-   * A node that has followed a branch follows no other, even if it has no record of it.
-   * @returns null when no node has a log
+   * Returns the identity that a force continues, or null if no node has a log. It is the newest branch of the
+   * best log that any node names. An older branch would not do: a node that has followed a branch follows no
+   * other, even if it has no record of that branch.
    */
   toForce(now: number, own: Identity | null): Identity | null {
     const held = this.best(now, own)?.end.log ?? own;
     return held === null ? null : (longestOf([held, ...identitiesOf(this.all(now), held)]) ?? held);
   }
 
-  /** Were several logs or branches heard, of which this node could take any? */
+  /** Returns whether this master could continue several logs or branches that do not extend each other. */
   isAmbiguous(now: number, own: Identity | null): boolean {
     const logs = this.candidates(now, own).flatMap(({ end }) => (end.log === null ? [] : [end.log]));
     return logs.length > 0 && longestOf(logs) === null;
@@ -136,6 +142,7 @@ export class HeardLogs {
     return [...this.heard.values()];
   }
 
+  /** Returns the logs with records of `own` or a later branch or, if there are none, of an earlier branch. */
   private candidates(now: number, own: Identity | null): readonly HeardLog[] {
     const all = this.all(now).filter(({ end }) => end.log !== null);
     const holders = all.filter(({ end }) => isPrefixOf(own, end.log));
@@ -143,6 +150,7 @@ export class HeardLogs {
   }
 }
 
+/** Returns what is known of the sender's log after this message, or null if the message tells nothing. */
 function heardIn(message: WireMessage & { readonly node: string }, known: HeardLog | null): HeardLog | null {
   const { node, log } = message;
   if (message.type === 'vote' || message.type === 'join') {
@@ -162,17 +170,19 @@ function votersIn(message: MessageOf<'vote' | 'join'>, known: HeardLog | null): 
   return known !== null && sameVoter(known, message) ? known.voters : [];
 }
 
+/** Returns the distinct reported identities that extend `own`. */
 function identitiesOf(all: readonly HeardLog[], own: Identity | null): readonly Identity[] {
   const later = all.flatMap(({ log }) => (log !== null && extendsLog(log, own) ? [log] : []));
   return [...new Set(later)];
 }
 
 /**
- * Was a majority of the log's voters heard, each with the store that has the vote and with this
- * log? The voters are those that the most up-to-date holder reports.
+ * Returns whether a majority of the log's voters follows `identity`, each with the store that has the vote.
+ * This master counts too if it is a voter. The voters are those that the most up-to-date follower reports.
  *
- * If no node that was heard has a record of this branch, its voters are not known: those are of the log
- * that it began from. Then that log goes on, unless too many of them have followed the branch.
+ * If that follower has no record of the branch, it reports the voters of the former log, from which the
+ * branch began. Adopting such a branch could leave no node electable. So the result is false as long as a
+ * majority of those voters has not followed the branch, and can go on with the former log.
  */
 function hasMajority(all: readonly HeardLog[], identity: Identity, self: Voter): boolean {
   const holders = all.filter(({ log }) => log === identity);
@@ -184,6 +194,7 @@ function hasMajority(all: readonly HeardLog[], identity: Identity, self: Voter):
   return !formerGoesOn && isMajority(voters, (voter) => sameVoter(voter, self) || hasFollowed(voter));
 }
 
+/** Returns the identity of which all others are prefixes, or null if there is none. */
 function longestOf(identities: readonly Identity[]): Identity | null {
   const [first, ...others] = identities;
   if (first === undefined) return null;

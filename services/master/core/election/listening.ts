@@ -1,23 +1,24 @@
 /**
- * Keeps the reports that this node has heard since it holds the lock, and measures how long it has
- * listened. After UNHEALTHY_AFTER_MS every node that is up has sent at least one heartbeat, unless the
- * broker blocks publishers.
+ * Collects what the other nodes report about their logs, and measures how long this master has listened under
+ * the lock. A bootstrap, a force and a sole voter conclude from silence that a node is away. That is only
+ * sound after UNHEALTHY_AFTER_MS, in which every node that is up sends at least one heartbeat. A broker that
+ * blocks publishers silences those nodes too, so the time starts again after an alarm.
  */
 import { ForeignNodes } from './foreign-nodes';
 import { HeardLogs } from './heard-logs';
 
-/** What this node has heard of logs, and for how long it has listened. Times are milliseconds. */
+/** What this node has heard of logs, and for how long it has listened. Times are in milliseconds. */
 export class Listening {
   /** The log that each node reports. */
   readonly heard: HeardLogs;
   /** Nodes that hold another log. */
   readonly foreigners = new ForeignNodes();
   /**
-   * A node reported a log while this node was blank. It stays set when that node falls silent: the
-   * node still holds the log.
+   * Some node has reported a log while this node was blank. The flag stays set when that node falls silent,
+   * because it still holds the log.
    */
   hasHeardOfALog = false;
-  /** Null: this node does not hold the lock, so no node sends it messages. */
+  /** The time at which listening began, or null while this node does not hold the lock. */
   private since: number | null = null;
   /** The broker blocks publishers, and so silences the nodes that are up. */
   private isSilenced = false;
@@ -31,19 +32,19 @@ export class Listening {
     this.since = now;
   }
 
-  /** The connection or the lock is lost: nodes that are up will be heard again. */
+  /** Stops listening after the connection or the lock is lost. Nodes that are up will be heard again. */
   end(): void {
     this.since = null;
     this.heard.clear();
   }
 
-  /** The broker has blocked or unblocked its publishers. */
+  /** Records that the broker has blocked or unblocked publishers, and restarts the listening time. */
   setSilenced(now: number, isSilenced: boolean): void {
     this.isSilenced = isSilenced;
     if (this.since !== null) this.since = now;
   }
 
-  /** Has this node listened so long that every node that is up was heard? */
+  /** Returns whether this node has listened long enough to have heard every node that is up. */
   isComplete(now: number): boolean {
     return this.since !== null && !this.isSilenced && now - this.since >= this.silenceMs;
   }

@@ -1,37 +1,37 @@
 /**
- * Decides when a master without progress releases the lock, so that another master can try. A process that
- * waits for the lock may be the only one that can be elected, can commit, or may bootstrap a log. It neither
- * votes nor acks while it waits.
+ * Decides when a master that makes no progress releases the lock, so that another master can try. A process
+ * that waits for the lock may be the only one that can be elected, can commit, or may bootstrap a log. That
+ * process neither votes nor acks while it waits, so the holder of the lock could otherwise wait for ever.
  *
  *     at rest ──votes or acks are missing──▶ waiting ──no progress for YIELD_AFTER──▶ ended
  *     waiting ──progress──▶ waiting (from the start)
- *     waiting ──none is missing, or no other master could do better──▶ at rest
- *     ended (the lock is released) ──▶ at rest; the next wait is longer
+ *     waiting ──nothing is missing, or no other master could do better──▶ at rest
+ *     ended (the lock is released) ──▶ at rest, and the next wait is longer
  */
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 
-/** Time without progress before the lock is released. It doubles with each release in a row. */
+/** The time without progress before the lock is released. It doubles with each consecutive release. */
 const YIELD_AFTER: RetryPolicy = { delayMsMin: 5_000, delayMsMax: 20_000 };
 
 /** The state of a master's wait for votes or acks. */
 export interface LockWait {
-  /** A number that changes with every progress; null: the master waits for no vote and no ack. */
+  /** A number that changes whenever the master makes progress, or null if it waits for no vote and no ack. */
   readonly progress: number | null;
-  /** Too few nodes are alive: another master could not do better. */
+  /** Too few nodes are alive, so another master could not do better. */
   readonly isShortOfNodes: boolean;
-  /** In [0, 1). */
+  /** A random number in [0, 1), for the jitter of the timeout. */
   readonly random: number;
 }
 
-/** Measures how long a master has the lock without progress. Times are milliseconds. */
+/** Measures how long a master has held the lock without progress. Times are in milliseconds. */
 export class LockYieldTimer {
-  /** Null: the master does not wait. */
+  /** The time at which the lock is to be released, or null if the master does not wait. */
   private endsAt: number | null = null;
   private progress: number | null = null;
-  /** Number of releases since the master last waited for nothing. */
+  /** The number of releases since the master last waited for nothing. */
   private ends = 0;
 
-  /** @returns true when the lock is to be released now */
+  /** Advances the timer, and returns true if the lock is to be released now. */
   hasEnded(now: number, { progress, isShortOfNodes: isAlone, random }: LockWait): boolean {
     if (progress === null) this.ends = 0;
     if (progress === null || progress !== this.progress || isAlone) this.endsAt = null;
@@ -44,7 +44,7 @@ export class LockYieldTimer {
     return true;
   }
 
-  /** The lock is lost: the next wait begins anew. */
+  /** Discards the time waited so far, because the connection was lost or the master had to wait anyway. */
   restart(): void {
     this.endsAt = null;
   }

@@ -1,26 +1,27 @@
 /**
- * Tracks whether the broker knows of this log, which it does once the entries exchange exists.
+ * Tracks whether the broker knows of this log, which it does once the entries exchange exists. A broker
+ * without that exchange is *fresh*, and bootstrap.ts takes a fresh broker as evidence that there is no log.
  *
- *     done ──a log is bootstrapped, or the broker is fresh──▶ due
+ *     done ──a leadership begins with a bootstrap, or on a fresh broker──▶ due
  *     due ──the configuration is durable──▶ under way ──confirmed──▶ done
  *
- * A master declares the exchange once the first configuration of its leadership is durable. It leads no node
- * before the broker has confirmed the declaration. Otherwise the loss of one disk could remove every trace of
- * acknowledged entries, and the log could be bootstrapped a second time.
+ * A master declares the exchange once the first configuration of its leadership is durable. It announces and
+ * publishes nothing before the broker has confirmed the declaration. Otherwise the loss of one disk could
+ * remove every trace of acknowledged entries, and the log could be bootstrapped a second time.
  */
 
 /** The declaration of one log at the broker. */
 export class LogDeclaration {
-  /** The broker knows of no log. */
+  /** The broker has no entries exchange for this log. */
   isBrokerFresh = false;
-  /** The broker knows of the log that this master leads. */
+  /** False while a leader must stay silent because the declaration is due or unconfirmed. */
   isDone = true;
   private isDue = false;
 
   /**
-   * A session with the broker has begun.
-   * @param isConfigurationDurable the leadership's configuration is durable, so the session has declared the
-   *   exchange
+   * Records the start of a session with the broker.
+   * @param isConfigurationDurable whether this master leads with a durable configuration, in which case the
+   * new session has declared the exchange itself
    */
   recordSession(isBrokerFresh: boolean, isConfigurationDurable: boolean): void {
     this.isBrokerFresh = isBrokerFresh;
@@ -29,13 +30,13 @@ export class LogDeclaration {
     this.isDue = false;
   }
 
-  /** A leadership has begun. */
+  /** Records the start of a leadership. */
   recordLeadership(isBootstrap: boolean): void {
     this.isDue = isBootstrap || this.isBrokerFresh;
     this.isDone = !this.isDue;
   }
 
-  /** The configuration is durable. Returns true once: the exchange is to be declared now. */
+  /** Returns true, once, if the exchange is to be declared. Call it when the configuration is durable. */
   take(): boolean {
     const { isDue } = this;
     this.isDue = false;

@@ -1,6 +1,7 @@
 /**
- * Repeats the pre-vote of a voter that waits for the lock in the master's role. Taking the lock can last for
- * seconds after a broker is lost, and a majority that returns meanwhile should not wait for it.
+ * Repeats the pre-vote of a promotable voter that already has the master's role and waits for the lock
+ * (phases/standby.ts). Taking the lock can last for seconds after a broker is lost. If a majority returns
+ * meanwhile, a won pre-vote lets the node campaign without the lock.
  */
 import type { Voter } from '#protocol/record';
 import { includesVoter, isMajority } from '#protocol/voters';
@@ -8,7 +9,7 @@ import type { MessageOf } from '#protocol/wire/messages';
 
 export class PreCampaign {
   private round: { readonly id: number; readonly granted: Voter[] } | null = null;
-  /** Null: the wait has not begun. */
+  /** The time at which the next round is due, or null before the first call of `takeRound`. */
   private nextRoundAt: number | null = null;
 
   constructor(
@@ -16,7 +17,7 @@ export class PreCampaign {
     private readonly intervalMs: number,
   ) {}
 
-  /** @returns the id of a new round, if one is due. `random` in [0, 1). */
+  /** Opens a new round if one is due, and returns its id. Otherwise returns null. `random` is in [0, 1). */
   takeRound(now: number, random: number): number | null {
     this.nextRoundAt ??= now + this.intervalMs;
     if (now < this.nextRoundAt) return null;
@@ -25,7 +26,7 @@ export class PreCampaign {
     return this.round.id;
   }
 
-  /** @returns true when a majority has granted the present round */
+  /** Records an answer, and returns true if it is a grant with which the current round has a majority. */
   recordAnswer({ node, store, round: id, granted }: MessageOf<'prevoted'>, voters: readonly Voter[]): boolean {
     const { round } = this;
     if (round?.id !== id || !granted) return false;
