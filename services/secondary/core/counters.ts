@@ -1,16 +1,15 @@
-/** Defines what a secondary counts since its process started, for `/health`. */
+/** Defines the counters that a secondary shows in `/health`. They start at 0 with each `SecondaryMachine`. */
 export interface Counters {
-  /** Records that were delivered again. */
+  /** The number of records that arrived although the log already had them. */
   duplicates: number;
-  /** Gaps that opened. */
+  /** The number of times that the node found records missing (entries/gap-repair.ts). */
   gaps: number;
-  /** Fetches sent for missing records. */
+  /** The number of fetches sent for missing records. Probes do not count. */
   fetches: number;
-  /** Batches and announcements of an epoch that is not followed any more. */
+  /** The number of batches and announcements that came from a stale epoch. */
   staleEpoch: number;
 }
 
-/** Counters at 0. */
 export function noCounts(): Counters {
   return { duplicates: 0, gaps: 0, fetches: 0, staleEpoch: 0 };
 }

@@ -1,6 +1,7 @@
 /**
- * Defines the events that a secondary's machine takes and the effects that it returns. Completion
- * is an event: the machine counts nothing as done until an event reports it.
+ * Defines the events that a secondary's machine (secondary.ts) takes, and the effects that it returns. The
+ * machine does no I/O: a driver performs the effects and reports their completion as events. The machine
+ * counts nothing as done until such an event arrives.
  */
 
 import type { HardState } from '#protocol/hard-state';
@@ -11,20 +12,20 @@ import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
 import type { QueueProbe } from './voting/election-timer';
 
 /**
- * The driver's number for a broker delivery; null for a batch in answer to a fetch, which needs no
- * settling.
+ * The driver's number for a broker delivery. It is null for a batch that needs no settling, such as the
+ * answer to a fetch.
  */
 export type Tag = number | null;
 
-/** What the driver reports. `random` is in [0, 1). */
+/** An event that the driver reports. Every `random` is in [0, 1). */
 export type SecondaryEvent =
-  /** The control queue is bound and consumed. */
+  /** The node is connected, and consumes its control queue. */
   | { readonly type: 'up' }
-  /** The session with the broker is over, and every tag with it. */
+  /** The session with the broker has ended, so all delivery tags are void. */
   | { readonly type: 'down' }
   /** The broker has blocked or unblocked its publishers. */
   | { readonly type: 'blocked'; readonly blocked: boolean }
-  /** Ask the voters for pre-votes, or ask again. */
+  /** The succession wants this node to ask the voters for pre-votes, or to ask again. */
   | { readonly type: 'preVote'; readonly random: number }
   /** The broker has answered a probe of the master's reply queue. */
   | { readonly type: 'queueProbed'; readonly probe: QueueProbe; readonly isGone: boolean }
@@ -32,15 +33,15 @@ export type SecondaryEvent =
   | { readonly type: 'locked' }
   /** The entries queue does not exist, or was deleted while it was consumed. */
   | { readonly type: 'entriesMissing' }
-  /** From the control queue. `fail`: as for a delivery. */
+  /** A message from the control queue. `fail` injects an error between the append of a batch and its ack. */
   | { readonly type: 'wire'; readonly message: WireMessage; readonly replyTo: string | null; readonly fail: boolean }
-  /** From the entries queue. `fail`: inject an error between the append and the ack. */
+  /** A message from the entries queue. `fail` injects an error between the append of a batch and its ack. */
   | { readonly type: 'delivery'; readonly message: WireMessage; readonly tag: number; readonly fail: boolean }
-  /** A group is durable. `checksum`: the running CRC-32 at its last record. */
+  /** A group of records is durable. `checksum` is the running CRC-32 at its last record. */
   | { readonly type: 'stored'; readonly generation: number; readonly checksum: number; readonly random: number }
   /** The store's running CRC-32 at an index that `lookUpChecksum` named. */
   | { readonly type: 'checksum'; readonly index: number; readonly checksum: number }
-  /** A group was not stored. `fatal`: the store takes no more writes. */
+  /** A group of records could not be stored. If the failure is `fatal`, the store takes no more writes. */
   | {
       readonly type: 'storeFailed';
       readonly generation: number;
@@ -52,16 +53,16 @@ export type SecondaryEvent =
   /** The write of `probeDisk` has ended, successfully or not. */
   | { readonly type: 'diskProbed' }
   | Dropped
-  /** A snapshot is here and intact. `outline`: of the records that it stands for. */
+  /** A snapshot has arrived intact. `outline` describes the records that it replaces. */
   | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }
-  /** Time passes. `inHand`: batches that the driver delays by fault injection. */
+  /** Time has passed. `inHand` is the number of batches that fault injection is holding back. */
   | { readonly type: 'tick'; readonly random: number; readonly inHand: number }
-  /** An operator's fault injection: consume nothing, and go on sending heartbeats. */
+  /** An operator injects or ends a fault: a paused node takes no batches, but still sends heartbeats. */
   | { readonly type: 'pause'; readonly paused: boolean }
-  /** The process stops in order. */
+  /** The node is shutting down gracefully. */
   | { readonly type: 'shutdown' };
 
-/** What the driver performs, in order. */
+/** An effect for the driver to perform. The effects of one step are performed in order. */
 export type SecondaryEffect =
   | LogEffect
   | FetchEffect
@@ -73,7 +74,7 @@ export type SecondaryEffect =
   | { readonly do: 'settle'; readonly tag: number }
   /** Return the delivery to the broker after a delay, so that it does not spin. */
   | { readonly do: 'requeue'; readonly tag: number; readonly afterMs: number }
-  /** Send to the queue `to`; null: to the one under the lock's name. */
+  /** Send the message to the queue `to`, or to the lock's queue if `to` is null. */
   | { readonly do: 'send'; readonly to: string | null; readonly message: WireMessage }
   /** Send to every node that is connected. */
   | { readonly do: 'broadcast'; readonly message: ControlMessage }
@@ -86,5 +87,5 @@ export type SecondaryEffect =
   | { readonly do: 'withdraw' }
   /** Give the store another id, and reopen it. */
   | { readonly do: 'renewStore' }
-  /** End the process: the store is broken. */
+  /** End the process, because the store is broken. */
   | { readonly do: 'halt'; readonly why: string };

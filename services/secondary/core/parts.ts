@@ -1,6 +1,6 @@
 /**
- * Creates the parts of a secondary's machine. A part is a leaf: it holds its own state, and knows
- * the log at most, never another part. The machine (secondary.ts, replication.ts) connects them.
+ * Creates the parts of a secondary's machine. Each part holds its own state and changes no other part, except
+ * that `Placement` appends to the log. The machine (secondary.ts, replication.ts) connects them.
  */
 import { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';
@@ -27,33 +27,33 @@ export interface SecondaryParts {
   readonly counters: Counters;
   /** This node's copy of the log. */
   readonly log: ReplicaLog;
-  /** Where a batch belongs in the log. */
+  /** Decides whether a batch is appended, buffered or dropped as a duplicate. */
   readonly placement: Placement;
-  /** How each delivery is settled. */
+  /** Decides when each delivery is acknowledged to the broker, or requeued. */
   readonly deliveries: Deliveries;
-  /** When to fetch missing records. */
+  /** Decides when to fetch missing records. */
   readonly gap: GapRepair;
-  /** The epoch followed, and the vote in it. */
+  /** Holds the current epoch and this node's vote in it. */
   readonly ballot: Ballot;
-  /** What the master announced last. */
+  /** Holds what the master announced last. */
   readonly master: MasterWatch;
-  /** For how long no master was heard. */
+  /** Measures for how long no master has been heard. */
   readonly timer: ElectionTimer;
-  /** Whether the master's disk is much slower than this one. */
+  /** Finds out whether the master's disk is much slower than this node's. */
   readonly disks: DiskComparison;
-  /** This node's own pre-vote, and those that it was asked for. */
+  /** Counts the answers to this node's pre-vote, and decides on those of other nodes. */
   readonly preVote: PreVote;
-  /** Whether this log is the master's. */
+  /** Tracks whether this log has turned out to differ from the master's, and where. */
   readonly integrity: Integrity;
-  /** Whether the master is one of another log. */
+  /** Remembers a master of another log that this node has met. */
   readonly foreign: ForeignWatch;
-  /** The messages to the master. */
+  /** Builds the messages to the master. */
   readonly reporter: Reporter;
-  /** The connection to the broker. */
+  /** Tracks the connection to the broker. */
   readonly session: Session;
 }
 
-/** The parts of a machine that begins with what the store held when the process started. */
+/** Creates the parts of a machine from the settings and from what the store holds. */
 export function secondaryParts(settings: SecondarySettings, start: SecondaryStart): SecondaryParts {
   const { node, store, inMemory, logId, promotable = false, heartbeatIntervalMs: intervalMs } = settings;
   const { outline, hardState, checksum, lastPart, baseIndex = 0 } = start;
@@ -69,7 +69,9 @@ export function secondaryParts(settings: SecondarySettings, start: SecondaryStar
     isInMemory: inMemory,
   });
   const ballot = new Ballot({ self, inMemory, logId, log }, hardState);
-  // A node that led this epoch itself has records in it that no other node may hold.
+  // A log that ends with a record of the current epoch is a prefix of that master's log, and needs no
+  // comparison. The exception is a node that led the epoch itself: it may have records that no other node
+  // holds.
   const hasLed = hardState.votedFor === `${node}/${store}`;
   const isFollowed = ballot.follows({ epoch: outline.lastEpoch, reign: outline.lastReign });
   const isSynced = hardState.epoch > 0 && isFollowed && !hasLed;

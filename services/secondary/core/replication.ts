@@ -1,9 +1,10 @@
 /**
- * Handles a secondary's records: takes batches, appends what follows the log, acks what is durable,
- * and fetches what is missing.
+ * Handles the records of a secondary: it appends the batches that continue the log, acks what is durable, and
+ * fetches what is missing. secondary.ts calls it, and explains when a log is *synced*.
  *
- * A delivery is settled as soon as its records are durable, or buffered, or known. To keep a
- * delivery that cannot be placed unsettled could fill the prefetch window and stop everything.
+ * An *ack* is this node's report to the master. To *settle* a delivery is to acknowledge it to the broker. A
+ * delivery is settled as soon as its records are durable, buffered or known to be duplicates. If buffered
+ * batches stayed unsettled, they could fill the prefetch window and keep the missing batch from arriving.
  */
 import { BATCH_RECORDS_MAX } from '#protocol/limits';
 import { trace } from '#protocol/trace';
@@ -15,11 +16,11 @@ import type { SecondaryView } from './view';
 
 type Event<Type extends SecondaryEvent['type']> = Extract<SecondaryEvent, { readonly type: Type }>;
 
-/** Every method adds its effects to `out`. `now`: milliseconds of the monotonic clock. */
+/** The methods add their effects to `out`. `now` is in milliseconds of the monotonic clock. */
 export class Replication {
-  /** Batches that the driver delays, as it said at the last tick. */
+  /** The number of batches that fault injection was holding back at the last tick. They are not missing. */
   inHand = 0;
-  /** The node has caught up, and `node.ready` is not traced yet. */
+  /** The node has caught up, but has not logged `node.ready` yet. */
   private isReadyDue = false;
 
   constructor(
@@ -27,7 +28,10 @@ export class Replication {
     private readonly view: SecondaryView,
   ) {}
 
-  /** Takes a message of the entries queue. One that is not for this log is settled and dropped. */
+  /**
+   * Handles a message from the entries queue. It is settled and dropped if it is no batch, if it belongs to
+   * another log, or if this log differs from the master's.
+   */
   delivery(now: number, { message, tag, fail }: Event<'delivery'>, out: SecondaryEffect[]): void {
     const { integrity, ballot } = this.parts;
     const { type } = message;
@@ -37,7 +41,10 @@ export class Replication {
     if (type !== 'entries') out.push(trace('warn', 'entries.unexpected-message', { type }));
   }
 
-  /** Takes a batch, and flushes what was appended to the store. A stale epoch is fenced. */
+  /**
+   * Handles a delivered or fetched batch, and hands the appended records to the store. A batch of any other
+   * epoch than the current one is dropped, and the sender of a stale batch is fenced.
+   */
   entries(now: number, batch: MessageOf<'entries'>, source: Source, out: SecondaryEffect[]): void {
     const { ballot, deliveries, log } = this.parts;
     if (ballot.follows(batch)) {
@@ -47,11 +54,11 @@ export class Replication {
       if (appended) return;
     } else if (batch.epoch <= ballot.epoch) this.fence(now, out);
     const settled = deliveries.settleKnown(source, out);
-    // The ack of the first delivery may have been lost.
+    // The batch may be a redelivery whose first ack was lost, so the ack is repeated.
     if (settled && log.isIdle) this.ack(out);
   }
 
-  /** A group is durable. */
+  /** Settles the deliveries whose records have become durable, acks them, and starts the next write. */
   stored({ generation, checksum, random }: Event<'stored'>, out: SecondaryEffect[]): void {
     const { log, deliveries } = this.parts;
     if (log.recordStored(generation, checksum).length === 0) return;
@@ -62,7 +69,10 @@ export class Replication {
     log.flush(out);
   }
 
-  /** A group could not be stored: its deliveries come again, or the process ends. */
+  /**
+   * Handles a failed write. It drops the unstored records and requeues their deliveries, or halts if it is
+   * fatal.
+   */
   storeFailed(now: number, event: Event<'storeFailed'>, out: SecondaryEffect[]): void {
     const { log, deliveries, gap } = this.parts;
     if (!log.isCurrent(event.generation)) return;
@@ -77,8 +87,9 @@ export class Replication {
   }
 
   /**
-   * The logs diverge: truncates what the new master's log does not have, and fetches again from there
-   * (KIP-595). A truncation below the commit index is refused, and this node stops appending.
+   * Handles the answer that the logs diverge: truncates the records that the new master's log lacks, and
+   * fetches again from there (KIP-595). A truncation below the commit index is refused, and this node then
+   * stops appending.
    */
   diverged(now: number, ends: MessageOf<'diverged'>, out: SecondaryEffect[]): void {
     const { ballot, integrity, log, gap } = this.parts;
@@ -95,17 +106,19 @@ export class Replication {
     gap.recordProgress(now, true);
   }
 
-  /** The master has dropped the next records. */
+  /** Requests a snapshot, because the master has deleted the records that this node needs next. */
   trimmed(message: MessageOf<'trimmed'>, out: SecondaryEffect[]): void {
     const { ballot, integrity, log } = this.parts;
     if (!ballot.isDurable || !ballot.follows(message)) return;
     if (!integrity.agrees) return integrity.recordTrimmed(message.baseIndex);
-    // The answer shows that the logs match. A full disk has no space for the snapshot before it has dropped.
+    // The master would have answered `diverged` if the logs did not match, so its trim point applies here. It
+    // is applied first, because a full disk has no space for the snapshot until the trimmed records are
+    // deleted.
     log.followTrimPoint(out);
     log.takeSnapshot(message, this.parts.master.queue, out);
   }
 
-  /** Compares the running checksums at the announced head, where both are known. */
+  /** Compares the master's running checksum at its announced head with this node's, if both are known. */
   compare(now: number, { headIndex, checksum }: MessageOf<'announce'>, out: SecondaryEffect[]): void {
     const { integrity, log } = this.parts;
     if (!this.view.isSynced || !integrity.agrees || headIndex > log.durableIndex) return;
@@ -122,7 +135,7 @@ export class Replication {
     if (answer !== null) out.push(answer);
   }
 
-  /** Fetches when records are missing and the gap has not filled by itself. */
+  /** Checks whether records are missing, and sends a fetch if one is due. It runs after every event. */
   repair(now: number, random: number | null, out: SecondaryEffect[]): void {
     const { session, master, ballot, integrity, placement, log, gap, counters } = this.parts;
     const { isSynced, isRemoved } = this.view;
@@ -135,14 +148,14 @@ export class Replication {
     if (gap.isDue(now) && log.trimPoint.isSaved) this.fetch(now, random ?? 0.5, out);
   }
 
-  /** Consumes the entries queue, once the log is checked and the master is known. */
+  /** Starts to consume the entries queue, once the log is synced and the master is known. */
   consume(out: SecondaryEffect[]): void {
     const { master, integrity, session, log } = this.parts;
     const { isSynced, isRemoved } = this.view;
     if (isSynced && master.isKnown && integrity.agrees && !isRemoved && log.trimPoint.isSaved) session.consume(out);
   }
 
-  /** Becomes ready, if the head first announced is applied and no promotion is awaited. */
+  /** Checks whether the node has caught up with the master, and logs `node.ready` once it is ready. */
   becomeReady(out: SecondaryEffect[]): void {
     const { applied, isSynced } = this.view;
     const { log, master } = this.parts;
@@ -152,26 +165,30 @@ export class Replication {
     out.push(trace('info', 'node.ready', { applied }));
   }
 
-  /** @param to left out: the master's queue */
+  /** Sends a heartbeat to the queue `to`, which is the master's queue by default. */
   heartbeat(out: SecondaryEffect[], to?: string | null): void {
     const { ackedIndex, differsAt } = this.view;
     this.parts.reporter.heartbeat(ackedIndex, differsAt, out, to);
   }
 
-  /** The sender is of a stale epoch: it learns of the one followed here, once an interval. */
+  /** Tells the sender of a stale message the current epoch with a heartbeat, at most once per interval. */
   fence(now: number, out: SecondaryEffect[], to?: string | null): void {
     const { counters, session, reporter } = this.parts;
     counters.staleEpoch += 1;
     if (session.connected && reporter.isFenceDue(now)) this.heartbeat(out, to);
   }
 
-  /** @returns true when records were appended; while the log is unchecked they are buffered */
+  /**
+   * Appends or buffers a batch, and returns true if records were appended. The first batch of an epoch that
+   * continues this log shows that the logs match, and makes the log synced.
+   */
   private place(now: number, batch: MessageOf<'entries'>, fetched: boolean, out: SecondaryEffect[]): boolean {
     const { placement, ballot, log, gap } = this.parts;
     const isFirstMatch = !placement.isSynced && ballot.isDurable && log.isFollowedBy(batch);
     if (isFirstMatch) this.becomeSynced(out);
     const appended = placement.place(batch, out);
-    // The first answer of an epoch may be empty, and older than the announcement of the epoch's record.
+    // The first answer of an epoch counts as progress even if it is empty. The epoch's record may have been
+    // announced since, and its fetch should not wait for a backoff.
     if (appended || isFirstMatch) gap.recordProgress(now, fetched);
     else if (batch.records.length === 0 && log.isFollowedBy(batch)) gap.recordProbed(now);
     return appended;

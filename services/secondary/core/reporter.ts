@@ -1,32 +1,32 @@
 /**
- * Sends a secondary's messages to the master: that it is up, up to which index it holds the log,
- * and which records it lacks. None of them has to arrive: acks are cumulative, a heartbeat is also
- * an ack, and a question that is not answered is repeated.
+ * Builds a secondary's messages to the master: that it is up (`join`, `heartbeat`), up to which index it
+ * holds the log (`ack`), and which records it lacks (`fetch`). Any of them may be lost. Acks are cumulative,
+ * a heartbeat also counts as an ack, and an unanswered fetch is repeated.
  */
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';
 import { type MessageOf, type Sender, saidEnd, type WireMessage } from '#protocol/wire/messages';
 import type { SecondaryEffect } from './events';
 
-/** What a reporter reads. */
+/** The state that a reporter reads. */
 interface ReporterParts {
   readonly self: Voter;
-  /** The store ends with the process. */
+  /** The store is in memory, and ends with the process. */
   readonly inMemory: boolean;
   readonly log: ReplicaLog;
-  /** The epoch followed, which every message names. */
+  /** The ballot. Its `id` is the current epoch, reign and log, which every message names. */
   readonly following: { readonly id: Sender };
-  /** The queue that messages go to; null: the one under the lock's name. */
+  /** The master's queue (null for the lock's queue), and whether it asks full disks to use their reserve. */
   readonly master: { readonly queue: string | null; readonly needsReserve?: boolean };
   /** This node may become the master. */
   readonly promotable: boolean;
 }
 
-/** Every message goes to `out`. Times are milliseconds of the monotonic clock. */
+/** The methods add their messages to `out`. Times are in milliseconds of the monotonic clock. */
 export class Reporter {
-  /** This node's HTTP address; '' until it listens. */
+  /** This node's HTTP address, or '' until it listens. */
   httpUrl = '';
-  /** Whether the store takes entries: a node with a full disk is no better master than another. */
+  /** Whether the store has space for entries. A node with a full disk does not offer to lead. */
   hasSpace = true;
   /** The queue that the last join went to. */
   private joinedQueue: string | null = null;
@@ -39,7 +39,7 @@ export class Reporter {
     private readonly intervalMs: number,
   ) {}
 
-  /** The capabilities that votes report, like joins and heartbeats. */
+  /** The capabilities that a vote reports. Joins and heartbeats report these and more (`abilities`). */
   get ability(): Pick<MessageOf<'vote'>, 'canLead' | 'knowsStreams'> {
     return this.parts.promotable && this.hasSpace ? { canLead: true, knowsStreams: true } : { knowsStreams: true };
   }
@@ -48,19 +48,19 @@ export class Reporter {
     return { ...(this.parts.inMemory ? { storeKind: 'memory' } : { knowsTrims: true }), ...this.ability };
   }
 
-  /** The master has to learn something at the next tick. */
+  /** Makes a heartbeat due at the next tick, because the master should learn of a change soon. */
   hurry(): void {
     this.nextHeartbeatAt = 0;
   }
 
-  /** @returns true once an interval */
+  /** Returns true once per heartbeat interval. A call that returns true starts the next interval. */
   isHeartbeatDue(now: number): boolean {
     if (now < this.nextHeartbeatAt) return false;
     this.nextHeartbeatAt = now + this.intervalMs;
     return true;
   }
 
-  /** @returns true at most once an interval: a sender of a stale epoch may be answered */
+  /** Returns true, at most once per interval, if the sender of a stale message may be answered. */
   isFenceDue(now: number): boolean {
     if (now < this.nextFenceAt) return false;
     this.nextFenceAt = now + this.intervalMs;
@@ -68,8 +68,9 @@ export class Reporter {
   }
 
   /**
-   * @returns true at most once an interval: the answer to a join makes this node look for its queue
-   * again, which the broker may not let the master make
+   * Returns true, at most once per interval, if a missing entries queue may be reported with a join. The
+   * master's answer makes this node look for the queue again. Without the limit, the two would spin while the
+   * broker refuses to declare the queue.
    */
   isMissingDue(now: number): boolean {
     if (now < this.nextMissingAt) return false;
@@ -77,7 +78,10 @@ export class Reporter {
     return true;
   }
 
-  /** After a start or a reconnection, and while no master is known. It replaces a heartbeat. */
+  /**
+   * Sends a join, which describes this node's store and the end of its log, and replaces the next heartbeat.
+   * A node joins after it connects, and keeps joining while it knows no master.
+   */
   join(now: number, out: SecondaryEffect[], to: string | null = this.parts.master.queue): void {
     this.joinedQueue = to;
     this.nextHeartbeatAt = now + this.intervalMs;
@@ -93,14 +97,18 @@ export class Reporter {
     });
   }
 
-  /** A master judges only the joins in its own reply queue for lost records, so each new one gets a join. */
+  /**
+   * Joins again if the master's queue has changed since the last join. A master checks a join for lost
+   * records only if no ack can have overtaken it, so the join must arrive in the same queue as the acks.
+   */
   joinIfMoved(now: number, out: SecondaryEffect[]): void {
     if (this.joinedQueue !== this.parts.master.queue) this.join(now, out);
   }
 
   /**
-   * @param index up to which the log of the epoch followed is durable here; 0: not checked yet
-   * @param differsAt as `Integrity.differsAt`
+   * @param index the index up to which the log is durable and matches the master's, or 0 if that is unknown
+   * @param differsAt the first seq that differs from the master's, 0 during the search for it, or null if
+   * none does
    */
   heartbeat(
     index: number,
@@ -119,17 +127,19 @@ export class Reporter {
     out.push({ do: 'send', to, message: { type: 'heartbeat', ...this.position(index), ...facts } });
   }
 
-  /** @param index as for a heartbeat */
+  /** Reports that the log is durable, and matches the master's, up to `index`. */
   ack(index: number, out: SecondaryEffect[]): void {
     this.send({ type: 'ack', ...this.position(index) }, out);
   }
 
-  /** Answers an announcement: this node still follows the announced epoch. `index`: as for a heartbeat. */
+  /** Confirms a read round with an ack: this node still follows the announced epoch. */
   confirm(round: number, index: number, out: SecondaryEffect[]): void {
     this.send({ type: 'ack', ...this.position(index), round }, out);
   }
 
-  /** Asks for the records from `from` on; `lastEpoch`, `lastReign`: of the record before it. */
+  /**
+   * Asks for the records from index `from` on. `lastEpoch` and `lastReign` identify the record before them.
+   */
   fetch(
     range: Pick<MessageOf<'fetch'>, 'from' | 'lastEpoch' | 'lastReign' | 'limit' | 'probe'>,
     out: SecondaryEffect[],
@@ -138,7 +148,7 @@ export class Reporter {
     this.send({ type: 'fetch', ...following.id, node: self.node, ...range }, out);
   }
 
-  /** The process stops in order. */
+  /** Tells the master that this node is shutting down. */
   leave(out: SecondaryEffect[]): void {
     const { following, self } = this.parts;
     this.send({ type: 'leave', ...following.id, node: self.node }, out);
@@ -151,7 +161,7 @@ export class Reporter {
   private position(index: number): Omit<MessageOf<'ack'>, 'type'> {
     const { following, self } = this.parts;
     const { epoch, reign, log } = following.id;
-    // Field by field: acks are the most frequent of all messages, and spreads are slow.
+    // The fields are copied one by one, because acks are the most frequent messages and spreads are slow.
     return { epoch, reign, log, node: self.node, store: self.store, index, applied: this.parts.log.durableSeq };
   }
 }

@@ -1,16 +1,18 @@
 /**
- * Runs a secondary as a pure state machine: `step(now, event) → effects`.
+ * Runs a secondary (Raft's follower) as a state machine without I/O: `step(now, event) → effects`. This file
+ * handles the connection, elections and announcements, and replication.ts handles records. Both act on the
+ * parts in parts.ts, and view.ts exposes the state.
  *
- *     unchecked ──a batch or an answer fits the end of the own log──▶ synced
- *         ▲  └──`diverged`: truncate the conflicting tail, fetch again   │
- *         └───────────── a higher epoch is adopted ──────────────────────┘
+ * In each new epoch, the node first compares its log with the new master's. The log is *unchecked* until
+ * then, and the node neither appends nor acks any record. Afterwards the log is *synced*, which means that it
+ * is a prefix of the master's log. The word says nothing about fsync or about lag.
  *
- * While unchecked, nothing is appended and nothing is acked: the own log is first compared with the new
- * master's. A higher epoch is taken from vote requests and announcements only, which the leader repeats. A
+ *     unchecked ──a delivered or fetched batch continues this log──▶ synced
+ *     unchecked ──`diverged`──▶ unchecked (truncate the conflicting tail, and fetch again)
+ *     synced ──a higher epoch is adopted──▶ unchecked
+ *
+ * The node adopts a higher epoch only from vote requests and announcements, which their senders repeat. A
  * batch of an unknown epoch is dropped and fetched later, so a stray message in the queue deposes no master.
- *
- * This file handles the connection, elections and announcements; replication.ts handles records.
- * Both act on the parts (parts.ts); view.ts shows the state.
  */
 
 import type { HardState } from '#protocol/hard-state';
@@ -27,25 +29,31 @@ import type { VoteRequest } from './voting/ballot';
 import { eligibilityOf } from './voting/eligibility';
 
 /**
- * How often a moving commit index is saved, in milliseconds. A crash loses the newest value, and
- * the master announces it again.
+ * The interval at which a changed commit index is saved. A crash may lose the newest value, which the master
+ * then announces again.
  */
 const SAVE_COMMIT_MS = 1_000;
 
 type Received = Extract<SecondaryEvent, { readonly type: 'wire' }>;
 
-/** One machine of one process; it begins with what the store held. */
+/** The state machine of one secondary. It begins with what the store holds. */
 export class SecondaryMachine {
-  /** The state, to be read at any moment. */
+  /** The machine's state, which may be read at any moment. */
   readonly view: SecondaryView;
   private readonly replication: Replication;
-  /** When a moved commit index is saved next. */
+  /** The time at which the commit index is next saved, if it has changed. */
   private nextCommitSaveAt = 0;
   /** Whether the last announcement named this node as removed. */
   private wasRemoved = false;
-  /** The log is being replaced by a snapshot: what is said or stored now would be lost. */
+  /**
+   * A snapshot is replacing the log. The machine ignores all further events, because their results would be
+   * lost.
+   */
   private isReplaced = false;
-  /** The reign that was last traced as followed. A blank node saves it again with the id of its log. */
+  /**
+   * The reign of the last `leader.followed` log line. A blank node saves the same reign a second time when it
+   * learns its log, and that is logged as `log.adopted` instead.
+   */
   private tracedReign: string | null = null;
 
   constructor(private readonly parts: SecondaryParts) {
@@ -53,7 +61,7 @@ export class SecondaryMachine {
     this.replication = new Replication(parts, this.view);
   }
 
-  /** This node's HTTP address, as the master knows it; '' until it listens. */
+  /** This node's HTTP address, which it reports to the master. It is '' until the node listens. */
   get httpUrl(): string {
     return this.parts.reporter.httpUrl;
   }
@@ -62,7 +70,7 @@ export class SecondaryMachine {
     this.parts.reporter.httpUrl = httpUrl;
   }
 
-  /** Whether the store takes entries. */
+  /** Sets whether the store has space for entries. The master learns of a change at the next tick. */
   set hasSpace(hasSpace: boolean) {
     const { reporter, gap } = this.parts;
     if (hasSpace === reporter.hasSpace) return;
@@ -72,8 +80,8 @@ export class SecondaryMachine {
   }
 
   /**
-   * Takes one event. Throws when an invariant is broken, after which the machine must not be used.
-   * @param now milliseconds of the monotonic clock
+   * Handles one event. Throws if an invariant is broken, after which the machine must not be used.
+   * @param now the time in milliseconds of the monotonic clock
    * @returns the effects, to be performed in order
    */
   step(now: number, event: SecondaryEvent): SecondaryEffect[] {
@@ -148,7 +156,8 @@ export class SecondaryMachine {
     this.replication.inHand = inHand;
     master.expireAddress(now);
     if (session.connected) integrity.tick(now, out);
-    // Otherwise the vote of a failover could wait for it.
+    // A failover may be near, so the commit index is saved early. Otherwise the vote could have to wait for
+    // that write.
     if (reporter.ability.canLead && timer.isMasterLate(now)) ballot.saveCommit(out);
     if (now >= this.nextCommitSaveAt) {
       this.nextCommitSaveAt = now + SAVE_COMMIT_MS;
@@ -176,7 +185,10 @@ export class SecondaryMachine {
     this.parts.preVote.cancel();
   }
 
-  /** A stale master or candidate must neither suppress an election nor divert this node's acks. */
+  /**
+   * Restarts the election timer for a vote request or an announcement, and notes the sender's reply queue. A
+   * stale master or candidate is ignored, because it must neither suppress an election nor divert acks.
+   */
   private hear(
     now: number,
     message: MessageOf<'claim' | 'announce'>,
@@ -190,6 +202,7 @@ export class SecondaryMachine {
     timer.recordReplyQueue(now, replyTo);
     const storing = message.type === 'announce' ? message.storing : undefined;
     timer.hear(now, message, storing !== undefined && disks.excuses(now, storing, out));
+    // A pre-vote ends only if the message has restarted the timer. That of a stalled master may not have.
     if (timer.quietSince >= now) preVote.cancel();
   }
 
@@ -197,12 +210,15 @@ export class SecondaryMachine {
     const { preVote, timer, ballot, log, self } = this.parts;
     if (!preVote.isOpen) out.push(trace('info', 'election.pre-vote', { silentMs: Math.round(now - timer.quietSince) }));
     const round = preVote.ask(now, random);
-    // Only these records are sure to survive the role change.
+    // The pre-vote names the durable end of the log, because only those records are sure to survive the role
+    // change.
     const end = saidEnd(log.durableEnd, log.outline.seqAt(log.durableIndex));
     out.push({ do: 'broadcast', message: { type: 'prevote', ...ballot.id, node: self.node, round, end } });
   }
 
-  /** A node that would not vote does not answer. */
+  /**
+   * Grants or refuses another node's pre-vote. A node whose log differs would not vote, and does not answer.
+   */
   private answerPreVote(
     now: number,
     { node, round, end }: MessageOf<'prevote'>,
@@ -217,6 +233,7 @@ export class SecondaryMachine {
     out.push({ do: 'send', to, message: { type: 'prevoted', ...ballot.id, ...self, round, granted } });
   }
 
+  /** Handles a message from the control queue. */
   private control(now: number, { message, replyTo, fail }: Received, out: SecondaryEffect[]): void {
     const { ballot, integrity, session } = this.parts;
     if (message.epoch > ballot.epoch + EPOCH_JUMP_MAX) return undefined;
@@ -254,7 +271,10 @@ export class SecondaryMachine {
     }
   }
 
-  /** A snapshot replaces only a log that ends within it. Any other log is truncated first, or differs. */
+  /**
+   * Installs a snapshot if this log ends within the records that the snapshot replaces. Any other log must be
+   * truncated first, or differs from the master's.
+   */
   private installSnapshot(snapshot: OutlineView, out: SecondaryEffect[]): void {
     const { log, integrity, ballot } = this.parts;
     const isOfThisLog = snapshot.identity !== null && !isForeign(snapshot.identity, this.view.identity);
@@ -265,9 +285,9 @@ export class SecondaryMachine {
   }
 
   /**
-   * The sender has another log, or a branch that this log has left: nothing is taken from it, and
-   * nothing changes here. A candidate is answered with the log that this node holds. One whose log
-   * is a prefix of this log may fetch the rest, so this node stays connected for it.
+   * Handles a message from another log, or from a branch that this log has left. The message changes neither
+   * the log nor the hard state. A vote request or an announcement is answered with the log that this node
+   * holds. The node then disconnects for a while (identity/foreign-watch.ts).
    */
   private refuseForeign(now: number, message: WireMessage, replyTo: string | null, out: SecondaryEffect[]): void {
     const { session, foreign, log: own } = this.parts;
@@ -276,6 +296,7 @@ export class SecondaryMachine {
     else this.join(now, out, replyTo);
     const { identity } = this.view;
     const { node, log } = message;
+    // A candidate on an earlier branch of this log may fetch the rest, so this node stays connected.
     if (message.type === 'claim' && isPrefixOf(log, identity)) return;
     if (foreign.record(now, { node, log })) {
       const facts = { log: identity, lastSeq: own.outline.lastSeq, master: node, masterLog: log };
@@ -285,7 +306,10 @@ export class SecondaryMachine {
     out.push({ do: 'withdraw' });
   }
 
-  /** A node whose log is not the master's does not vote: it may lack what it acknowledged. */
+  /**
+   * Handles a vote request (the wire message `claim`). The vote in a new epoch is sent once it is durable. A
+   * node whose log differs from the master's does not vote, because it may lack records that it acknowledged.
+   */
   private voteRequested(request: VoteRequest, out: SecondaryEffect[]): void {
     const { ballot, foreign, integrity } = this.parts;
     foreign.clear();
@@ -303,14 +327,15 @@ export class SecondaryMachine {
   }
 
   /**
-   * The node has adopted a higher epoch. Nothing is done in that epoch before the hard state is durable, and
-   * nothing in the former epoch any more.
+   * Forgets the former epoch's master and buffered batches, because the node is adopting a higher epoch. The
+   * log is unchecked from here on, so nothing more is appended or acked in the former epoch.
    */
   private leaveEpoch(): void {
     this.parts.placement.becomeUnchecked();
     this.parts.master.forget();
   }
 
+  /** Continues after a save of the hard state. If it made a new epoch durable, the node votes or joins. */
   private hardStateSaved(now: number, hardState: HardState, out: SecondaryEffect[]): void {
     const { ballot, log } = this.parts;
     log.recordCommitSaved(hardState.commit, out);
@@ -325,6 +350,7 @@ export class SecondaryMachine {
     else this.join(now, out);
   }
 
+  /** Handles an announcement, which is the master's heartbeat. */
   private announced(now: number, message: MessageOf<'announce'>, replyTo: string | null, out: SecondaryEffect[]): void {
     const { ballot, foreign, master, gap, placement, log } = this.parts;
     if (message.log === null) return undefined;
@@ -348,14 +374,16 @@ export class SecondaryMachine {
     this.proceed(out);
   }
 
-  /** Continues with the work that waits for an announcement and for its trim point to be saved. */
+  /** Continues the work that waits for an announcement, or for the announced trim point to be saved. */
   private proceed(out: SecondaryEffect[]): void {
     this.replication.becomeReady(out);
     this.replication.consume(out);
     out.push({ do: 'visible' });
   }
 
-  /** An operator has removed this node from the log, or has admitted it again. */
+  /**
+   * Reacts if the last announcement shows that an operator has removed this node, or has admitted it again.
+   */
   private checkRemoval(out: SecondaryEffect[]): void {
     const { isRemoved, identity } = this.view;
     if (isRemoved === this.wasRemoved) return;
@@ -365,7 +393,10 @@ export class SecondaryMachine {
     out.push(trace('warn', isRemoved ? 'node.removed' : 'node.admitted', { log: identity }));
   }
 
-  /** The master has recorded a higher ack from this store than the store holds now. */
+  /**
+   * Gives the store a new id on the master's order. The store has acked more than it holds now, so it was
+   * rolled back and must not count as the same voter.
+   */
   private renew({ node, store, ...sender }: MessageOf<'renew'>, out: SecondaryEffect[]): void {
     const { self, ballot, log } = this.parts;
     if (node !== self.node || store !== self.store || !ballot.follows(sender)) return;

@@ -1,12 +1,12 @@
 /**
- * Tracks the connection to the broker and the consumption of the entries queue, which ends with the
- * connection at the latest.
+ * Tracks a secondary's connection to the broker, and whether it has asked the driver to consume the entries
+ * queue.
  *
  *     idle ──`consume`──▶ consuming ──connection lost, queue gone, pause or `stop`──▶ idle
  */
 import type { SecondaryEffect } from './events';
 
-/** The fields are read from outside, and change by the methods only. */
+/** Other code reads the fields, but only the methods change them. */
 export class Session {
   /** The control queue is bound and consumed. */
   connected = false;
@@ -14,7 +14,7 @@ export class Session {
   lockedOut = false;
   /** The driver has been asked to consume the entries queue. */
   consuming = false;
-  /** An operator's fault injection, which outlives the connection. */
+  /** An operator has paused the node as an injected fault. The pause outlives the connection. */
   paused = false;
 
   becomeUp(): void {
@@ -31,7 +31,7 @@ export class Session {
     this.lockedOut = true;
   }
 
-  /** Asks for consumption, unless it runs, is paused, or there is no connection. */
+  /** Asks the driver to consume, unless the node already consumes, is paused or is disconnected. */
   consume(out: SecondaryEffect[]): void {
     if (!this.connected || this.consuming || this.paused) return;
     this.consuming = true;
@@ -43,12 +43,12 @@ export class Session {
     out.push({ do: 'stopConsuming' });
   }
 
-  /** The entries queue is gone, and its consumption with it. */
+  /** Records that the entries queue is gone, which has ended its consumption. */
   recordMissing(): void {
     this.consuming = false;
   }
 
-  /** @returns false when nothing changes */
+  /** Begins or ends a pause. Returns false if the node was in that state already. */
   pause(paused: boolean, out: SecondaryEffect[]): boolean {
     if (paused === this.paused) return false;
     this.paused = paused;

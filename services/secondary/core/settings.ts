@@ -6,27 +6,29 @@ import type { LogRecord, Voter } from '#protocol/record';
 
 /** `node` and `store` name this node and its store. */
 export interface SecondarySettings extends Timers, Voter {
-  /** The store ends with the process. */
+  /** The store is in memory, and ends with the process. */
   readonly inMemory: boolean;
-  /** The one log that this node may follow; null: any, while it holds none. */
+  /** The only log that this node may follow (`LOG_ID`). With null, a blank node may follow any log. */
   readonly logId: string | null;
-  /** This node may become the master. Left out: it may not. */
+  /** This node may become the master. The default is false. */
   readonly promotable?: boolean;
   /** How long a gap may stay open before the missing records are fetched. */
   readonly gapTimeoutMs: number;
-  /** Bytes of records in the reorder buffer; left out: `REORDER_BYTES_MAX`. */
+  /** The capacity of the reorder buffer, in bytes of records. The default is `REORDER_BYTES_MAX`. */
   readonly reorderBytesMax?: number;
 }
 
-/** What the store held when the process started. */
+/** What the store holds when the machine is created. */
 export interface SecondaryStart {
-  /** Of the records in the store. From here on only the machine changes it. */
+  /** The outline of the records in the store. From here on, only the machine changes it. */
   readonly outline: LogOutline;
   readonly hardState: HardState;
-  /** Running CRC-32 of all records' bytes. */
+  /** The running CRC-32 of all records' bytes. */
   readonly checksum: number;
-  /** As `LogStore.openedPart`. */
+  /**
+   * The last record's place in its atomic append. Undefined if it is part of none, or was deleted by a trim.
+   */
   readonly lastPart?: LogRecord['part'];
-  /** As `LogStore.baseIndex`; left out: 0. */
+  /** The index of the last record that was deleted from the start of the log. The default of 0 means none. */
   readonly baseIndex?: number;
 }

@@ -1,6 +1,6 @@
 /**
- * Shows the state of a secondary's machine: what health, readers, drivers and tests may read at any
- * moment. It changes nothing. Positions are seqs unless they say `Index`; 0 is "nothing yet".
+ * Exposes the state of a secondary's machine, read-only, to `/health`, readers, drivers and tests. Positions
+ * are seqs unless their name ends in `Index`, and 0 means "nothing yet".
  */
 import type { Identity } from '#protocol/identity';
 import type { OutlineView } from '#protocol/log/outline';
@@ -12,9 +12,9 @@ import type { ForeignMaster } from './identity/foreign-watch';
 import type { SecondaryParts } from './parts';
 import { type Eligibility, eligibilityOf } from './voting/eligibility';
 
-/** What keeps a secondary from being `ok`, the gravest first; `/health` shows it. */
+/** The status that `/health` shows. The first one that applies counts, so the gravest comes first. */
 export type SecondaryStatus =
-  /** Its log is not the master's, and nothing is appended any more. */
+  /** The node's log differs from the master's, and the node has stopped appending. */
   | 'differs'
   /** The master has another log. */
   | 'foreign'
@@ -25,77 +25,85 @@ export type SecondaryStatus =
   | 'disconnected'
   /** No master is known, or the logs are not compared yet. */
   | 'joining'
-  /** It has not reached the head first announced after connecting, or awaits its promotion to voter. */
+  /**
+   * The node has not reached the head first announced after it connected, or awaits its promotion to voter.
+   */
   | 'catching-up'
   | 'ok';
 
-/** Every read is of the current state. */
+/** A live view: every getter reads the current state. */
 export class SecondaryView {
   constructor(private readonly parts: SecondaryParts) {}
 
-  /** Counts since the process started. */
   get counters(): Readonly<Counters> {
     return this.parts.counters;
   }
 
-  /** Entries that were discarded as duplicates since the process started. */
+  /** The number of entries that this machine has discarded as duplicates. */
   get duplicateEntries(): number {
     return this.parts.placement.duplicateEntries;
   }
 
-  /** The shape of the log, records that are not durable included. */
+  /** The outline of the log, including records that are not durable yet. */
   get outline(): OutlineView {
     return this.parts.log.outline;
   }
 
-  /** Index up to which this node's log is durable. */
+  /** The index up to which this node's log is durable. */
   get durableIndex(): number {
     return this.parts.log.durableIndex;
   }
 
-  /** Index up to which this node may ack: 0 until its log is checked against the master's. */
+  /**
+   * The index that this node may ack. It is 0 while the log is unchecked or differs, or the epoch is being
+   * saved.
+   */
   get ackedIndex(): number {
     return this.isSynced && this.parts.ballot.isDurable && this.parts.integrity.agrees ? this.durableIndex : 0;
   }
 
-  /** Records in the reorder buffer. */
+  /** The number of records in the reorder buffer. */
   get buffered(): number {
     return this.parts.placement.buffer.size;
   }
 
-  /** Seqs of the entries in the reorder buffer, as runs without a gap. */
+  /** The seqs of the entries in the reorder buffer, as ranges without a gap. */
   get bufferedRanges(): readonly SeqRange[] {
     return this.parts.placement.buffer.ranges;
   }
 
   /**
-   * The entries that were last truncated to follow another node's log, or null if none were since the start.
+   * The entries that were last truncated to follow another node's log, or null if this machine truncated
+   * none.
    */
   get lastTruncation(): SeqRange | null {
     return this.parts.log.lastTruncation;
   }
 
-  /** Seq of the first entry that readers see; above `applied` when they see none. */
+  /** The seq of the first entry that readers see. It is above `applied` if they see none. */
   get firstVisible(): number {
     return this.parts.log.firstVisibleSeq;
   }
 
-  /** The highest seq below `firstVisible` that may have been input; 0: none. */
+  /**
+   * The last trimmed seq that may have been a consumer's input, rather than a position or a fence. 0 means
+   * none.
+   */
   get lastInput(): number {
     return this.parts.log.lastInputBelow(this.firstVisible);
   }
 
-  /** As `ReplicaLog.firstSeq`. */
+  /** The seq of the first entry that this node retains. `firstVisible` is higher while a trim is pending. */
   get first(): number {
     return this.parts.log.firstSeq;
   }
 
-  /** Seq of the last entry that readers see. */
+  /** The seq of the last entry that readers see. It is durable here, but need not be committed. */
   get applied(): number {
     return this.parts.log.durableSeq;
   }
 
-  /** Seq of the last entry that readers see as committed. */
+  /** The seq of the last entry that readers see as committed. */
   get commit(): number {
     return this.parts.log.commitSeq;
   }
@@ -104,27 +112,27 @@ export class SecondaryView {
     return this.parts.log.masterChanges;
   }
 
-  /** Index up to which records are durable here and known to be committed. */
+  /** The index up to which records are durable here and known to be committed. */
   get commitIndex(): number {
     return this.parts.log.durableCommitIndex;
   }
 
-  /** The master's commit index as last announced; 0: no master is known. */
+  /** The master's commit index as last announced, or 0 if no master is known. */
   get masterCommitIndex(): number {
     return this.parts.master.commitIndex;
   }
 
-  /** The epoch followed (Raft: currentTerm); 0: none yet. */
+  /** The current epoch (Raft: currentTerm), or 0 if there is none yet. */
   get epoch(): number {
     return this.parts.ballot.epoch;
   }
 
-  /** The epoch that this node follows, as its messages name it. */
+  /** The current epoch, reign and log, as this node's messages name them. */
   get sender(): Sender {
     return this.parts.ballot.id;
   }
 
-  /** The queue in which the master takes messages; null: the one under the lock's name. */
+  /** The queue for messages to the master. Null stands for the lock's queue. */
   get masterQueue(): string | null {
     return this.parts.master.queue;
   }
@@ -134,28 +142,37 @@ export class SecondaryView {
     return Math.max(this.parts.master.head, this.applied);
   }
 
-  /** The master's HTTP address as last announced; null: no master is known. */
+  /** The master's HTTP address as last announced, or null if no master is known. */
   get masterUrl(): string | null {
     return this.parts.master.httpUrl;
   }
 
-  /** The master, if it was heard within the last heartbeat intervals; null: it was not. */
+  /**
+   * Returns the master if it has announced itself within the last few heartbeat intervals, and otherwise
+   * null.
+   */
   leaderAt(now: number): { readonly node: string; readonly httpUrl: string } | null {
     const { lastLeader: node, httpUrl } = this.parts.master;
     return httpUrl === null || this.parts.master.isSilent(now) ? null : { node, httpUrl };
   }
 
-  /** The log that this node belongs to, as far as it knows; null: it is blank. */
+  /** The log that this node belongs to, as far as it knows, or null if the node is blank. */
   get identity(): Identity | null {
     return this.parts.ballot.identity;
   }
 
-  /** As `ForeignWatch.master`. */
+  /**
+   * The master or candidate of another log that this node has met, or null if one of its own log was heard
+   * since.
+   */
   get foreignMaster(): ForeignMaster | null {
     return this.parts.foreign.master;
   }
 
-  /** As `Integrity.differsAt`. */
+  /**
+   * The first seq at which this log differs from the master's, 0 during the search for it, or null if they
+   * agree.
+   */
   get differsAt(): number | null {
     return this.parts.integrity.differsAt;
   }
@@ -171,7 +188,10 @@ export class SecondaryView {
     return master.isReached && !this.awaitsPromotion ? 'ok' : 'catching-up';
   }
 
-  /** It has caught up, but is neither a voter of a committed configuration nor a learner. */
+  /**
+   * Whether the node has caught up, but is neither a voter of a committed configuration nor an announced
+   * learner.
+   */
   get awaitsPromotion(): boolean {
     const { master, self } = this.parts;
     if (!master.isReached || master.isLearner(self)) return false;
@@ -181,7 +201,10 @@ export class SecondaryView {
     );
   }
 
-  /** Whether it has reached the head first announced after connecting, and awaits no promotion. */
+  /**
+   * Whether the node follows its log, has reached the head first announced after it connected, and awaits no
+   * promotion.
+   */
   get ready(): boolean {
     const { integrity, foreign, master } = this.parts;
     const isFollowing = this.isConnected && integrity.agrees && foreign.master === null && !this.isRemoved;
@@ -192,7 +215,7 @@ export class SecondaryView {
     return this.parts.session.connected;
   }
 
-  /** Whether the log has been checked against the log of the epoch followed. */
+  /** Whether the log is known to be a prefix of the current master's. The node may still lag. */
   get isSynced(): boolean {
     return this.parts.placement.isSynced;
   }
@@ -202,7 +225,10 @@ export class SecondaryView {
     return this.parts.master.hasRemoved(this.parts.self.node);
   }
 
-  /** As in `LogStore.append`. */
+  /**
+   * Whether the store may put entries into the reserve of a full disk, because the master needs them to
+   * commit.
+   */
   get mayUseReserve(): boolean {
     return this.parts.master.needsReserve;
   }
@@ -212,7 +238,7 @@ export class SecondaryView {
     return eligibilityOf(this.parts);
   }
 
-  /** One line for traces and failed tests. */
+  /** Returns a one-line summary for traces and failed tests. */
   toString(): string {
     const { self, session, log, placement, gap } = this.parts;
     const state = `${this.isSynced ? 'synced' : 'unchecked'}${session.consuming ? ' consuming' : ''}`;

@@ -1,47 +1,58 @@
 /**
- * Decides how each delivery is settled. One whose records were appended is settled when they are
- * durable; one without new records is settled at once. One whose append failed is requeued after a
- * delay, so that a full disk does not make the broker spin.
+ * Decides when each delivery from the entries queue is *settled*, that is, acknowledged to the broker. Until
+ * then, a crash of this node makes the broker deliver the batch again.
+ *
+ * - A delivery whose records were appended is settled once they are durable.
+ * - A delivery that appended nothing, such as a duplicate or a buffered batch, is settled at once.
+ * - A delivery whose write failed is requeued after a backoff, so that a full disk does not make the broker
+ *   spin.
  */
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import type { SecondaryEffect, Tag } from '../events';
 
-/** A short failure is retried soon; on a disk that stays full, the delay grows. */
+/**
+ * The backoff before a requeue. A short failure is retried soon, and the delay grows while a disk stays full.
+ */
 const REDELIVERY: RetryPolicy = { delayMsMin: 50, delayMsMax: 5_000 };
 
 /** The delivery that a batch came with. */
 export interface Source {
   readonly tag: Tag;
-  /** An error is injected between its append and its ack. */
+  /** Fault injection wants an error between the append and the ack, so the delivery is requeued. */
   readonly fail: boolean;
 }
 
 interface Unsettled extends Source {
-  /** Index of its last record: settled once that is durable. */
+  /**
+   * The index of the log's last record after the append. The delivery is settled once that record is durable.
+   */
   readonly index: number;
 }
 
-/** Deliveries by the index of their last record. `random` in [0, 1) spreads the delays. */
+/** The deliveries that wait for a write. Every `random` is in [0, 1), and adds jitter to the backoff. */
 export class Deliveries {
-  /** Ascending by index. */
+  /** The waiting deliveries, in ascending order of `index`. */
   private unsettled: Unsettled[] = [];
   /**
-   * Failed appends since the last one that became durable. Deliveries that needed no append do not
-   * reset it.
+   * The number of failures since an append last became durable, which sets the backoff. Deliveries that
+   * needed no append do not reset it.
    */
   private failures = 0;
 
-  /** Records of the delivery were appended; the last one is at `index`. */
+  /** Records that a delivery has extended the log up to `index`. */
   recordAppended(source: Source, index: number): void {
     this.unsettled.push({ ...source, index });
   }
 
-  /** The channel is closed, and its tags are void; what was appended stays. */
+  /** Forgets the tags, which became void when their channel closed. The appended records stay in the log. */
   forgetTags(): void {
     this.unsettled = this.unsettled.map((each) => ({ ...each, tag: null }));
   }
 
-  /** The delivery has no new records. @returns true when it is settled; else no tag, or `fail` */
+  /**
+   * Settles a delivery that appended nothing. Returns false if it has no tag, or was requeued because of
+   * `fail`.
+   */
   settleKnown({ tag, fail }: Source, out: SecondaryEffect[]): boolean {
     if (tag === null) return false;
     if (fail) this.requeue(tag, 0.5, out);
@@ -49,7 +60,7 @@ export class Deliveries {
     return !fail;
   }
 
-  /** Settles what is durable now. @returns true when an error was injected into one of them */
+  /** Settles the deliveries that are durable now. Returns true if an error was injected into any of them. */
   settleStored(durableIndex: number, random: number, out: SecondaryEffect[]): boolean {
     let failed = false;
     let count = 0;
@@ -66,7 +77,7 @@ export class Deliveries {
     return failed;
   }
 
-  /** The store failed: requeues all. @returns after how many milliseconds they come again */
+  /** Requeues all waiting deliveries after a failed write, and returns the backoff in milliseconds. */
   requeueAll(random: number, out: SecondaryEffect[]): number {
     this.failures += 1;
     const afterMs = retryDelayMs(REDELIVERY, this.failures, random);

@@ -1,53 +1,59 @@
 /**
- * Decides when to fetch missing records. A gap (a batch is buffered, or the announced head is above
- * the own one) may fill by itself, so the first fetch waits for `gapTimeoutMs` without progress.
- * Fetches repeat, with backoff, as long as the gap is open.
+ * Decides when a secondary fetches missing records. replication.ts reports a *gap* if a batch is buffered, or
+ * if the master has announced a longer log. A gap may fill by itself, so the node first waits for
+ * `gapTimeoutMs` without progress. Fetches then repeat, with backoff, for as long as the gap is open.
  *
  *     whole    ──gap──▶ waiting
  *     waiting  ──gapTimeoutMs without progress──▶ probing
  *     probing  ──the probe is answered──▶ fetching
  *     fetching ──an answer was appended──▶ fetching (at once)
  *     fetching, probing ──no answer──▶ probing (after a backoff, without limit)
- *     each     ──the gap is filled──▶ whole
+ *     any      ──the gap is filled──▶ whole
  *
- * No timer can tell lost records from those on a narrow link. A *probe* is a fetch without records. Its
- * answer takes their path, so they have arrived before it unless they are lost.
+ * No timeout can tell lost records from records that are still on a slow link, and fetching those again would
+ * add to the load. So the node first sends a *probe*, which is a fetch for no records. The answer takes the
+ * same path as the records, so any record that has not arrived before it is lost.
  *
- * The node that catches up sets the pace: it fetches again when the last answer is appended.
+ * The node that catches up sets the pace: it sends the next fetch when it has appended the last answer.
  *
- * A queue can stall for many seconds when a broker is lost. So after a fetch has brought records, or
- * a new epoch has begun, the next gap is fetched at once, until the queue delivers new records again.
+ * The entries queue can stall for many seconds when a broker is lost. So after a fetch has brought records,
+ * or a new epoch has begun, gaps skip the wait until the queue delivers new records again.
  */
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 
 /**
- * An answer takes some milliseconds. A lost one is asked for again soon; the delay grows while the
- * master is away.
+ * The backoff between unanswered fetches. An answer normally takes a few milliseconds, so the first retry
+ * comes soon. The delay grows while the master is away.
  */
 const FETCH_RETRY: RetryPolicy = { delayMsMin: 400, delayMsMax: 5_000 };
 
-/** Times are milliseconds of the monotonic clock. */
+/** Times are in milliseconds of the monotonic clock. */
 export class GapRepair {
-  /** When the next fetch is due; null: no gap. */
+  /** The time at which the next fetch or probe is due, or null if there is no gap. */
   private dueAt: number | null = null;
-  /** Fetches since the last progress. */
+  /** The number of fetches and unanswered probes since the last progress, which sets the backoff. */
   private attempts = 0;
-  /** Whether a fetch was sent, or must wait, in this gap. */
+  /**
+   * In this gap, records were fetched or a fetch was postponed. Progress from the queue then no longer moves
+   * `dueAt`.
+   */
   private asked = false;
-  /** Nothing is on its way, so the next fetch asks for records. */
+  /** No records are on their way, so the next fetch asks for records and is not a probe. */
   private isPathClear = false;
-  /** When the oldest unanswered probe was sent; null: none. */
+  /** The time at which the oldest unanswered probe was sent, or null if there is none. */
   private probedAt: number | null = null;
-  /** A late answer to a probe has been followed by a second wait, since the last progress. */
+  /** Since the last progress, a slow answer to a probe has already caused one extra wait. */
   private hasWaitedAgain = false;
-  /** The queue has delivered nothing new since records were last fetched. */
+  /**
+   * The entries queue has delivered nothing new since records were last fetched, or since the epoch began.
+   */
   private isQueueLate = false;
 
   constructor(private readonly gapTimeoutMs: number) {}
 
   /**
-   * Records whether there is a gap (`hole`). An `urgent` one does not fill by itself.
-   * @returns true when it has just opened
+   * Records whether there is a gap, and returns true if it has just opened. `hole` is true for a gap, and has
+   * nothing to do with damaged records. An `urgent` gap cannot fill by itself, and is fetched at once.
    */
   observe(now: number, { hole, urgent }: { readonly hole: boolean; readonly urgent: boolean }): boolean {
     if (!hole) {
@@ -62,8 +68,8 @@ export class GapRepair {
   }
 
   /**
-   * Records were appended. `fetched`: they came in answer to a fetch, so the next fetch is due at
-   * once.
+   * Records that the log has advanced. If the progress came from the answer to a fetch (`fetched`), the next
+   * fetch is due at once.
    */
   recordProgress(now: number, fetched: boolean): void {
     this.forgetAttempts();
@@ -74,10 +80,11 @@ export class GapRepair {
     else if (!this.asked) this.dueAt = now + this.gapTimeoutMs;
   }
 
-  /** An answer without records has come, for the present end of the log. */
+  /** Records the answer to a probe: a batch without records that fits the present end of the log. */
   recordProbed(now: number): void {
     if (this.probedAt === null) return;
-    // A probe that has waited behind a batch can still overtake it inside the broker.
+    // A slow answer suggests that the probe has waited behind a batch, and it can still overtake that batch
+    // inside the broker. So the node waits once more before it fetches.
     const waitsAgain = now - this.probedAt > this.gapTimeoutMs / 2 && !this.isQueueLate && !this.hasWaitedAgain;
     this.hasWaitedAgain ||= waitsAgain;
     this.isPathClear = !waitsAgain;
@@ -86,18 +93,18 @@ export class GapRepair {
     this.probedAt = null;
   }
 
-  /** The master is back: ends a backoff. */
+  /** Ends the backoff, because the master is heard again after a silence. */
   endBackoff(now: number): void {
     if (this.dueAt !== null && this.attempts > 1) this.dueAt = Math.min(this.dueAt, now);
     this.attempts = 0;
   }
 
-  /** The store may take records again: an open gap is fetched at once. */
+  /** Makes the fetch for an open gap due at once, because the store may accept records again. */
   resume(): void {
     if (this.dueAt !== null) this.dueAt = 0;
   }
 
-  /** The store failed: no fetch is due before `at`. */
+  /** Puts the next fetch off until `at`, because a write has failed. */
   postpone(at: number): void {
     this.dueAt = at;
     this.asked = true;
@@ -109,8 +116,8 @@ export class GapRepair {
   }
 
   /**
-   * A fetch is sent. `random` in [0, 1) spreads the next one.
-   * @returns whether it may ask for records
+   * Records that a fetch is being sent, and schedules the next one. `random` is in [0, 1), and adds jitter.
+   * @returns `fetch` if this one may ask for records, or `probe` if it must not
    */
   recordFetch(now: number, random: number): 'fetch' | 'probe' {
     const { isPathClear } = this;

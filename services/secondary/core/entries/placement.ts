@@ -1,9 +1,13 @@
 /**
- * Decides where a batch of records belongs in this node's log.
+ * Decides where a batch of records belongs in a secondary's log. The broker may duplicate, reorder or lose
+ * batches, and this file keeps the log in order all the same. Each batch names the index of the record before
+ * it (`prevIndex`), which is compared with the end of the log:
  *
- * Of a batch that overlaps the end, the known records are dropped and the rest is appended. A batch
- * beyond the end is kept in the reorder buffer, and so is every batch while the log is unchecked.
- * A batch that contradicts the log changes nothing.
+ * - If the batch continues or overlaps the end, the records that the log already has are dropped and the rest
+ *   is appended.
+ * - If the batch would leave a gap, it waits in the reorder buffer. So does every batch until the log has
+ *   been compared with the master's (`isSynced`).
+ * - If the batch contradicts the log, nothing is appended (Raft's log matching, §5.3).
  */
 import type { OutlineView } from '#protocol/log/outline';
 import type { ReplicaLog } from '#protocol/log/replica-log';
@@ -20,17 +24,22 @@ interface PlacementParts {
   readonly log: ReplicaLog;
   readonly counters: Pick<Counters, 'duplicates'>;
   readonly buffer: ReorderBuffer;
-  /** Whether the log holds a record of the epoch followed at its end, so that it agrees already. */
+  /** Whether the log is known from the start to be a prefix of the master's (see parts.ts). */
   readonly isSynced: boolean;
 }
 
-/** Appends to the log that it is given. The fields change by the methods only. */
+/**
+ * Appends batches to the log that it is given. Other code reads the fields, but only the methods change them.
+ */
 export class Placement {
-  /** Whether the log was checked against the one of the epoch followed. */
+  /**
+   * Whether the log is known to be a prefix of the current master's. It is false from the start of a new
+   * epoch until the logs have been compared, and says nothing about fsync or about lag.
+   */
   isSynced: boolean;
-  /** Batches of the epoch followed that are beyond the end of the log. */
+  /** The batches of the current epoch that cannot be appended yet. */
   readonly buffer: ReorderBuffer;
-  /** Entries that were discarded as duplicates. `counters.duplicates` includes control records. */
+  /** The number of entries discarded as duplicates. `counters.duplicates` counts control records too. */
   duplicateEntries = 0;
   private readonly log: ReplicaLog;
   private readonly counters: Pick<Counters, 'duplicates'>;
@@ -42,18 +51,20 @@ export class Placement {
     this.isSynced = isSynced;
   }
 
-  /** The log agrees with the master's: batches are appended from now on. */
+  /** Records that the log matches the master's, so that batches are appended from now on. */
   becomeSynced(): void {
     this.isSynced = true;
   }
 
-  /** Another epoch is followed: batches of the former one are dropped. */
+  /** Records that a new epoch has begun, and drops the buffered batches of the former epoch. */
   becomeUnchecked(): void {
     this.isSynced = false;
     this.buffer.clear();
   }
 
-  /** Appends what follows the log, and buffers the rest. @returns true when it has appended */
+  /**
+   * Buffers the batch, or appends it and any buffered batches that then fit. Returns true if the log grew.
+   */
   place(batch: Batch, out: SecondaryEffect[]): boolean {
     const { outline } = this.log;
     if (!this.isSynced || batch.prevIndex > outline.lastIndex) {
@@ -67,6 +78,7 @@ export class Placement {
     return appended;
   }
 
+  /** Appends the new records of a batch that leaves no gap. Returns true if the log grew. */
   private append({ prevIndex, prevEpoch, prevReign, records, commit }: Batch, out: SecondaryEffect[]): boolean {
     const { log, counters } = this;
     const { outline } = log;
@@ -89,7 +101,10 @@ export class Placement {
   }
 }
 
-/** Whether the log has this record, by its epoch. The first record of an epoch names its reign. */
+/**
+ * Returns whether the log has this record, judged by its epoch. For an `epoch` record, the reign must match
+ * too.
+ */
 function isThere(outline: OutlineView, { index, epoch, control }: LogRecord): boolean {
   if (outline.epochAt(index) !== epoch) return false;
   return control?.control !== 'epoch' || outline.reignAt(index) === control.reign;

@@ -1,7 +1,9 @@
 /**
- * Keeps batches that arrived before the records they follow. The buffer is bounded in bytes: when it is full,
- * the farthest batch is dropped, because the nearest is needed first; the dropped records are fetched later.
- * All batches in it are of the node's current epoch.
+ * Keeps the batches that arrived before the records that they follow, until placement.ts can append them. All
+ * of them are of the node's current epoch.
+ *
+ * The buffer is bounded in bytes. When it is full, it drops the batch with the highest indexes, which would
+ * be needed last. The dropped records are fetched later.
  */
 import { REORDER_BYTES_MAX } from '#protocol/limits';
 import type { SeqRange } from '#protocol/log/replica-log';
@@ -9,21 +11,20 @@ import type { MessageOf } from '#protocol/wire/messages';
 
 type Batch = MessageOf<'entries'>;
 
-/** Batches by the index before their first record. */
 export class ReorderBuffer {
-  /** Ascending by `prevIndex`. */
+  /** The batches, in ascending order of `prevIndex`. */
   private batches: Batch[] = [];
   private bytes = 0;
 
-  /** @param bytesMax bytes of records */
+  /** @param bytesMax the capacity, in bytes of records */
   constructor(private readonly bytesMax = REORDER_BYTES_MAX) {}
 
-  /** Number of records. */
+  /** The number of buffered records. */
   get size(): number {
     return this.batches.reduce((sum, { records }) => sum + records.length, 0);
   }
 
-  /** Seqs of the entries, as runs without a gap, ascending; both ends are included. */
+  /** The seqs of the buffered entries, as ascending ranges without a gap. Both ends are included. */
   get ranges(): readonly SeqRange[] {
     const ranges: SeqRange[] = [];
     for (const { records } of this.batches) {
@@ -41,7 +42,7 @@ export class ReorderBuffer {
     return this.batches.length === 0;
   }
 
-  /** @returns false when the batch was dropped, or is there already */
+  /** Adds a batch. Returns false if the buffer already has its records, or has no space for it. */
   put(batch: Batch): boolean {
     const at = this.batches.findIndex(({ prevIndex }) => prevIndex >= batch.prevIndex);
     const place = at < 0 ? this.batches.length : at;
@@ -59,8 +60,8 @@ export class ReorderBuffer {
   }
 
   /**
-   * Removes and returns the first batch that has a record after `lastIndex` and no gap before it;
-   * null: none. Batches that end at or below `lastIndex` are dropped.
+   * Removes and returns the first batch that extends a log ending at `lastIndex` without a gap, or returns
+   * null. Batches that end at or below `lastIndex` are dropped.
    */
   take(lastIndex: number): Batch | null {
     for (let first = this.batches[0]; first !== undefined && first.prevIndex <= lastIndex; first = this.batches[0]) {

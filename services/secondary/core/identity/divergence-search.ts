@@ -1,7 +1,7 @@
 /**
- * Finds the first record that is not the master's, by bisection over running checksums. They are
- * equal at `equalAt` and different at `differsAt`, so the first difference lies between. The
- * master's checksum at an index comes in answer to a fetch, the own one from the store.
+ * Finds the first record that differs from the master's, by a binary search over running checksums. The
+ * checksums are equal at `equalAt` and differ at `differsAt`, so the first difference lies between the two.
+ * integrity.ts gets the master's checksum (*theirs*) with a fetch, and this node's (*ours*) from the store.
  *
  *     asking(middle) ──both checksums──▶ asking(middle of the rest) … ──the rest is empty──▶ found
  */
@@ -18,45 +18,46 @@ export class DivergenceSearch {
     this.differsAt = differsAt;
   }
 
-  /** Index whose checksums are needed; null: found. */
+  /** The index whose checksums are needed next, or null once the search has ended. */
   get asking(): number | null {
     const middle = Math.floor((this.equalAt + this.differsAt) / 2);
     return middle === this.equalAt ? null : middle;
   }
 
-  /** Index of the first record that differs; null while it is not found. */
+  /** The index of the first record that differs, or null until the search has ended. */
   get found(): number | null {
     return this.asking === null ? this.differsAt : null;
   }
 
-  /** Whether the own checksum at `asking` is still needed. */
+  /** Whether this node's checksum at `asking` is still needed. */
   get needsOurs(): boolean {
     return this.asking !== null && this.ours === null;
   }
 
-  /** The own checksum; one at another index than `asking` is ignored. */
+  /** Records this node's checksum. A checksum at any other index than `asking` is ignored. */
   recordOurs(index: number, checksum: number): void {
     if (index !== this.asking) return;
     this.ours = checksum;
     this.narrow(index);
   }
 
-  /** The master's checksum; as `recordOurs`. */
+  /** Records the master's checksum. A checksum at any other index than `asking` is ignored. */
   recordTheirs(index: number, checksum: number): void {
     if (index !== this.asking) return;
     this.theirs = checksum;
     this.narrow(index);
   }
 
-  /** The master's log has none of the records from `index` on; true for any question. */
+  /** Records that the master's log has none of the records from `index` on, whichever index was asked for. */
   recordMissing(index: number): void {
     const differsAt = Math.max(index, this.equalAt + 1);
     if (differsAt < this.differsAt) this.step(differsAt, false);
   }
 
   /**
-   * Checksums up to `index` are not to be had any more: what is found is the first difference after it,
-   * or the first record after it when they differ before.
+   * Excludes the records up to `index`, because a trim has deleted them and their checksums. The search then
+   * finds the first difference after `index`. If the logs differ earlier, it finds the first record after
+   * `index`.
    */
   recordUnknown(index: number): void {
     const equalAt = Math.min(index, this.differsAt - 1);

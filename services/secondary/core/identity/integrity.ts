@@ -1,11 +1,13 @@
 /**
- * Compares this log with the master's by running checksums, to detect silent corruption. Raft's log
- * matching compares epochs and indexes only, which a faulty disk or a bug can leave intact.
+ * Tracks whether a secondary's log has turned out to differ from the master's, and finds out where. Raft's
+ * log matching compares only epochs and indexes, which a faulty disk or a bug can leave intact. So
+ * replication.ts also compares running checksums, and calls `becomeDiffering` on a mismatch. It does the same
+ * if the master lacks a record that is committed here.
  *
- * On a mismatch nothing more is appended: the node searches the first record that differs and
- * reports its seq. Only a new process, with a repaired or empty store, leaves that state.
+ *     agreeing ──`becomeDiffering`──▶ searching (divergence-search.ts) ──▶ found
  *
- *     agreeing ──checksums differ at one index──▶ searching (divergence-search.ts) ──▶ found
+ * From then on the node appends nothing. It searches for the first record that differs, and reports its seq.
+ * The machine never returns to `agreeing`: the remedy is a restart with a repaired or empty store.
  */
 import type { OutlineView } from '#protocol/log/outline';
 import type { ReplicaLog } from '#protocol/log/replica-log';
@@ -14,51 +16,51 @@ import type { MessageOf, Sender } from '#protocol/wire/messages';
 import type { SecondaryEffect } from '../events';
 import { DivergenceSearch } from './divergence-search';
 
-/** What the comparison reads. */
+/** The state that the search reads. */
 interface IntegrityParts {
   /** This node's id. */
   readonly node: string;
   readonly outline: OutlineView;
   readonly log: Pick<ReplicaLog, 'baseIndex'>;
-  /** The epoch followed, which every question names. */
+  /** The ballot. Its `id` is the current epoch, reign and log, which every fetch names. */
   readonly following: { readonly id: Sender };
 }
 
-/** Times are milliseconds of the monotonic clock. A lost answer is asked for again. */
+/** Times are in milliseconds of the monotonic clock. */
 export class Integrity {
-  /** Searches the first record that differs; null: the logs agree, as far as known. */
+  /** The search for the first record that differs, or null while no difference is known. */
   private search: DivergenceSearch | null = null;
   private isReported = false;
   private nextQuestionAt = 0;
 
-  /** @param retryMs after which a question without an answer is repeated */
+  /** @param retryMs the time after which an unanswered request for a checksum is repeated */
   constructor(
     private readonly parts: IntegrityParts,
     private readonly retryMs: number,
   ) {}
 
-  /** Whether the logs agree, as far as known. */
+  /** Whether no difference from the master's log has been found. */
   get agrees(): boolean {
     return this.search === null;
   }
 
   /**
-   * Seq of the first entry that is not the master's: 1 or more, and above the last entry when only
-   * control records differ. 0 while it is searched, null when the logs agree.
+   * The seq of the first entry that differs from the master's. It is 0 during the search, and null while the
+   * logs agree. If only control records at the end differ, it is above the last entry.
    */
   get differsAt(): number | null {
     if (this.search === null) return null;
     return this.search.found === null ? 0 : this.parts.outline.seqAt(this.search.found - 1) + 1;
   }
 
-  /** The checksums differ at `headIndex`. */
+  /** Starts the search, given that the logs differ at or before `headIndex`. */
   becomeDiffering(now: number, headIndex: number, out: SecondaryEffect[]): void {
     this.search = new DivergenceSearch(headIndex);
     out.push(trace('error', 'log.differs', { headIndex }));
     this.proceed(now, out);
   }
 
-  /** The own checksum at an index, from the store. */
+  /** Records this node's checksum at an index, which the store has looked up. */
   recordOurs(
     now: number,
     { index, checksum }: { readonly index: number; readonly checksum: number },
@@ -68,7 +70,7 @@ export class Integrity {
     this.proceed(now, out);
   }
 
-  /** The master's checksum, in its answer to a fetch; an answer without one changes nothing. */
+  /** Records the master's checksum from its answer to a fetch. An answer without a checksum is ignored. */
   recordTheirs(now: number, { prevIndex, prevChecksum }: MessageOf<'entries'>, out: SecondaryEffect[]): void {
     if (prevChecksum === undefined) return;
     this.search?.recordTheirs(prevIndex, prevChecksum);
@@ -76,21 +78,21 @@ export class Integrity {
   }
 
   /**
-   * The master does not have a record that was asked for. The answer does not name its question
-   * and may be late, so it counts for what it says itself: after the parting point no record is
-   * common.
+   * Handles the answer that the master lacks a record that was asked for. The answer may be late, and does
+   * not say which fetch it belongs to. So only its own content is used: the logs share no record after the
+   * point at which they diverge.
    */
   recordDiverged(now: number, ends: MessageOf<'diverged'>, out: SecondaryEffect[]): void {
     this.search?.recordMissing(this.parts.outline.truncationIndexFor(ends) + 1);
     this.proceed(now, out);
   }
 
-  /** The master cannot compare the records up to `index`: it has dropped them. */
+  /** Records that the master has deleted the records up to `index`, and so has no checksums for them. */
   recordTrimmed(index: number): void {
     this.search?.recordUnknown(index);
   }
 
-  /** Repeats a question that was not answered in time. */
+  /** Repeats a request for checksums that was not answered in time. */
   tick(now: number, out: SecondaryEffect[]): void {
     if (now >= this.nextQuestionAt) this.proceed(now, out);
   }

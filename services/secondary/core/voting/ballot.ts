@@ -1,17 +1,21 @@
 /**
- * Keeps the epoch that this node follows and its one vote in it: Raft's currentTerm and votedFor (§5.2), and
- * the log that the epoch belongs to. A vote waits until the hard state is durable.
+ * Keeps a secondary's hard state: its current epoch, its one vote in that epoch (Raft's currentTerm and
+ * votedFor, §5.2), and the log that the epoch belongs to. It decides on vote requests, and a vote is sent
+ * only once the hard state is durable.
  *
  *     durable ──a vote request or an announcement of a higher epoch──▶ being saved
- *     being saved ──saved──▶ durable (a vote request is answered)
+ *     being saved ──saved──▶ durable (a waiting vote request is answered)
  *     being saved ──a still higher epoch──▶ being saved (the former vote request is not answered)
  *
- * An epoch binds within its log only. A later branch of the own log is above every epoch of the former
- * branch. A blank node is bound by the log whose epoch it adopted last, by no other, and only until a master
- * leads.
+ * Unlike Raft's terms, epochs can be compared only within one log (protocol/identity.ts):
  *
- * A node learns its log (`identity`) from an elected master, or from a sender of a later branch of
- * the log that it knows, and never forgets it. A blank node learns nothing from a candidate.
+ * - Any epoch of a later branch of this node's log supersedes every epoch of the former branch.
+ * - A blank node compares a candidate's epoch with its own only if both are of the same log. It follows any
+ *   elected master, whatever the epoch.
+ *
+ * A node learns which log it belongs to (`identity`) from an elected master, and never forgets it. A
+ * candidate can only teach it a later branch of a log that it knows, so a blank node learns nothing from a
+ * candidate.
  */
 
 import type { HardState } from '#protocol/hard-state';
@@ -24,32 +28,38 @@ import { type EpochId, endOf, isSameEpoch, type MessageOf, type Sender, saidEnd 
 import type { SecondaryEffect } from '../events';
 
 /**
- * A candidate's vote request (the wire message `claim`), and the queue for the vote; null: none was named.
+ * A candidate's vote request (the wire message `claim`), and the queue for the answer, or null if it named
+ * none.
  */
 export interface VoteRequest {
   readonly message: MessageOf<'claim'>;
   readonly replyTo: string | null;
 }
 
-/** What a ballot reads. */
+/** The state that a ballot reads. */
 export interface BallotParts {
   readonly self: Voter;
-  /** The store ends with the process. */
+  /** The store is in memory, and ends with the process. */
   readonly inMemory: boolean;
-  /** The log that the settings name; null: any. */
+  /** The log that the settings name (`LOG_ID`), or null if they allow any. */
   readonly logId: Identity | null;
   readonly log: Pick<ReplicaLog, 'outline' | 'commitIndex' | 'durableCommitIndex' | 'trimPoint' | 'saidFirst'>;
 }
 
-/** `isDurable` is read from outside, and changes by the methods only. */
+/** Other code reads `isDurable`, but only the methods change it. */
 export class Ballot {
-  /** Whether epoch, vote and identity are durable. Until then nothing is sent or appended in that epoch. */
+  /**
+   * Whether the epoch, the vote and the identity are durable. The node must not vote, append or ack records
+   * in a new epoch before that.
+   */
   isDurable = true;
-  /** The vote request that waits for the hard state; null: none. */
+  /** The vote request that waits for the hard state to become durable, or null if there is none. */
   private waiting: VoteRequest | null = null;
-  /** Commit index of the hard state saved last. */
+  /** The commit index in the hard state that was last handed to the driver. */
   private savedCommit: number;
-  /** The vote requests of the last traced grant and refusal. A candidate repeats its vote request. */
+  /**
+   * The candidate and epoch of the last logged grant and refusal, so that a repeated request is logged once.
+   */
   private readonly traced = { 'vote.granted': '', 'vote.refused': '' };
 
   constructor(
@@ -59,35 +69,43 @@ export class Ballot {
     this.savedCommit = hardState.commit;
   }
 
-  /** The node's current epoch (Raft: currentTerm); 0: none. */
+  /** The node's current epoch (Raft: currentTerm), or 0 if there is none yet. */
   get epoch(): number {
     return this.hardState.epoch;
   }
 
-  /** The sender fields of every message of this node. */
+  /**
+   * The id of the current epoch: its number, reign and log. Every message of this node carries these fields.
+   */
   get id(): Sender {
     return { epoch: this.hardState.epoch, reign: this.hardState.reign, log: this.identity };
   }
 
-  /** The longest identity that this node knows of its log; null: blank, it may follow any log. */
+  /**
+   * The longest identity that this node knows of its log, or null if the node is blank and may follow any
+   * log.
+   */
   get identity(): Identity | null {
     return longerOf(this.hardState.identity, this.parts.log.outline.identity) ?? this.parts.logId;
   }
 
-  /** Whether this is the node's current epoch. */
+  /** Returns whether `id` is the node's current epoch. */
   follows(id: EpochId): boolean {
     return isSameEpoch(id, this.hardState);
   }
 
   /**
-   * Whether this node could follow the sender, by its log. A candidate without a log looks for one,
-   * and may find it here.
+   * Returns whether the sender's log is one that this node could follow. A sender without a log is accepted
+   * too: it is a candidate that looks for a log, and may find it here.
    */
   accepts({ log }: Pick<Sender, 'log'>): boolean {
     return log === null || isPrefixOf(this.identity, log);
   }
 
-  /** Whether this epoch is above the node's current epoch, or its log makes the two incomparable. */
+  /**
+   * Returns whether the sender's epoch supersedes this node's current one. It does if its number is higher or
+   * it is of a later branch. For a blank node, any epoch of another log does too.
+   */
   isAbove({ epoch, log }: Pick<Sender, 'epoch' | 'log'>): boolean {
     const { identity, hardState } = this;
     if (identity === null) return log !== hardState.log || epoch > hardState.epoch;
@@ -95,22 +113,23 @@ export class Ballot {
   }
 
   /**
-   * Whether to follow an announced epoch. A blank node is not bound here by an epoch that it adopted from a
-   * candidate: its vote does not count, and the master was elected without it and does not learn of that
-   * epoch.
+   * Returns whether to adopt the epoch of an announcement. A blank node adopts even an epoch below one that
+   * it took from a candidate. Its vote did not count, so the master was elected without it and would never
+   * learn of that higher epoch.
    */
   isToFollow(sender: Sender): boolean {
     return this.isAbove(sender) || (this.identity === null && !this.follows(sender));
   }
 
   /**
-   * Adopts the higher epoch of a vote request, and votes for the candidate if its log is at least as up to
-   * date as this one. The vote waits for `recordSaved`, then `takeWaiting` returns the request.
+   * Adopts the epoch of a vote request, and votes for the candidate if its log is at least as up to date as
+   * this one. The vote is not sent yet: after `recordSaved`, `takeWaiting` returns the request to be
+   * answered.
    */
   adoptEpochAndVote(request: VoteRequest, out: SecondaryEffect[]): void {
     const { message } = request;
     const { epoch, reign } = message;
-    // A candidate without a log counts as one that looks for this log.
+    // A candidate without a log is treated as one that looks for this node's log.
     const log = message.log ?? this.identity;
     const identity = this.identity === null ? null : log;
     const votedFor = this.isUpToDate(message, identity) ? voterKey(message) : null;
@@ -118,14 +137,14 @@ export class Ballot {
     this.waiting = request;
   }
 
-  /** Follows a higher epoch that has a master already; there is no vote left to give. */
+  /** Adopts an epoch that already has a master, without voting in it. */
   adoptEpochOfLeader({ epoch, reign, log }: Sender, out: SecondaryEffect[]): void {
     this.save({ epoch, reign, votedFor: null, log, identity: log }, out);
   }
 
   /**
-   * The master of the current epoch announces itself: this node belongs to its log from now on.
-   * @returns false when that is known already
+   * Saves the log that the master of the current epoch has announced as this node's own.
+   * @returns false if the hard state has that identity already, and nothing is saved
    */
   learnIdentity({ log }: Sender, out: SecondaryEffect[]): boolean {
     if (log === null || !extendsLog(log, this.hardState.identity)) return false;
@@ -134,7 +153,10 @@ export class Ballot {
     return true;
   }
 
-  /** Saves the commit index and the trim point, if either has moved and no hard state is being saved. */
+  /**
+   * Saves the commit index and the trim point if either has moved, unless an epoch or identity is being
+   * saved.
+   */
   saveCommit(out: SecondaryEffect[]): void {
     const commit = this.parts.log.durableCommitIndex;
     const { toSave } = this.parts.log.trimPoint;
@@ -144,28 +166,32 @@ export class Ballot {
     out.push({ do: 'saveHardState', hardState: this.hardState });
   }
 
-  /** @returns false for a hard state that a higher one has replaced, or that was durable already */
+  /**
+   * Records that a hard state is durable. Returns true if the ballot has just become durable through it, and
+   * false if it is outdated or the ballot was durable already.
+   */
   recordSaved(saved: HardState): boolean {
     if (this.isDurable || !this.follows(saved) || saved.identity !== this.hardState.identity) return false;
     this.isDurable = true;
     return true;
   }
 
-  /** Removes and returns the vote request that can be answered now; null: none. */
+  /** Removes and returns the vote request that waited for the hard state, or returns null if none did. */
   takeWaiting(): VoteRequest | null {
     const { waiting } = this;
     this.waiting = null;
     return waiting;
   }
 
-  /** Whether the candidate has this node's vote in exactly this epoch. */
+  /** Returns whether the candidate has this node's vote in exactly the epoch that it asks for. */
   grants(message: MessageOf<'claim'>): boolean {
     return this.follows(message) && this.hardState.votedFor === voterKey(message);
   }
 
   /**
-   * Answers a vote request, the first time and again.
-   * @param ability whether this node could lead itself, as the next master needs to know
+   * Answers a vote request, or a repetition of it, with a grant or a refusal.
+   * @param ability this node's capabilities, from which the next master learns whether it could be a
+   * successor
    */
   sendVote(
     message: MessageOf<'claim'>,
@@ -189,8 +215,8 @@ export class Ballot {
   }
 
   /**
-   * Raft's election restriction (§5.4.1), within one log. A log that ends below this node's commit
-   * index never passes.
+   * Returns whether the candidate's log passes Raft's election restriction (§5.4.1). Its records must also be
+   * of this node's log or a later branch, and must not end below this node's commit index.
    */
   private isUpToDate(message: MessageOf<'claim'>, identity: Identity | null): boolean {
     const { log } = this.parts;

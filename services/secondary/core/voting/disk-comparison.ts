@@ -1,7 +1,7 @@
 /**
  * Tells a master's slow disk from a failed one. The master announces for how long a write has waited, and
- * this node times a write of that size on its own disk. It gives the master up only if its own disk is
- * much faster. An election needs a majority of such nodes, so a slowness of all disks causes none.
+ * this node times a write of that size on its own disk. The node lets its election timer run only if its own
+ * disk is much faster. An election needs a majority of such nodes, so none takes place if all disks are slow.
  */
 import { MUCH_SLOWER } from '#protocol/slowness';
 import { trace } from '#protocol/trace';
@@ -10,23 +10,30 @@ import type { SecondaryEffect } from '../events';
 
 type Storing = NonNullable<MessageOf<'announce'>['storing']>;
 
-/** Reusing a slow result spares a slow disk some timed writes. It expires, because disks recover. */
+/**
+ * The time for which a slow result is reused, which spares a slow disk some timed writes. The result expires
+ * because disks recover.
+ */
 const RESULT_VALID_MS = 2_000;
 
-/** Times are milliseconds of the monotonic clock. */
+/** Times are in milliseconds of the monotonic clock. */
 export class DiskComparison {
-  /** Start of the last timed write. */
+  /** The time at which the last timed write began. */
   private startedAt = Number.NEGATIVE_INFINITY;
-  /** Its duration; null: it is under way. */
+  /** The duration of the last timed write, or null while it is under way. */
   private ownMs: number | null = 0;
   private isTraced = false;
 
-  /** Whether this node's disk would be no better. It starts a timed write where it does not know. */
+  /**
+   * Returns whether the master's slow write is excused: this node's timed write is still under way, or was
+   * not much faster. If there is no usable result, it starts a timed write and returns false.
+   */
   excuses(now: number, { ms, bytes }: Storing, out: SecondaryEffect[]): boolean {
     const { startedAt, ownMs } = this;
     if (ownMs === null) return true;
     const isComparable = ms < MUCH_SLOWER * ownMs;
     if (isComparable && now < startedAt + ownMs + RESULT_VALID_MS) return true;
+    // The disk is timed again if a slow result has expired, or if a fast result predates the master's write.
     if (isComparable || startedAt < now - ms) {
       this.startedAt = now;
       this.ownMs = null;

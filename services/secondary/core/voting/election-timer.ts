@@ -1,42 +1,52 @@
 /**
- * Measures for how long this node has heard no master or candidate that could lead it.
+ * Measures a secondary's *silence*: the time for which it has heard no master or candidate that could lead
+ * it. The timer itself starts nothing. It tells the node when to grant pre-votes, and tells a promotable
+ * node's succession (promotable/core/succession.ts) when to ask for them.
  *
- * Silence counts only while the node could have heard one. After a reconnection or a broker alarm all
- * nodes would be overdue at once, so the timer restarts. Time in which the process itself did not run
- * is left out.
+ * Silence counts only while the node could have heard a master. After a reconnection or a broker alarm, all
+ * nodes would be overdue at once, so the timer restarts. Time in which the process did not run is left out.
  *
- * A master's reply queue ends with its connection, so the queue of a late master is probed. If it is gone,
- * the master has crashed or is reconnecting, and a shorter timeout applies.
+ * A master's reply queue is deleted when its connection ends, so the queue of a late master is probed. If the
+ * queue is gone, the master has crashed or is reconnecting, and a shorter timeout applies.
  */
 import { busyGraceMs, disconnectTimeoutMs, electionTimeoutMs, type Timers } from '#protocol/election-timeout';
 import type { MessageOf } from '#protocol/wire/messages';
 
-/** A longer time between two steps, as a share of the election timeout, means that the process was stopped. */
+/**
+ * If two steps are further apart than this share of the election timeout, the process did not run between
+ * them.
+ */
 const STOPPED_SHARE = 0.25;
 
 /** The reply queue of the last master or candidate. */
 interface ReplyQueue {
   readonly name: string;
-  /** When a message last named it. */
+  /** The time at which a message last named the queue. */
   readonly heardAt: number;
-  /** When a message or a probe last showed that it exists. */
+  /** The time at which a message or a probe last showed that the queue exists. */
   aliveAt: number;
   isGone: boolean;
 }
 
-/** A probe of the reply queue. Each message of the master postpones it, so `dueAt` identifies one silence. */
+/**
+ * A probe of the reply queue. Each message of the master moves `dueAt`, so that an outdated probe can be
+ * recognised.
+ */
 export interface QueueProbe {
   readonly queue: string;
   readonly dueAt: number;
 }
 
-/** Times are milliseconds of the monotonic clock. The fields change by the methods only. */
+/**
+ * Times are in milliseconds of the monotonic clock. Other code reads the fields, but only the methods change
+ * them.
+ */
 export class ElectionTimer {
-  /** Start of the present silence. The grace for a busy master can put it in the future. */
+  /** The start of the present silence. The grace period for a busy master can put it in the future. */
   quietSince = 0;
-  /** Whether a master or candidate was heard since this node connected. */
+  /** Whether a master or candidate has reset the silence since the last `restart`. */
   hasHeard = false;
-  /** The node that the last master has named as its successor; null: it has named none. */
+  /** The node that the last master has named as its successor, or null if it has named none. */
   successor: string | null = null;
   /** The broker blocks publishers, which silences every node. */
   isBlocked = false;
@@ -50,7 +60,7 @@ export class ElectionTimer {
     this.timeoutMs = electionTimeoutMs(timers);
   }
 
-  /** Has to be called at the start of each step. */
+  /** Leaves out the time in which the process did not run. It must be called at the start of each step. */
   advance(now: number): void {
     const idleMs = now - (this.steppedAt ?? now);
     this.steppedAt = now;
@@ -60,8 +70,10 @@ export class ElectionTimer {
   }
 
   /**
-   * Records a vote request or an announcement of the epoch followed, or of a later one.
-   * @param isExcused the master is stalled only by a disk that is about as slow as this node's
+   * Records a vote request or an announcement of the current epoch, or of a later one. That normally ends the
+   * silence. The announcement of a `stalled` master, which cannot commit, does not, unless it names a
+   * successor or is excused.
+   * @param isExcused whether the master is stalled only by a disk that is not much slower than this node's
    */
   hear(now: number, message: MessageOf<'claim' | 'announce'>, isExcused = false): void {
     const { successor = null, stalled = false, storing, busy } = message.type === 'announce' ? message : {};
@@ -72,44 +84,50 @@ export class ElectionTimer {
       this.hasHeard = true;
       this.wasHealthy = !stalled;
     } else if (this.wasHealthy && storing !== undefined) {
-      // The master's last announcements were sent before it knew that its write had stopped. One with a
-      // longer timeout says so later, and this node still needs time to compare its own disk.
+      // The master sent its last healthy announcements before it knew that its write was stuck, so the
+      // silence is backdated to the start of that write. The limit is half the timeout: a master with a
+      // longer timeout reports the stall later, and this node still needs time to compare its own disk.
       this.quietSince = Math.min(this.quietSince, from - Math.min(storing.ms, this.timeoutMs / 2));
       this.wasHealthy = false;
     }
   }
 
-  /** Such a message wants answers in this queue. */
+  /** Records the reply queue that a vote request or an announcement has named, or null if it named none. */
   recordReplyQueue(now: number, name: string | null): void {
     this.replyQueue = name === null ? null : { name, heardAt: now, aliveAt: now, isGone: false };
   }
 
-  /** The queue to probe, and from when; null: there is none. */
+  /**
+   * The queue to probe and the time from which to do so, or null if no queue is known or it is already gone.
+   */
   get probe(): QueueProbe | null {
     const { replyQueue } = this;
     if (replyQueue === null || replyQueue.isGone) return null;
     return { queue: replyQueue.name, dueAt: replyQueue.heardAt + this.timeoutMs / 4 };
   }
 
-  /** A broker can refuse a probe after a partition has healed, so a later message voids the answer. */
+  /**
+   * Records the answer to a probe, unless a message has arrived since the probe was sent. A broker can refuse
+   * a probe seconds after a partition has healed, and the queue of a live master would then count as gone.
+   */
   recordProbe(now: number, { queue, dueAt }: QueueProbe, isGone: boolean): void {
     if (this.replyQueue?.name !== queue || this.probe?.dueAt !== dueAt) return;
     if (isGone) this.replyQueue.isGone = true;
     else this.replyQueue.aliveAt = now;
   }
 
-  /** When the election timeout ends. */
+  /** The time at which the election timeout ends. */
   get expiresAt(): number {
     const at = this.quietSince + this.timeoutMs;
     return this.replyQueue?.isGone ? Math.min(at, this.replyQueue.aliveAt + disconnectTimeoutMs(this.timers)) : at;
   }
 
-  /** Whether the master has missed some announcements, and may be lost soon. */
+  /** Returns whether the master has missed some announcements, so that a failover may be near. */
   isMasterLate(now: number): boolean {
     return now - this.quietSince >= this.timeoutMs / 4;
   }
 
-  /** This node has connected, or the broker has blocked or unblocked publishers. */
+  /** Restarts the timer after this node has connected, or the broker has blocked or unblocked publishers. */
   restart(now: number, isBlocked = false): void {
     this.quietSince = now;
     this.hasHeard = false;
@@ -119,7 +137,10 @@ export class ElectionTimer {
     this.isBlocked = isBlocked;
   }
 
-  /** Whether a pre-vote may be granted: before the timeout ends, so the first node to ask is not refused. */
+  /**
+   * Returns whether this node misses the master enough to grant a pre-vote. That begins before its own
+   * timeout ends, so that the first node to ask is not refused.
+   */
   isMasterLost(now: number): boolean {
     return !this.isBlocked && (this.replyQueue?.isGone === true || now - this.quietSince >= this.timeoutMs / 2);
   }

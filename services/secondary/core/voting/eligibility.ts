@@ -1,46 +1,59 @@
 /**
- * Tells how this node stands for the succession, where any node may lead: whether it may try at all,
- * and how soon it should. Who wins is decided by votes; this only spares elections that would fail.
+ * Gathers the facts from which a promotable secondary decides whether to try to become the master, and how
+ * soon (promotable/core/succession.ts). Votes decide who wins, so these facts only avoid elections that would
+ * fail.
  */
 import { includesVoter } from '#protocol/voters';
 import type { SecondaryParts } from '../parts';
 import type { QueueProbe } from './election-timer';
 
-/** The facts about one secondary. Times are milliseconds of the monotonic clock. */
+/** The facts about one secondary. Times are in milliseconds of the monotonic clock. */
 export interface Eligibility {
-  /** It has a vote with its present store, in a log that any node may lead. */
+  /** The node is a voter with its present store, in a log that any node may lead. */
   readonly isVoter: boolean;
   /**
-   * This node's position among the nodes that could succeed the last master and have not asked yet, from 0.
+   * The node's position, from 0, among the nodes that could succeed the last master and have not asked for
+   * pre-votes yet.
    */
   readonly rank: number;
-  /** Records that it lacks, as far as it knows. */
+  /** The number of records that the node lacks, according to the last announcement. */
   readonly lag: number;
-  /** Its disk takes entries. */
+  /** The node's disk has space for entries. */
   readonly hasSpace: boolean;
-  /** Since when it has heard no master or candidate that could lead it. */
+  /** The time since which the node has heard no master or candidate that could lead it. */
   readonly quietSince: number;
-  /** It has heard one since it connected. */
+  /** The node has heard a master or candidate since it connected, or since the last broker alarm. */
   readonly hasHeard: boolean;
-  /** When its election timeout ends. */
+  /** The time at which the node's election timeout ends. */
   readonly expiresAt: number;
-  /** As `ElectionTimer.probe`. */
+  /** The master's reply queue and the time from which to probe it, or null if there is nothing to probe. */
   readonly probe: QueueProbe | null;
-  /** A master has announced itself in the epoch that it follows. */
+  /** A master has announced itself in the node's current epoch. */
   readonly hasMaster: boolean;
-  /** A majority of the voters has granted its pre-vote. */
+  /** A majority of the voters has granted the node's pre-vote. */
   readonly hasWonPreVote: boolean;
-  /** Until when it lets others try whose pre-votes it has granted in this silence; null: it has granted none. */
+  /**
+   * The time until which the node waits for others whose pre-votes it has granted, or null if it granted
+   * none.
+   */
   readonly yieldsUntil: number | null;
-  /** When its own pre-vote was last refused in this silence; null: it was not. */
+  /**
+   * The time at which the node's pre-vote was last refused since it heard a master, or null if it was not.
+   */
   readonly refusedAt: number | null;
-  /** Time at which a master or candidate of another log was heard, if none of this log was since; else null. */
+  /**
+   * The time at which a master or candidate of another log was heard, or null if one of this log was heard
+   * since.
+   */
   readonly foreignAt: number | null;
-  /** The node that the last master has named as its successor; null: none. */
+  /** The node that the last master has named as its successor, or null if it has named none. */
   readonly successor: string | null;
 }
 
-/** Null: the node must not lead now. Its log differs, or it is paused, removed or cut off. */
+/**
+ * Returns the facts, or null if the node must not lead now: its log differs, or it is paused, removed or cut
+ * off.
+ */
 export function eligibilityOf(parts: SecondaryParts): Eligibility | null {
   const { self, session, integrity, foreign, master, log, timer, preVote, reporter } = parts;
   const isConnected = session.connected && !session.lockedOut && !session.paused && !timer.isBlocked;

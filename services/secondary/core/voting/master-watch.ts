@@ -1,7 +1,8 @@
 /**
- * Keeps what the leader announced last, and whether this node has reached it. A node has reached the master
- * when it has applied, since it connected, everything that the first announcement named. It stays so when it
- * falls behind later.
+ * Keeps what the master announced last, where to send messages to it, and whether this secondary has
+ * *reached* it. A node has reached the master once it holds every entry up to the head of the first
+ * announcement after it connected. Readiness depends on that. The node still counts as having reached the
+ * master if it falls behind later.
  */
 import type { Voter } from '#protocol/record';
 import { includesVoter } from '#protocol/voters';
@@ -17,50 +18,53 @@ interface Announcement {
   readonly useReserve: boolean;
 }
 
-/** Announcements missed before the master counts as having been away. */
+/** The number of heartbeat intervals without a message after which the master counts as silent. */
 const SILENT_INTERVALS = 3;
 
-/** Times are milliseconds of the monotonic clock. The public fields change by the methods only. */
+/**
+ * Times are in milliseconds of the monotonic clock. Other code reads the fields, but only the methods change
+ * them.
+ */
 export class MasterWatch {
   /** Whether this node has reached the head first announced after connecting. */
   isReached = false;
-  /** The queue for messages to the master or candidate; null: the one under the lock's name. */
+  /** The queue for messages to the master or candidate. Null stands for the lock's queue. */
   queue: string | null = null;
-  /** The last announcement in the epoch followed; null: none. */
+  /** The last announcement in the current epoch, or null if there was none. */
   private last: Announcement | null = null;
-  /** The seq to be reached; null until the first announcement after connecting. */
+  /** The seq to be reached, or null until the first announcement of this connection and epoch. */
   private target: number | null = null;
-  /** The index to be reached as well, since configurations have no seq. */
+  /** The index to be reached as well after a readmission, because configurations have no seq. Otherwise 0. */
   private targetIndex = 0;
   private removed: readonly string[] = [];
-  /** As last announced; null: the master does not tie readiness to a vote. */
+  /** The members that may report ready without being voters, as last announced. Null means that all may. */
   private learners: readonly Voter[] | null = [];
   private leader = '';
   private addressedAt = 0;
 
   constructor(private readonly heartbeatIntervalMs: number) {}
 
-  /** Whether a master has announced itself in the epoch followed (Raft: the leader is known). */
+  /** Whether a master has announced itself in the current epoch (Raft: the leader is known). */
   get isKnown(): boolean {
     return this.last !== null;
   }
 
-  /** The master's head, a seq; 0 while no master is known. */
+  /** The master's head, as a seq, or 0 while no master is known. */
   get head(): number {
     return this.last?.head ?? 0;
   }
 
-  /** Index of the master's last record; 0 while no master is known. */
+  /** The index of the master's last record, or 0 while no master is known. */
   get headIndex(): number {
     return this.last?.headIndex ?? 0;
   }
 
-  /** The master's commit index; 0 while no master is known. */
+  /** The master's commit index, or 0 while no master is known. */
   get commitIndex(): number {
     return this.last?.commit ?? 0;
   }
 
-  /** The master's HTTP address; null while no master is known. */
+  /** The master's HTTP address, or null while no master is known. */
   get httpUrl(): string | null {
     return this.last?.httpUrl ?? null;
   }
@@ -70,18 +74,23 @@ export class MasterWatch {
     return this.last?.useReserve === true;
   }
 
-  /** The last master that announced itself; '' for none. It is kept when its epoch is over. */
+  /**
+   * The name of the last master that announced itself, or '' if none has. It is kept after its epoch has
+   * ended.
+   */
   get lastLeader(): string {
     return this.leader;
   }
 
-  /** A vote request or an announcement of the epoch followed, or of a later one, wants answers in `queue`. */
+  /** Records the reply queue of a vote request or an announcement of the current epoch, or of a later one. */
   recordAddress(at: number, queue: string | null): void {
     this.queue = queue;
     this.addressedAt = at;
   }
 
-  /** Falls back to the lock's name once the sender is silent: a new holder of the lock listens there. */
+  /**
+   * Falls back to the lock's queue once the sender is silent, because a new holder of the lock listens there.
+   */
   expireAddress(now: number): void {
     if (now - this.addressedAt > SILENT_INTERVALS * this.heartbeatIntervalMs) this.queue = null;
   }
@@ -96,12 +105,12 @@ export class MasterWatch {
     return this.learners === null || includesVoter(this.learners, self);
   }
 
-  /** Whether some intervals have passed without an announcement, or no master is known. */
+  /** Returns whether `SILENT_INTERVALS` have passed without an announcement, or no master is known. */
   isSilent(now: number): boolean {
     return this.last === null || now - this.last.at > SILENT_INTERVALS * this.heartbeatIntervalMs;
   }
 
-  /** An announcement in the epoch followed. */
+  /** Records an announcement of the current epoch. */
   record(at: number, message: MessageOf<'announce'>): void {
     const { node, head, headIndex, commit, httpUrl, removed, learners, useReserve } = message;
     this.last = { at, node, head, headIndex, commit, httpUrl, useReserve: useReserve === true };
@@ -111,27 +120,35 @@ export class MasterWatch {
     this.target ??= head;
   }
 
-  /** After a re-admission, the log may still name this node a voter, so it must catch up to be ready. */
+  /**
+   * Makes a removed node catch up again after its readmission. Its log may still name it as a voter, so it
+   * would otherwise be ready at once.
+   */
   reachAgain(): void {
     this.isReached = false;
     this.targetIndex = this.last?.headIndex ?? 0;
   }
 
-  /** @returns true when the node reaches the master by the seq that it has applied now */
+  /**
+   * Sets `isReached` if the node's seq and index have reached their targets. Returns true if it has just been
+   * set.
+   */
   reaches(applied: number, index = 0): boolean {
     if (this.isReached || this.target === null || applied < this.target || index < this.targetIndex) return false;
     this.isReached = true;
     return true;
   }
 
-  /** Another epoch is followed: the head that was announced may have been truncated with its epoch. */
+  /**
+   * Forgets the master when a new epoch begins. The head that it announced may be truncated in that epoch.
+   */
   forget(): void {
     this.last = null;
     this.target = null;
     this.targetIndex = 0;
   }
 
-  /** The connection is lost. */
+  /** Forgets the master when the connection is lost. The node has to reach it again afterwards. */
   disconnect(): void {
     this.forget();
     this.isReached = false;

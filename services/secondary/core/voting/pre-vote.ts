@@ -1,12 +1,18 @@
 /**
- * Counts the answers to this node's pre-vote (Raft thesis §9.6). A node that asks stays a secondary and
- * persists nothing, so one that is cut off raises no epoch and deposes nobody when it returns.
+ * Runs both sides of the pre-vote (Raft thesis §9.6) on a secondary.
+ *
+ * It counts the answers to this node's own pre-vote. A node that asks stays a secondary and persists nothing,
+ * so a node that is cut off raises no epoch and deposes nobody when it returns.
  *
  *     none ──`ask`──▶ open ──a majority grants──▶ won
- *     open, won ──a master or candidate is heard, or the connection ends──▶ none
+ *     open, won ──the election timer restarts, or this node yields to another asker──▶ none
  *
- * It also answers the others. A node that is ahead of the asking one and may lead refuses for some time,
- * so that it is elected itself. After that time a candidate that is behind catches up.
+ * It also decides on the pre-votes of other nodes (*askers*). If this node may lead and its log is ahead of
+ * the asker's, it refuses for a while, so that it is elected itself. After that it grants, and the asker
+ * catches up as a candidate.
+ *
+ * All of this state belongs to one *silence* of the master (election-timer.ts), and is cleared when that
+ * ends.
  */
 import { electionTimeoutMs, type Timers } from '#protocol/election-timeout';
 import type { Voter } from '#protocol/record';
@@ -15,31 +21,38 @@ import type { MessageOf } from '#protocol/wire/messages';
 
 interface Round {
   readonly id: number;
-  /** Grants say nothing about a later time, so the next question then opens a new round. */
+  /** The time at which the round's grants become too old, so that the next `ask` opens a new round. */
   readonly endsAt: number;
   readonly granted: Voter[];
 }
 
-/** Election timeouts for which a better successor refuses. */
+/**
+ * The number of election timeouts, from the first request in a silence, for which a better successor refuses.
+ */
 const REFUSAL_TIMEOUTS = 2;
 /**
- * The time that the asking node gets to change its role and request votes, which a short election timeout
- * makes no quicker.
+ * The least time that an asker gets to change its role and request votes. A short election timeout makes
+ * those steps no quicker.
  */
 const TRY_MS_MIN = 500;
-/** As many as a log can have voters. */
+/** The number of askers that are remembered, which is as many as a log can have voters. */
 const ASKERS_MAX = 1_024;
 
-/** A node that has asked in the present silence. */
+/** A node that has asked for a pre-vote in the present silence. */
 interface Asker {
   readonly askedAt: number;
-  /** Until when this node lets it try; null: it was not granted. */
+  /** The time until which this node waits for the asker to campaign, or null if it was granted nothing. */
   triesUntil: number | null;
 }
 
-/** Times are milliseconds of the monotonic clock. The fields change by the methods only. */
+/**
+ * Times are in milliseconds of the monotonic clock. Other code reads `refusedAt`, but only the methods change
+ * it.
+ */
 export class PreVote {
-  /** When a voter last refused this node's pre-vote in the present silence; null: none has. */
+  /**
+   * The time at which this node's pre-vote was last refused in the present silence, or null if it was not.
+   */
   refusedAt: number | null = null;
   private round: Round | null = null;
   private readonly askers = new Map<string, Asker>();
@@ -53,7 +66,7 @@ export class PreVote {
     return this.round !== null;
   }
 
-  /** Returns the id of the round to ask in. `random` in [0, 1). */
+  /** Returns the id of the round to ask in, and opens a new round if necessary. `random` is in [0, 1). */
   ask(now: number, random: number): number {
     if (this.round === null || now >= this.round.endsAt) {
       const endsAt = now + electionTimeoutMs(this.timers);
@@ -68,20 +81,23 @@ export class PreVote {
     else if (!includesVoter(this.round.granted, { node, store })) this.round.granted.push({ node, store });
   }
 
-  /** Until when this node lets others try whose pre-votes it has granted; null: it has granted none. */
+  /**
+   * The time until which this node waits for the askers that it has granted, or null if it has granted none.
+   */
   get yieldsUntil(): number | null {
     const ends = [...this.askers.values()].flatMap(({ triesUntil }) => triesUntil ?? []);
     return ends.length === 0 ? null : Math.max(...ends);
   }
 
-  /** Whether the node has had its turn in the present silence. */
+  /** Returns whether `node` has asked in the present silence, and so has had its turn. */
   hasAsked(node: string): boolean {
     return this.askers.has(node);
   }
 
   /**
-   * Decides on the pre-vote of another node, while no master is heard.
-   * @param isBetter this node may lead, and its log is ahead of that node's
+   * Returns whether to grant the pre-vote of `node`, and records the request. The caller has checked that
+   * this node misses the master too.
+   * @param isBetter whether this node may lead, and its log is ahead of the asker's
    */
   grants(now: number, node: string, isBetter: boolean): boolean {
     const timeoutMs = electionTimeoutMs(this.timers);
@@ -89,16 +105,20 @@ export class PreVote {
     if (this.askers.size < ASKERS_MAX) this.askers.set(node, asker);
     const [first = asker] = this.askers.values();
     if (isBetter && now < first.askedAt + REFUSAL_TIMEOUTS * timeoutMs) return false;
-    // Of two nodes that ask at once, only the first by name goes on.
+    // If two nodes ask at once, the one whose name sorts later gives up its own round.
     if (asker.triesUntil === null && node < this.self.node) this.round = null;
     const tryMs = Math.max(timeoutMs / 2, TRY_MS_MIN);
     asker.triesUntil ??= now + tryMs;
-    // A node that still asks long after the grant has not won: it may be unable to receive.
+    // An asker that still asks long after the grant has not won, and may be unable to receive. This node then
+    // stops waiting for it.
     if (now >= asker.triesUntil - tryMs / 2) asker.triesUntil = Math.min(asker.triesUntil, now);
     return true;
   }
 
-  /** Whether a majority has granted it. A sole voter's own pre-vote is none. */
+  /**
+   * Returns whether a majority has granted this node's pre-vote. A sole voter never wins one, and takes the
+   * lock.
+   */
   isWon(voters: readonly Voter[]): boolean {
     const granted = this.round?.granted ?? [];
     return (
