@@ -1,6 +1,6 @@
 /**
- * The settings of a node that changes its role: those of a master and those of a secondary, read from
- * one environment.
+ * Reads the settings of a promotable node. It can take either role, so it needs the settings of both a master
+ * and a secondary, which are read from one environment.
  */
 
 import { type MasterSettings, masterValues, readMasterSettings } from '#master/config';
@@ -8,7 +8,7 @@ import { isWord } from '#process/setting-fields';
 import { type Environment, readTogether } from '#process/settings';
 import { readSecondarySettings, type SecondarySettings, secondaryValues } from '#secondary/config';
 
-/** The role in which the process was started; its defaults count. */
+/** The role in which the process was started. It decides the defaults of `NODE_ID` and `HTTP_PORT`. */
 export type FirstRole = 'master' | 'secondary';
 
 export interface PromotableSettings {
@@ -16,14 +16,15 @@ export interface PromotableSettings {
   readonly secondary: SecondarySettings;
 }
 
-/** Whether PROMOTABLE asks for a node that changes its role. Other values are judged with the rest. */
+/** Returns whether PROMOTABLE is true. An invalid value is reported later, when all settings are read. */
 export function isPromotable(environment: Environment = process.env): boolean {
   return isWord(environment.PROMOTABLE, 'true');
 }
 
 /**
- * Reads both. A node that is started as a secondary never begins a log: as a master it takes one over.
- * Throws a `ConfigError` that names every fault of either role once.
+ * Reads the settings of both roles. A node that is started as a secondary becomes a standby in the master's
+ * role, so it can take a log over but does not bootstrap one. Throws a `ConfigError` that names every fault
+ * of either role once.
  */
 export function readPromotableSettings(first: FirstRole, environment: Environment = process.env): PromotableSettings {
   const whole = withDefaultsOf(first, environment);
@@ -31,19 +32,20 @@ export function readPromotableSettings(first: FirstRole, environment: Environmen
     () => readMasterSettings(whole),
     () => readSecondarySettings(whole),
   );
-  // Both roles share the credentials, so that a role change cannot restore a replaced one.
+  // Both roles share the objects that hold the credentials, so that a role change cannot bring back a
+  // credential that has been replaced.
   const { http, broker, warnings } = master;
   return { master: { ...master, standby: first === 'secondary' }, secondary: { ...secondary, http, broker, warnings } };
 }
 
-/** The values of the variables of both roles. Throws a `ConfigError` that names every fault. */
+/** Returns the values of both roles' variables. Throws a `ConfigError` that names every fault. */
 export function promotableValues(first: FirstRole, environment: Environment = process.env) {
   const { standby: STANDBY } = readPromotableSettings(first, environment).master;
   const whole = withDefaultsOf(first, environment);
   return { ...secondaryValues(whole), ...masterValues(whole), STANDBY };
 }
 
-/** Both roles read the same environment, so what they take for granted must be in it. */
+/** Adds the first role's defaults to the environment, so that both roles get the same node id and port. */
 function withDefaultsOf(first: FirstRole, environment: Environment): Environment {
   const defaults = first === 'master' ? { NODE_ID: 'master', HTTP_PORT: '8000' } : { HTTP_PORT: '8001' };
   const given = Object.fromEntries(Object.entries(environment).filter(([, text]) => text !== undefined && text !== ''));

@@ -1,11 +1,13 @@
 /**
- * A node that is a secondary, and the master when it is elected: one process, one HTTP server, one
- * folder and one control connection, and over them the parts of one role at a time.
+ * Runs a promotable node, which is a secondary until it is elected as the master. The process, the HTTP
+ * server, the data folder and the control connection last across role changes. On top of them, the node runs
+ * the parts of one role at a time.
  *
  *     secondary ──it wins a pre-vote, is named as successor, or finds the lock free──▶ closing ──▶ master
- *     master ──another node leads; it could not be elected; transfer──▶ closing ──▶ secondary
+ *     master ──another node leads, it is not elected, or it hands over──▶ closing ──▶ secondary
  *
- * core/succession.ts decides when to change the role, and the `NodeHost` carries the change out.
+ * On every tick, core/succession.ts decides whether to change the role. The `NodeHost` carries the change
+ * out.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Logger } from 'pino';
@@ -27,11 +29,14 @@ import type { LogStore } from '#storage/log-store';
 import type { FirstRole, PromotableSettings } from './config';
 import { Succession } from './core/succession';
 
-/** How often the succession is considered. */
+/** The interval at which the succession is asked what to do. */
 const TICK_MS = 25;
-/** Time for the successor to lead, after which an operator is told that it does not. */
+/** The time that a successor gets to lead, after which a transfer is reported as not completed. */
 const SUCCESSION_MS = 10_000;
-/** Time that a graceful shutdown spends on a leadership transfer. The drain and the close need the rest. */
+/**
+ * The longest time that a graceful shutdown spends on a leadership transfer. Draining and closing need the
+ * rest of its time.
+ */
 const HANDOVER_MS = 2_000;
 
 interface Parts {
@@ -53,8 +58,12 @@ export class PromotableNode {
   private readonly host: NodeHost<RoleInstance>;
   private readonly control: PromotableLink;
   private ticker: NodeJS.Timeout | null = null;
+  /** A check of the lock is under way. */
   private isLooking = false;
-  /** The reply queues with a pending probe. That of a silent host stays unanswered for long. */
+  /**
+   * The reply queues with a pending probe. It is a set because a probe of a silent host stays unanswered for
+   * long, and must not block that of the next master's queue.
+   */
   private readonly probing = new Set<string>();
 
   constructor(private readonly parts: Parts) {
@@ -82,7 +91,9 @@ export class PromotableNode {
     this.ticker = setInterval(() => this.tick(), TICK_MS);
   }
 
-  /** A master first names a successor, so that no election timeout has to pass. */
+  /**
+   * Stops the node. A master first hands over to a successor, so that the others need not wait for a timeout.
+   */
   async stop(): Promise<void> {
     if (this.ticker !== null) clearInterval(this.ticker);
     const { instance } = this.host;
@@ -119,6 +130,7 @@ export class PromotableNode {
     }
   }
 
+  /** Asks the broker whether the late master's reply queue still exists, and tells the election timer. */
   private async probeMaster(node: SecondaryNode): Promise<void> {
     const probe = node.eligibility()?.probe ?? null;
     if (probe === null || this.probing.has(probe.queue)) return;
@@ -136,7 +148,7 @@ export class PromotableNode {
     if (this.host.instance?.node === node) this.succession.recordLook(performance.now(), isFree);
   }
 
-  /** Changes the role in the background; a failure ends the process. */
+  /** Changes the role in the background. A failure ends the process. */
   private become(role: 'master' | 'secondary'): void {
     const { host, succession } = this;
     const { logger } = this.parts;
@@ -173,7 +185,10 @@ export class PromotableNode {
     };
   }
 
-  /** A planned change of master. Resolves when the successor leads, or with the reason why it does not. */
+  /**
+   * Transfers the leadership to `to`, or to the most up-to-date node if `to` is null. Resolves when another
+   * node leads, or with the reason why none does.
+   */
   private async transfer(node: MasterNode, to: string | null): Promise<MasterChange> {
     const transfer = await node.handOver(to);
     if (transfer.outcome !== 'ready') return transfer;

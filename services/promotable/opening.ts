@@ -1,11 +1,12 @@
-/** Opens a promotable node: settings, logger, the node in its first role, its HTTP server. */
+/** Starts a promotable node: reads its settings, creates its logger, and runs it in its first role. */
 import type { ProcessHandle, RunningService } from '#process/lifecycle';
 import { createLogger, logEvent } from '#process/logger';
 import { type FirstRole, readPromotableSettings } from './config';
 import { PromotableNode } from './node';
 
 /**
- * Returns the stop of the node. Throws a `ConfigError`, or if the store or the port fails.
+ * Returns the running node, which the caller can stop. Rejects with a `ConfigError` if a setting is invalid,
+ * and with another error if the store or the port cannot be opened.
  * @param first the role that the node tries first
  */
 export async function openPromotable(handle: ProcessHandle, first: FirstRole): Promise<RunningService> {

@@ -1,32 +1,35 @@
 /**
- * Decides when a promotable node changes its role: it is a secondary, or the master.
+ * Decides when a promotable node changes its role. node.ts calls `follow` on every tick while the node is a
+ * secondary, and `lead` while it has the master's role, whether elected or not.
  *
  *     following ──no master is heard, and a majority grants its pre-vote──▶ leading, nominated
  *     following ──the last master has named this node as its successor──▶ leading, nominated
  *     following ──no master is heard, no voter answers, and the lock is free──▶ leading
  *     leading ──another node leads, or is a better candidate──▶ following
- *     leading ──it could not be elected, or could not commit──▶ following, and tries later each time
+ *     leading ──it could not be elected, or could not commit──▶ following, with a backoff
  *
- * A nominated node requests votes without the lock, which a silent host can keep for as long as it is away.
- * The way through the lock remains for a sole voter, a force, a bootstrap, and voters of a release without
- * pre-votes.
+ * A *nominated* node requests votes without the lock, because the lock of a silent host can stay taken for as
+ * long as that host is away. The path through the lock remains for a sole voter, a force, a bootstrap, and
+ * voters of a release without pre-votes.
  *
- * Safety does not depend on any of this. Who may take appends is decided by epochs and votes (Raft
- * §5.2); a node that leads at the wrong moment is refused. The rules make one node, and soon, the one
- * that tries:
+ * Safety depends on none of this. Epochs and votes decide who may accept appends (Raft §5.2), so a node that
+ * tries at the wrong moment is refused. The rules only aim for one node to try, and soon:
  *
  * - A node asks for pre-votes after an election timeout, which is shorter once the master's reply queue is
  *   gone. It ignores the lock unless its pre-vote stays unanswered.
- * - Nodes take turns by their rank, and one that has granted a pre-vote lets the asking node try.
- * - A candidate's time stands still while votes are being synced.
- * - Directly after it has connected, a node waits longer: when the broker was restarted, the master
- *   is to return first.
- * - A node that has a full disk or no vote leaves the others some time. So does one
- *   that met another log: of two logs, the one that most nodes hold gets a master.
+ * - Nodes take turns by their rank. A node that has granted a pre-vote waits for the asking node to try.
+ * - A candidate's timeout does not run while votes are being synced.
+ * - A node that has just connected waits longer, so that the master can return first after a broker restart.
+ * - A node that has a full disk or is no voter lets the others try first. So does a node that has met another
+ *   log, so that the log which most nodes hold gets a master.
+ *
+ * The README of services/promotable lists all the timers.
  */
 import { announceMs, DEFAULT_MS_MIN, electionTimeoutMs, repeatMs, type Timers } from '#protocol/election-timeout';
 
-/** How a node stands as a secondary; the fields are those of secondary/core/voting/eligibility.ts. */
+/**
+ * A node's status as a secondary. `Eligibility` in secondary/core/voting/eligibility.ts explains the fields.
+ */
 export interface Following {
   readonly isVoter: boolean;
   readonly rank: number;
@@ -44,7 +47,7 @@ export interface Following {
   readonly successor: string | null;
 }
 
-/** A node's status as a master. The fields are those of `LeaderStatus` in master/core/election-view.ts. */
+/** A node's status as a master. `LeaderStatus` in master/core/election-view.ts explains the fields. */
 export interface Leading {
   readonly isSuperseded: boolean;
   readonly isLockedOut: boolean;
@@ -57,62 +60,89 @@ export interface Leading {
 }
 
 /**
- * What a secondary does: probe the master's reply queue, ask for pre-votes, look at the lock and report it
- * to `recordLook`, or change its role.
+ * An action for a secondary to take:
+ *
+ * - `probe`: check whether the master's reply queue still exists.
+ * - `ask`: ask the voters for pre-votes.
+ * - `look`: check whether the lock is free, and report the result to `recordLook`.
+ * - `lead`: change to the master's role.
  */
 export type Move = 'probe' | 'ask' | 'look' | 'lead';
 
 export interface SuccessionSettings extends Timers {
   readonly node: string;
-  /** This node may bootstrap the log, and leads without a vote if nobody else does. */
+  /**
+   * This node may bootstrap the log. It therefore tries to lead even if it is no voter, when nobody else
+   * leads.
+   */
   readonly isBootstrapNode: boolean;
-  /** False with QUORUM_APPEND=false: there are no votes, so only the lock can choose one node. */
+  /** False with QUORUM_APPEND=false. There are no votes then, so only the lock can choose one node. */
   readonly hasPreVotes: boolean;
 }
 
-/** Intervals that the former master has to return when all have lost their connection. */
+/**
+ * The number of heartbeat intervals that the master gets to return after all nodes have lost their
+ * connection.
+ */
 const RETURN_INTERVALS = 3;
-/** Time that a successor has to request votes before others try. */
+/** The time that a named successor gets to request votes before other nodes try. */
 const SUCCESSOR_MS = 2_000;
-/** Records that a node may lack and still be among the first to take the lock: a fetch or two. */
+/**
+ * The number of records that a node may lack and still be among the first to take the lock: a fetch or two.
+ */
 const LAG_MAX = 4_096;
+/**
+ * The extra wait of a poor candidate: one that is no voter, has a full disk, has met another log, or lags
+ * far.
+ */
 const DISADVANTAGE_MS = 5_000;
-/** Time between two looks at the lock. */
+/** The interval between two checks of the lock. */
 const LOOK_MS = 100;
-/** Time by which each rank asks later: longer than a pre-vote takes. */
+/** The delay per rank before a node asks for pre-votes. It is longer than a pre-vote takes. */
 const ASK_RANK_MS = 150;
-/** Time by which each rank takes the lock later: longer than a node takes to become a master. */
+/**
+ * The delay per rank before a node takes a free lock. It is longer than a node takes to become the master.
+ */
 const LOCK_RANK_MS = 400;
 /**
- * The pause after a failed attempt to lead. It doubles each time, up to `longest`. A node that gave up the
- * lock pauses for `longest`.
+ * The backoff after a failed attempt to lead, before jitter. It doubles each time, up to `longest`. A node
+ * that has released the lock backs off for `longest`.
  */
 const PAUSE_MS = { first: 250, longest: 8_000 };
-/** Election timeouts that a nominated candidate gets for a step: doubled after each failure, for slow machines. */
+/**
+ * The number of election timeouts that a nominated candidate may spend without progress. It doubles after
+ * each failure, so that slow machines are elected in the end.
+ */
 const CANDIDATE_TIMEOUTS = { first: 2, most: 16 };
-/** After a transfer for a full disk that came to nothing. */
+/** The time after which a master with a full disk tries a failed leadership transfer again. */
 const TRANSFER_AGAIN_MS = 60_000;
 
-/** The succession of one node. Times are milliseconds of the monotonic clock. */
+/** The succession of one node. Times are in milliseconds of the monotonic clock. */
 export class Succession {
-  /** This node may request votes without the lock. The nomination ends once the node has led. */
+  /**
+   * This node may request votes without the lock. The nomination ends once the node leads or is a secondary
+   * again.
+   */
   isNominated = false;
   private readonly timeoutMs: number;
   private nextProbeAt = 0;
   private nextLookAt = 0;
   private nextAskAt = 0;
   private nextTransferAt = 0;
-  /** Since when the lock was found free; null: it was not. */
+  /** The time since which every check has found the lock free, or null if the last one did not. */
   private freeSince: number | null = null;
-  /** Since when this node asks for pre-votes; null: it does not. */
+  /** The time at which this node began to ask for pre-votes, or null if it is not asking. */
   private askingSince: number | null = null;
   private pauseUntil = 0;
   /** The number of consecutive failed attempts to lead. */
   private failures = 0;
   private hasLed = false;
-  /** The core has released the lock: others could do better, and need time to try. */
+  /** The master's core has released the lock, because other nodes could do better. They need time to try. */
   private hasGivenUp = false;
-  /** The last progress of a nominated candidate, and its time spent since; null: the node is none. */
+  /**
+   * A nominated candidate's last `progress` value, and the time that it has spent since then. Null if the
+   * node is no such candidate.
+   */
   private step: { readonly progress: number; spentMs: number; seenAt: number } | null = null;
 
   constructor(private readonly settings: SuccessionSettings) {
@@ -120,7 +150,7 @@ export class Succession {
   }
 
   /**
-   * Decides as a secondary.
+   * Returns the actions that a secondary is to take now.
    * @param eligibility null if this node must not lead now
    */
   follow(now: number, eligibility: Following | null): readonly Move[] {
@@ -146,19 +176,22 @@ export class Succession {
     return [...moves, 'look'];
   }
 
-  /** The lock was looked at. */
+  /** Records the result of a `look` at the lock. */
   recordLook(now: number, isFree: boolean): void {
     this.freeSince = isFree ? (this.freeSince ?? now) : null;
   }
 
-  /** The node is the master from now on, or tries to be. */
+  /** Records that the node takes the master's role. It has yet to be elected. */
   becomeMaster(): void {
     this.step = null;
     this.hasLed = false;
     this.hasGivenUp = false;
   }
 
-  /** The node is a secondary again. `random` in [0, 1). */
+  /**
+   * Records that the node is a secondary again, and starts a backoff if its attempt failed. `random` is in
+   * [0, 1).
+   */
   becomeSecondary(now: number, random: number): void {
     this.freeSince = null;
     this.askingSince = null;
@@ -170,8 +203,8 @@ export class Succession {
   }
 
   /**
-   * Decides as a master.
-   * @param canLeaveFullDisk this node's disk is full, and a node with free space could lead
+   * Returns whether a master is to stay, become a secondary (`follow`), or transfer its leadership.
+   * @param canLeaveFullDisk whether this node's disk is full, and a node with free space could lead
    */
   lead(now: number, leaderStatus: Leading, canLeaveFullDisk: boolean): 'stay' | 'follow' | 'transfer' {
     if (leaderStatus.isLeading) {
@@ -183,33 +216,40 @@ export class Succession {
     if (leaderStatus.progress !== null && now >= leaderStatus.forceUntil)
       return this.hasTimedOut(now, leaderStatus.progress, leaderStatus.canAct) ? 'follow' : 'stay';
     this.step = null;
-    // The lock may be held by this node's own connection, which the broker does not know to be dead.
+    // A locked-out leader stays unless it has heard a rival. The lock may be held by its own former
+    // connection, which the broker does not yet know to be dead.
     if (leaderStatus.isLockedOut && (leaderStatus.hasRival || !leaderStatus.isLeading)) return 'follow';
     if (!canLeaveFullDisk || now < this.nextTransferAt) return 'stay';
     this.nextTransferAt = now + TRANSFER_AGAIN_MS;
     return 'transfer';
   }
 
-  /** A candidate does not vote, so one that is not elected soon must make way for the others. */
+  /**
+   * Returns whether a nominated candidate has spent too long without progress. A candidate does not vote for
+   * others, so it must make way if it is not elected soon.
+   */
   private hasTimedOut(now: number, progress: number, canAct: boolean): boolean {
     if (progress !== this.step?.progress) this.step = { progress, spentMs: 0, seenAt: now };
     if (canAct) this.step.spentMs += now - this.step.seenAt;
     this.step.seenAt = now;
     const { first, most } = CANDIDATE_TIMEOUTS;
-    // A short timeout makes no catch-up faster.
+    // The cap does not shrink with a short election timeout, which makes a catch-up no faster.
     const longestMs = most * Math.max(this.timeoutMs, DEFAULT_MS_MIN);
     return this.step.spentMs >= Math.min(longestMs, this.timeoutMs * first * 2 ** this.failures);
   }
 
-  /** The time from which this node tries to lead. */
+  /** Returns the time from which this node tries to lead, or infinity if it never does. */
   private overdueAt(eligibility: Following): number {
     const { quietSince, hasHeard, hasMaster, isVoter, hasSpace, successor, foreignAt } = eligibility;
     if (!isVoter && !this.settings.isBootstrapNode) return Number.POSITIVE_INFINITY;
-    // Without pre-votes, only a free lock lets a node lead, and a live master holds it.
+    // Without pre-votes, half the timeout is enough: the node needs a free lock, and a live master holds the
+    // lock.
     let at = this.asksForPreVotes(eligibility) ? eligibility.expiresAt : quietSince + this.timeoutMs / 2;
     if (!hasHeard) at = Math.max(at, quietSince + RETURN_INTERVALS * this.settings.heartbeatIntervalMs);
     if (successor !== null) at = Math.max(at, quietSince + SUCCESSOR_MS);
-    // After a failed election a full node waits no longer: full nodes that lack records could take turns for ever.
+    // A full node waits only in the first election, while it still knows a master. Otherwise full nodes that
+    // lack records could take turns for ever, and each attempt would restart the wait of the full node that
+    // has them.
     if (!isVoter || (!hasSpace && hasMaster)) at += DISADVANTAGE_MS;
     return foreignAt === null ? at : Math.max(at, foreignAt + DISADVANTAGE_MS);
   }
@@ -218,7 +258,7 @@ export class Succession {
     return isVoter && this.settings.hasPreVotes;
   }
 
-  /** @returns true when a pre-vote is to be sent now */
+  /** Returns true if a pre-vote is to be sent now, and then schedules the next one. */
   private takeAsk(now: number, eligibility: Following): boolean {
     const { timeoutMs } = this;
     const { rank, yieldsUntil } = eligibility;
@@ -226,12 +266,15 @@ export class Succession {
     const lostAt = this.overdueAt(eligibility);
     if (now < Math.max(lostAt, yieldsUntil ?? lostAt) + rank * ASK_RANK_MS) return false;
     this.askingSince ??= now;
-    // Broadcasts also go to the queues of a dead broker, which take only so many.
+    // The requests slow down after a while, because broadcasts also go to the queues of a dead broker, which
+    // accept only a limited number of messages.
     this.nextAskAt = now + (now - this.askingSince < 2 * timeoutMs ? repeatMs(this.settings) : timeoutMs / 2);
     return true;
   }
 
-  /** @returns true when the reply queue of a late master is to be probed now */
+  /**
+   * Returns true if the reply queue of a late master is to be probed now, and then schedules the next probe.
+   */
   private takeProbe(now: number, eligibility: Following): boolean {
     const { probe } = eligibility;
     if (!this.asksForPreVotes(eligibility) || probe === null || now < Math.max(probe.dueAt, this.nextProbeAt))
@@ -240,7 +283,11 @@ export class Succession {
     return true;
   }
 
-  /** A free lock proves little where a master may lead without it, so the voters are asked first. */
+  /**
+   * Returns whether this node falls back to the lock. A master may lead without the lock, so a free lock
+   * proves little. A voter therefore asks for pre-votes first, and falls back only if it has neither won nor
+   * recently been refused.
+   */
   private needsLock(now: number, eligibility: Following): boolean {
     const { askingSince, timeoutMs } = this;
     if (!this.asksForPreVotes(eligibility)) return true;
