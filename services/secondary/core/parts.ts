@@ -1,6 +1,7 @@
 /**
  * Creates the parts of a secondary's machine. Each part holds its own state and changes no other part, except
- * that `Placement` appends to the log. The machine (secondary.ts, replication.ts) connects them.
+ * that `Placement` appends to the log and counts duplicates. The machine (secondary.ts, replication.ts)
+ * connects the parts.
  */
 import { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';

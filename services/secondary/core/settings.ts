@@ -18,7 +18,7 @@ export interface SecondarySettings extends Timers, Voter {
   readonly reorderBytesMax?: number;
 }
 
-/** What the store holds when the machine is created. */
+/** The state of the store when the machine is created. */
 export interface SecondaryStart {
   /** The outline of the records in the store. From here on, only the machine changes it. */
   readonly outline: LogOutline;

@@ -93,7 +93,9 @@ export class SecondaryView {
     return this.parts.log.lastInputBelow(this.firstVisible);
   }
 
-  /** The seq of the first entry that this node retains. `firstVisible` is higher while a trim is pending. */
+  /**
+   * The seq of the first entry that this node retains. `firstVisible` can be higher while a trim is pending.
+   */
   get first(): number {
     return this.parts.log.firstSeq;
   }

@@ -74,9 +74,9 @@ export interface ForceFacts {
 }
 
 /**
- * What a force would do now. `detail` is a text for the operator, and `plan` is the plan's id. `from` is the
- * node whose log is continued, or null while that is unknown. `lastSeq` is the seq of the last entry in that
- * log, or 0 if it has none.
+ * The plan that a force would follow now. `detail` is a text for the operator, and `plan` is the plan's id.
+ * `from` is the node whose log is continued, or null while that is unknown. `lastSeq` is the seq of the last
+ * entry in that log, or 0 if it has none.
  */
 export type ForcePlan =
   | { readonly state: 'refused'; readonly problem: ForceRefusal; readonly detail: string }

@@ -7,7 +7,7 @@
 import { ForeignNodes } from './foreign-nodes';
 import { HeardLogs } from './heard-logs';
 
-/** What this node has heard of logs, and for how long it has listened. Times are in milliseconds. */
+/** The reports that this node has heard, and the time for which it has listened, in milliseconds. */
 export class Listening {
   /** The log that each node reports. */
   readonly heard: HeardLogs;
