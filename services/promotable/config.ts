@@ -27,10 +27,10 @@ export function isPromotable(environment: Environment = process.env): boolean {
  * of either role once.
  */
 export function readPromotableSettings(first: FirstRole, environment: Environment = process.env): PromotableSettings {
-  const whole = withDefaultsOf(first, environment);
+  const withDefaults = withDefaultsOf(first, environment);
   const [master, secondary] = readTogether(
-    () => readMasterSettings(whole),
-    () => readSecondarySettings(whole),
+    () => readMasterSettings(withDefaults),
+    () => readSecondarySettings(withDefaults),
   );
   // Both roles share the objects that hold the credentials, so that a role change cannot bring back a
   // credential that has been replaced.
@@ -41,8 +41,8 @@ export function readPromotableSettings(first: FirstRole, environment: Environmen
 /** Returns the values of both roles' variables. Throws a `ConfigError` that names every fault. */
 export function promotableValues(first: FirstRole, environment: Environment = process.env) {
   const { standby: STANDBY } = readPromotableSettings(first, environment).master;
-  const whole = withDefaultsOf(first, environment);
-  return { ...secondaryValues(whole), ...masterValues(whole), STANDBY };
+  const withDefaults = withDefaultsOf(first, environment);
+  return { ...secondaryValues(withDefaults), ...masterValues(withDefaults), STANDBY };
 }
 
 /** Adds the first role's defaults to the environment, so that both roles get the same node id and port. */

@@ -143,7 +143,7 @@ export class Succession {
    * A nominated candidate's last `progress` value, and the time that it has spent since then. Null if the
    * node is no such candidate.
    */
-  private step: { readonly progress: number; spentMs: number; seenAt: number } | null = null;
+  private candidacy: { readonly progress: number; spentMs: number; seenAt: number } | null = null;
 
   constructor(private readonly settings: SuccessionSettings) {
     this.timeoutMs = electionTimeoutMs(settings);
@@ -183,7 +183,7 @@ export class Succession {
 
   /** Records that the node takes the master's role. It has yet to be elected. */
   becomeMaster(): void {
-    this.step = null;
+    this.candidacy = null;
     this.hasLed = false;
     this.hasGivenUp = false;
   }
@@ -215,7 +215,7 @@ export class Succession {
     if (leaderStatus.hasReleasedLock || leaderStatus.isSuperseded) return 'follow';
     if (leaderStatus.progress !== null && now >= leaderStatus.forceUntil)
       return this.hasTimedOut(now, leaderStatus.progress, leaderStatus.canAct) ? 'follow' : 'stay';
-    this.step = null;
+    this.candidacy = null;
     // A locked-out leader stays unless it has heard a rival. The lock may be held by its own former
     // connection, which the broker does not yet know to be dead.
     if (leaderStatus.isLockedOut && (leaderStatus.hasRival || !leaderStatus.isLeading)) return 'follow';
@@ -229,13 +229,13 @@ export class Succession {
    * others, so it must make way if it is not elected soon.
    */
   private hasTimedOut(now: number, progress: number, canAct: boolean): boolean {
-    if (progress !== this.step?.progress) this.step = { progress, spentMs: 0, seenAt: now };
-    if (canAct) this.step.spentMs += now - this.step.seenAt;
-    this.step.seenAt = now;
+    if (progress !== this.candidacy?.progress) this.candidacy = { progress, spentMs: 0, seenAt: now };
+    if (canAct) this.candidacy.spentMs += now - this.candidacy.seenAt;
+    this.candidacy.seenAt = now;
     const { first, most } = CANDIDATE_TIMEOUTS;
     // The cap does not shrink with a short election timeout, which makes a catch-up no faster.
     const longestMs = most * Math.max(this.timeoutMs, DEFAULT_MS_MIN);
-    return this.step.spentMs >= Math.min(longestMs, this.timeoutMs * first * 2 ** this.failures);
+    return this.candidacy.spentMs >= Math.min(longestMs, this.timeoutMs * first * 2 ** this.failures);
   }
 
   /** Returns the time from which this node tries to lead, or infinity if it never does. */

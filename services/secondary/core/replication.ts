@@ -142,8 +142,8 @@ export class Replication {
     const isFollowing = session.connected && !session.lockedOut && master.isKnown && ballot.isDurable && !isRemoved;
     const isBehind = master.headIndex > log.outline.lastIndex && this.inHand === 0;
     const isIncomplete = !isSynced || !placement.buffer.isEmpty || isBehind;
-    const hole = isFollowing && !session.paused && integrity.agrees && isIncomplete;
-    const opened = gap.observe(now, { hole, urgent: !isSynced });
+    const hasGap = isFollowing && !session.paused && integrity.agrees && isIncomplete;
+    const opened = gap.observe(now, { hole: hasGap, urgent: !isSynced });
     if (opened && isSynced) counters.gaps += 1;
     if (gap.isDue(now) && log.trimPoint.isSaved) this.fetch(now, random ?? 0.5, out);
   }

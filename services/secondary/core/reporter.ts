@@ -118,12 +118,13 @@ export class Reporter {
   ): void {
     const { log } = this.parts;
     const checksum = log.checksumAt(index);
-    const said = differsAt !== null ? { differsAt } : checksum !== null ? { checksum } : {};
+    const knownChecksum = checksum !== null ? { checksum } : {};
+    const comparison = differsAt !== null ? { differsAt } : knownChecksum;
     const { purgedSeq: purged } = log.drops;
     const isFull = !this.hasSpace;
     const commit = isFull || this.parts.master.needsReserve ? { commit: log.advertisedCommit } : {};
     const disk = { ...(isFull && { full: true as const }), ...commit, ...(purged > 1 && { purged }) };
-    const facts = { buffered: 0, httpUrl: this.httpUrl, ...said, ...disk, ...this.abilities };
+    const facts = { buffered: 0, httpUrl: this.httpUrl, ...comparison, ...disk, ...this.abilities };
     out.push({ do: 'send', to, message: { type: 'heartbeat', ...this.position(index), ...facts } });
   }
 

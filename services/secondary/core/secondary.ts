@@ -196,7 +196,7 @@ export class SecondaryMachine {
     out: SecondaryEffect[],
   ): void {
     const { ballot, master, timer, disks, preVote } = this.parts;
-    const isNew = message.type === 'claim' ? ballot.isAbove(message) : ballot.isToFollow(message);
+    const isNew = message.type === 'claim' ? ballot.isSupersededBy(message) : ballot.isToFollow(message);
     if (!isNew && !ballot.follows(message)) return;
     master.recordAddress(now, replyTo);
     timer.recordReplyQueue(now, replyTo);
@@ -314,7 +314,7 @@ export class SecondaryMachine {
     const { ballot, foreign, integrity } = this.parts;
     foreign.clear();
     if (!integrity.agrees) return;
-    if (ballot.isAbove(request.message)) {
+    if (ballot.isSupersededBy(request.message)) {
       this.leaveEpoch();
       ballot.adoptEpochAndVote(request, out);
     } else if (ballot.isDurable) this.vote(request, out);

@@ -92,7 +92,7 @@ export class Campaign {
   private nextRequestAt = 0;
   private catchUp: CatchUp | null = null;
   /** The catch-up is complete or has stalled, so the master must campaign again. */
-  private isOver = false;
+  private hasCatchUpEnded = false;
   private isForced: boolean;
 
   constructor(
@@ -145,8 +145,8 @@ export class Campaign {
   /** Whether so many of the voters' stores are lost that the others cannot form a majority. */
   get lacksVoters(): boolean {
     const { knownVoters: voters, lost } = this.election;
-    const isPending = this.catchUp === null && !this.isForced && this.options.needsVotes;
-    return isPending && lost.length > 0 && voters.length - lost.length < majority(voters.length);
+    const dependsOnVotes = this.catchUp === null && !this.isForced && this.options.needsVotes;
+    return dependsOnVotes && lost.length > 0 && voters.length - lost.length < majority(voters.length);
   }
 
   /**
@@ -176,16 +176,17 @@ export class Campaign {
   verdict(now: number, bootstrap: BootstrapSituation): 'pending' | 'won' | 'retry' | 'contradicted' {
     if (!this.isOwnVoteDurable) return 'pending';
     if (this.catchUp?.isContradicted === true) return 'contradicted';
-    if (this.isOver) return 'retry';
+    if (this.hasCatchUpEnded) return 'retry';
     // The votes were granted for the log that the vote request described. They do not count once a catch-up
     // has changed that log.
     const isUnchanged = this.log.outline.lastIndex === this.requestLastIndex && this.log.isIdle && this.progress === 0;
-    if (this.election.won && isUnchanged && this.isWhole) return 'won';
+    if (this.election.won && isUnchanged && this.holdsRequestedLog) return 'won';
     if (this.catchUp !== null) return 'pending';
     if (mayBootstrap(this.bootstrapFacts(now, bootstrap))) return 'won';
-    if (this.isForced && !this.isBlank && this.hadTimeToAnswer(now)) return 'won';
-    if (!this.isWhole) return 'pending';
-    return this.options.needsVotes || this.isBlank ? 'pending' : 'won';
+    if (this.isForced && this.hasConfiguration && this.hadTimeToAnswer(now)) return 'won';
+    if (!this.holdsRequestedLog) return 'pending';
+    const winsWithoutVotes = !this.options.needsVotes && this.hasConfiguration;
+    return winsWithoutVotes ? 'won' : 'pending';
   }
 
   /**
@@ -193,7 +194,7 @@ export class Campaign {
    * only waits for the nodes with which to bootstrap a log.
    */
   isBootstrapping({ mode, freshBroker, someoneHoldsALog }: BootstrapSituation): boolean {
-    return this.isBlank && !someoneHoldsALog && (mode === 'new' || (mode === 'auto' && freshBroker));
+    return !this.hasConfiguration && !someoneHoldsALog && (mode === 'new' || (mode === 'auto' && freshBroker));
   }
 
   /** Starts the campaign. The caller has just begun to save this node's own vote. */
@@ -215,9 +216,9 @@ export class Campaign {
     const { heartbeatIntervalMs: intervalMs, isNominated = false } = this.options;
     // A nominated node requests votes before its own is durable, but only for a limited time. If its disk has
     // stopped, it falls silent so that another node can campaign.
-    const isAwaited = isNominated && this.waitsForDisks;
-    if (!this.isOwnVoteDurable && !isAwaited) return;
-    const isRecent = isAwaited || now - this.ownVoteDurableAt < electionTimeoutMs(this.options);
+    const mayRequestEarly = isNominated && this.waitsForDisks;
+    if (!this.isOwnVoteDurable && !mayRequestEarly) return;
+    const isRecent = mayRequestEarly || now - this.ownVoteDurableAt < electionTimeoutMs(this.options);
     this.nextRequestAt = now + Math.min(intervalMs, isRecent ? repeatMs(this.options) : intervalMs);
     out.push({ do: 'broadcast', message: this.message() });
   }
@@ -234,7 +235,8 @@ export class Campaign {
     if (isSameEpoch(vote, this.voteRequest)) this.pace.recordVote(now);
     this.election.recordVote(vote, replyTo);
     const ahead = this.election.mostUpToDate;
-    if (!this.isOwnVoteDurable || this.catchUp !== null || (this.election.won && this.isWhole)) return;
+    if (!this.isOwnVoteDurable || this.catchUp !== null) return;
+    if (this.election.won && this.holdsRequestedLog) return;
     if (ahead === null || ahead.replyTo === null || !isSameEpoch(vote, this.voteRequest)) return;
     const asker = { ...this.voteRequest, node: this.options.self.node };
     this.catchUp = new CatchUp(this.log, { ...ahead, replyTo: ahead.replyTo }, asker, now, this.options.stalls);
@@ -250,37 +252,37 @@ export class Campaign {
     if (message.type === 'entries') this.catchUp.receive(now, message, out);
     else if (message.type === 'trimmed') this.catchUp.trimmed(now, message, out);
     else this.catchUp.diverged(now, message, out);
-    this.checkIsOver(now);
+    this.checkCatchUpEnded(now);
   }
 
   /** Continues the catch-up after fetched records have become durable. */
   recordStored(now: number, out: MasterEffect[]): void {
     this.catchUp?.proceed(now, out);
-    this.checkIsOver(now);
+    this.checkCatchUpEnded(now);
   }
 
   tick(now: number, out: MasterEffect[]): void {
     this.waitsForDisks = this.pace.isWaiting(now);
     if (now >= this.nextRequestAt) this.sendVoteRequest(now, out);
     this.catchUp?.ask(now, out);
-    this.checkIsOver(now);
+    this.checkCatchUpEnded(now);
   }
 
   /** Describes for an operator what the campaign lacks, in words that can follow "waiting for". */
   waitingFor(bootstrap: BootstrapSituation): string {
     const force = this.lacksVoters ? ', or else for an operator to force the log (rlog force)' : '';
-    if (this.lacksVoters && (this.isBlank || !this.isWhole))
+    if (this.lacksVoters && (!this.hasConfiguration || !this.holdsRequestedLog))
       return `votes from the former stores of ${this.lostVoters.map(nodeLabel).join(', ')}${force}`;
     if (this.catchUp !== null) {
       const { node, last } = this.catchUp.source;
       return `the log of ${nodeLabel(node)}, which is ahead (index ${last.index} of epoch ${last.epoch}; here ${this.log.outline.lastIndex})`;
     }
-    if (!this.isBlank && !this.isWhole) return this.wordOfALog(bootstrap);
+    if (this.hasConfiguration && !this.holdsRequestedLog) return this.waitingForLog(bootstrap);
     const { votes, from } = this.election.missing;
     if (from.length > 0)
       return `${votes} more ${votes === 1 ? 'vote' : 'votes'} from ${from.map(nodeLabel).join(', ')}${force}`;
-    if (!this.isBlank) return 'answers from its members';
-    return this.wordOfALog(bootstrap);
+    if (this.hasConfiguration) return 'answers from its members';
+    return this.waitingForLog(bootstrap);
   }
 
   toString(): string {
@@ -288,18 +290,18 @@ export class Campaign {
   }
 
   /**
-   * Whether this node's log has no configuration. The log may still have a record, because a first write can
-   * be torn after its first record.
+   * Whether this node's log has a configuration. A log without one may still have a record, because a first
+   * write can be torn after its first record.
    */
-  private get isBlank(): boolean {
-    return this.log.outline.newestConfiguration().members === null;
+  private get hasConfiguration(): boolean {
+    return this.log.outline.newestConfiguration().members !== null;
   }
 
   /**
    * Whether this node's records belong to the log and branch that the vote request names. A master cannot
    * lead a later branch of which it knows only the identity, unless an operator gives that branch up.
    */
-  private get isWhole(): boolean {
+  private get holdsRequestedLog(): boolean {
     return this.log.outline.identity !== null && this.log.outline.identity === this.voteRequest.log;
   }
 
@@ -308,20 +310,20 @@ export class Campaign {
    * store's own first write was torn.
    */
   private get isTornBootstrap(): boolean {
-    return this.isWhole && isTornBootstrap(this.log.outline.bootstrapVoter, this.options.self);
+    return this.holdsRequestedLog && isTornBootstrap(this.log.outline.bootstrapVoter, this.options.self);
   }
 
   private bootstrapFacts(now: number, bootstrap: BootstrapSituation): BootstrapFacts {
     const { secondaries, needsVotes } = this.options;
     // A node that belongs to a log without holding it must not bootstrap one. Neither must a node that has
     // fetched only the first records of a log.
-    const isBlank = this.isBlank && (this.voteRequest.log === null || this.isTornBootstrap);
+    const isBlank = !this.hasConfiguration && (this.voteRequest.log === null || this.isTornBootstrap);
     const hasSettled = now >= this.ownVoteDurableAt + SETTLING_INTERVALS * this.options.heartbeatIntervalMs;
     return { ...bootstrap, isBlank, secondaries, needsVotes, answered: this.election.answered, hasSettled };
   }
 
   /** Does the work of `waitingFor` for a node that does not hold the log that it would lead. */
-  private wordOfALog({ mode, freshBroker, someoneHoldsALog }: BootstrapSituation): string {
+  private waitingForLog({ mode, freshBroker, someoneHoldsALog }: BootstrapSituation): string {
     const silent = this.options.secondaries.filter((node) => !this.election.hasHeard(node));
     const from = silent.length === 0 ? '' : `; no answer yet: ${silent.map(nodeLabel).join(', ')}`;
     if (this.voteRequest.log !== null)
@@ -329,11 +331,11 @@ export class Campaign {
     if (someoneHoldsALog) return `a majority of the voters of a log that another node holds${from}`;
     if (mode === 'never') return `a master that may bootstrap the log: this one may not${from}`;
     if (silent.length > 0) return `answers from ${silent.map(nodeLabel).join(', ')}, which may hold the log`;
-    return freshBroker ? 'answers from its secondaries' : NOWHERE;
+    return freshBroker ? 'answers from its secondaries' : WAITING_FOR_LOST_LOG;
   }
 
-  private checkIsOver(now: number): void {
-    if (this.catchUp?.isDone === true || this.catchUp?.isStalled(now) === true) this.isOver = true;
+  private checkCatchUpEnded(now: number): void {
+    if (this.catchUp?.isDone === true || this.catchUp?.isStalled(now) === true) this.hasCatchUpEnded = true;
   }
 
   private message(): MessageOf<'claim'> {
@@ -342,5 +344,5 @@ export class Campaign {
   }
 }
 
-const NOWHERE =
+const WAITING_FOR_LOST_LOG =
   'an operator: a log of this name exists or existed, and no reachable node holds it. Start a node that holds it, or restore a backup; or, if the log is lost permanently, bootstrap a new one: rlog force --new';

@@ -85,7 +85,7 @@ export class CatchUp {
     const { log } = this;
     const [first] = batch.records;
     if (!log.isIdle || !log.isFollowedBy(batch)) return;
-    if (first === undefined) return this.awaits === 'probe' ? this.askAnew(now, out) : undefined;
+    if (first === undefined) return this.awaits === 'probe' ? this.fetchAtOnce(now, out) : undefined;
     if (!log.outline.isFollowedBy(first)) return;
     this.heardAt = now;
     this.steps += 1;
@@ -119,10 +119,10 @@ export class CatchUp {
   /** Fetches the next records, if any are missing, after a write or a truncation. */
   proceed(now: number, out: MasterEffect[]): void {
     this.heardAt = now;
-    this.askAnew(now, out);
+    this.fetchAtOnce(now, out);
   }
 
-  private askAnew(now: number, out: MasterEffect[]): void {
+  private fetchAtOnce(now: number, out: MasterEffect[]): void {
     this.awaits = 'nothing';
     this.askAt = now;
     this.ask(now, out);

@@ -65,17 +65,13 @@ export class Election {
     if (isSameEpoch(vote, this.voteRequest))
       this.answers.set(vote.node, { holdsLog: vote.log !== null, inMemory: vote.storeKind === 'memory' });
     if (vote.granted) {
-      if (
-        vote.claimed === this.voteRequest.epoch &&
-        vote.reign === this.voteRequest.reign &&
-        !includesVoter(this.granted, voter)
-      ) {
-        this.granted.push(voter);
-      }
+      const isForThisCampaign = vote.claimed === this.voteRequest.epoch && vote.reign === this.voteRequest.reign;
+      if (isForThisCampaign && !includesVoter(this.granted, voter)) this.granted.push(voter);
       return;
     }
-    if (vote.log === null || vote.log !== this.voteRequest.log || !isAtLeastAsUpToDate(last, this.last)) return;
-    if (isAtLeastAsUpToDate(this.last, last)) return;
+    if (vote.log === null || vote.log !== this.voteRequest.log) return;
+    const isAhead = isAtLeastAsUpToDate(last, this.last) && !isAtLeastAsUpToDate(this.last, last);
+    if (!isAhead) return;
     if (this.ahead === null || !isAtLeastAsUpToDate(this.ahead.last, last))
       this.ahead = { ...voter, last, lastSeq: vote.lastSeq, replyTo };
   }

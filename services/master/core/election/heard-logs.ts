@@ -157,13 +157,14 @@ function heardIn(message: WireMessage & { readonly node: string }, known: HeardL
     const { store, lastSeq } = message;
     return { node, store, log, end: endOf(message), lastSeq, voters: votersIn(message, known) };
   }
-  if (known !== null && known.log === log && (!('store' in message) || known.store === message.store)) return known;
+  const isSameStore = !('store' in message) || known?.store === message.store;
+  if (known !== null && known.log === log && isSameStore) return known;
   if (message.type !== 'heartbeat' && message.type !== 'ack') return null;
   const { store, applied: lastSeq } = message;
-  return { node, store, log, end: NOT_SAID, lastSeq, voters: [] };
+  return { node, store, log, end: UNKNOWN_END, lastSeq, voters: [] };
 }
 
-const NOT_SAID: LogEnd = { index: 0, epoch: 0, reign: '', log: null };
+const UNKNOWN_END: LogEnd = { index: 0, epoch: 0, reign: '', log: null };
 
 function votersIn(message: MessageOf<'vote' | 'join'>, known: HeardLog | null): readonly Voter[] {
   if (message.type === 'vote') return message.voters;

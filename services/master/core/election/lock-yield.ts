@@ -29,17 +29,17 @@ export class LockYieldTimer {
   private endsAt: number | null = null;
   private progress: number | null = null;
   /** The number of releases since the master last waited for nothing. */
-  private ends = 0;
+  private releases = 0;
 
   /** Advances the timer, and returns true if the lock is to be released now. */
-  hasEnded(now: number, { progress, isShortOfNodes: isAlone, random }: LockWait): boolean {
-    if (progress === null) this.ends = 0;
-    if (progress === null || progress !== this.progress || isAlone) this.endsAt = null;
+  hasEnded(now: number, { progress, isShortOfNodes, random }: LockWait): boolean {
+    if (progress === null) this.releases = 0;
+    if (progress === null || progress !== this.progress || isShortOfNodes) this.endsAt = null;
     this.progress = progress;
-    if (progress === null || isAlone) return false;
-    this.endsAt ??= now + retryDelayMs(YIELD_AFTER, this.ends + 1, random);
+    if (progress === null || isShortOfNodes) return false;
+    this.endsAt ??= now + retryDelayMs(YIELD_AFTER, this.releases + 1, random);
     if (now < this.endsAt) return false;
-    this.ends += 1;
+    this.releases += 1;
     this.endsAt = null;
     return true;
   }

@@ -89,7 +89,7 @@ export class Placement {
     const [first] = fresh;
     const agrees =
       outline.has({ index: prevIndex, epoch: prevEpoch, reign: prevReign }) &&
-      records.slice(0, known).every((record) => isThere(outline, record));
+      records.slice(0, known).every((record) => hasRecord(outline, record));
     const follows = first === undefined || outline.isFollowedBy(first);
     if (!agrees || !follows) {
       out.push(trace('warn', 'entries.contradiction', { prevIndex, log: `${outline}` }));
@@ -105,7 +105,7 @@ export class Placement {
  * Returns whether the log has this record, judged by its epoch. For an `epoch` record, the reign must match
  * too.
  */
-function isThere(outline: OutlineView, { index, epoch, control }: LogRecord): boolean {
+function hasRecord(outline: OutlineView, { index, epoch, control }: LogRecord): boolean {
   if (outline.epochAt(index) !== epoch) return false;
   return control?.control !== 'epoch' || outline.reignAt(index) === control.reign;
 }

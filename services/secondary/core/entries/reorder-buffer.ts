@@ -28,7 +28,8 @@ export class ReorderBuffer {
   get ranges(): readonly SeqRange[] {
     const ranges: SeqRange[] = [];
     for (const { records } of this.batches) {
-      const [first, last] = [records.find(({ control }) => control === null), records.at(-1)];
+      const first = records.find(({ control }) => control === null);
+      const last = records.at(-1);
       if (first === undefined || last === undefined) continue;
       const before = ranges.at(-1);
       if (before !== undefined && first.seq <= before.to + 1)

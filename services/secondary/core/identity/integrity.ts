@@ -31,7 +31,7 @@ export class Integrity {
   /** The search for the first record that differs, or null while no difference is known. */
   private search: DivergenceSearch | null = null;
   private isReported = false;
-  private nextQuestionAt = 0;
+  private nextRetryAt = 0;
 
   /** @param retryMs the time after which an unanswered request for a checksum is repeated */
   constructor(
@@ -94,7 +94,7 @@ export class Integrity {
 
   /** Repeats a request for checksums that was not answered in time. */
   tick(now: number, out: SecondaryEffect[]): void {
-    if (now >= this.nextQuestionAt) this.proceed(now, out);
+    if (now >= this.nextRetryAt) this.proceed(now, out);
   }
 
   /** Asks for the checksums that the search needs next, or reports what it has found. */
@@ -109,7 +109,7 @@ export class Integrity {
       out.push(trace('error', 'log.difference-found', facts));
     }
     if (index === null) return;
-    this.nextQuestionAt = now + this.retryMs;
+    this.nextRetryAt = now + this.retryMs;
     if (this.search.needsOurs) out.push({ do: 'lookUpChecksum', index });
     const range = {
       from: index + 1,

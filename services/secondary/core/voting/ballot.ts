@@ -106,7 +106,7 @@ export class Ballot {
    * Returns whether the sender's epoch supersedes this node's current one. It does if its number is higher or
    * it is of a later branch. For a blank node, any epoch of another log does too.
    */
-  isAbove({ epoch, log }: Pick<Sender, 'epoch' | 'log'>): boolean {
+  isSupersededBy({ epoch, log }: Pick<Sender, 'epoch' | 'log'>): boolean {
     const { identity, hardState } = this;
     if (identity === null) return log !== hardState.log || epoch > hardState.epoch;
     return (log !== null && extendsLog(log, identity)) || epoch > hardState.epoch;
@@ -118,7 +118,7 @@ export class Ballot {
    * learn of that higher epoch.
    */
   isToFollow(sender: Sender): boolean {
-    return this.isAbove(sender) || (this.identity === null && !this.follows(sender));
+    return this.isSupersededBy(sender) || (this.identity === null && !this.follows(sender));
   }
 
   /**

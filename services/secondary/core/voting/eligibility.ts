@@ -61,10 +61,10 @@ export function eligibilityOf(parts: SecondaryParts): Eligibility | null {
   const isRemoved = master.hasRemoved(self.node) || members?.removed?.includes(self.node) === true;
   if (!isConnected || !integrity.agrees || isRemoved) return null;
   const nodes = members?.nodes ?? [];
-  const heirs = nodes.filter((node) => node !== master.lastLeader && !preVote.hasAsked(node));
+  const contenders = nodes.filter((node) => node !== master.lastLeader && !preVote.hasAsked(node));
   return {
     isVoter: nodes.includes(self.node) && includesVoter(members?.voters ?? [], self),
-    rank: Math.max(0, heirs.indexOf(self.node)),
+    rank: Math.max(0, contenders.indexOf(self.node)),
     lag: Math.max(0, master.headIndex - log.outline.lastIndex),
     hasSpace: reporter.hasSpace,
     quietSince: timer.quietSince,

@@ -130,7 +130,7 @@ describe('an epoch is above the current one', () => {
     ['not for a blank node by a lower one in that log', blank, 49, 'r9', false],
     ['not for a blank node by the same one in that log', blank, 50, 'r9', false],
   ])('%s', (_, given, epoch, log, expected) => {
-    expect(ballotOf(given).isAbove({ epoch, log })).toBe(expected);
+    expect(ballotOf(given).isSupersededBy({ epoch, log })).toBe(expected);
   });
 });
 
@@ -197,7 +197,7 @@ describe('a vote request gets the vote', () => {
     expect(ballot.grants({ ...voteRequest(), node: 'standby' })).toBe(false);
     expect(ballot.grants({ ...voteRequest(), store: 'wiped' })).toBe(false);
     expect(ballot.grants({ ...voteRequest(), reign: 'rx' })).toBe(false);
-    expect(ballot.isAbove({ ...voteRequest(), node: 'standby' } as Sender)).toBe(false);
+    expect(ballot.isSupersededBy({ ...voteRequest(), node: 'standby' } as Sender)).toBe(false);
   });
 });
 
