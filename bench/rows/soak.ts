@@ -4,6 +4,7 @@
  */
 
 import { statfsSync } from 'node:fs';
+import { blockBytesOf } from '#storage/disk/io/block-size';
 import type { BenchCluster } from '../cluster';
 import { digits } from '../digits';
 import { appendRequests } from '../load/events';
@@ -156,10 +157,11 @@ function latencySeries(samples: readonly Sample[]): Series[] {
 
 /** @throws Error if the disk lacks space for so many entries on each node, and half as much again */
 function expectSpace(directory: string, entries: number): void {
-  const { bavail, bsize } = statfsSync(directory);
+  const stats = statfsSync(directory);
+  const free = stats.bavail * blockBytesOf(stats);
   const needed = entries * ENTRY_BYTES * (SECONDARIES + 1) * 1.5;
-  if (bavail * bsize >= needed) return;
+  if (free >= needed) return;
   const gib = (bytes: number) => `${(bytes / GIB).toFixed(1)} GiB`;
-  const lacking = `the soak needs ${gib(needed)} in ${directory}, and ${gib(bavail * bsize)} are free`;
+  const lacking = `the soak needs ${gib(needed)} in ${directory}, and ${gib(free)} are free`;
   throw new Error(`${lacking}: give fewer --minutes, or another TMPDIR`);
 }

@@ -11,6 +11,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isOutOfSpace, storageFault } from '#storage/storage-fault';
+import { blockBytesOf } from './block-size';
 
 /**
  * The total size, which is enough for the files that a trim writes, including the recent postings of both
@@ -66,11 +67,13 @@ async function complete(directory: string, folder: string, mustSpare: boolean): 
   const held = await readdir(folder).catch(() => null);
   const missing = NAMES.filter((name) => !held?.includes(name));
   if (missing.length === 0 && !mustSpare) return true;
-  const { blocks, bavail, bsize, files, ffree } = await statfs(directory).catch(() => UNKNOWN);
-  const total = blocks === 0 ? BALLAST_BYTES : Math.min(BALLAST_BYTES, Math.floor((blocks * bsize) / DISK_SHARE));
+  const stats = await statfs(directory).catch(() => UNKNOWN);
+  const { blocks, bavail, files, ffree } = stats;
+  const blockBytes = blockBytesOf(stats);
+  const total = blocks === 0 ? BALLAST_BYTES : Math.min(BALLAST_BYTES, Math.floor((blocks * blockBytes) / DISK_SHARE));
   const bytesOf = (name: string): number => (name === partOf(name) ? Math.floor(total / BALLAST_PARTS) : 0);
   const neededBytes = missing.reduce((sum, name) => sum + bytesOf(name), total);
-  if (blocks > 0 && bavail * bsize < neededBytes) return false;
+  if (blocks > 0 && bavail * blockBytes < neededBytes) return false;
   if (files > 0 && ffree < BALLAST_PARTS + missing.length) return false;
   if (held === null) await mkdir(folder);
   for (const name of missing) await write(join(folder, name), bytesOf(name));

@@ -13,12 +13,12 @@
  * Some file systems do not report their free space: statfs fails, or reports no blocks at all, as on some
  * FUSE and shared folders. No minimum applies there.
  */
-import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { BATCH_BYTES_MAX } from '#protocol/limits';
 import type { Shortage } from '#storage/log-store';
 import { isOutOfSpace, tooLittleSpace } from '#storage/storage-fault';
 import { BALLAST_PARTS, type Ballast } from './ballast';
+import { blockBytesOf } from './block-size';
 
 const MEASURE_MS = 1_000;
 /** A shortage ends only this far above the minimum, so that it does not come and go with each append. */
@@ -217,8 +217,6 @@ async function usableBytesOf(directory: string): Promise<number> {
  * reports no blocks. Rejects with the system error of statfs(2).
  */
 export async function freeBytesOf(directory: string): Promise<number> {
-  // Blocks are counted in units of `frsize`, which older Node.js releases omit. `bsize` is only the fallback,
-  // because it is far larger on virtiofs.
-  const { blocks, bavail, bsize, frsize = 0 }: StatsFs & { readonly frsize?: number } = await statfs(directory);
-  return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * (frsize > 0 ? frsize : bsize);
+  const stats = await statfs(directory);
+  return stats.blocks === 0 ? Number.POSITIVE_INFINITY : stats.bavail * blockBytesOf(stats);
 }

@@ -1,4 +1,5 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ballastIn } from '#storage/disk/io/ballast';
@@ -9,7 +10,10 @@ let directory: string;
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'rlog-ballast-'));
 });
-afterEach(() => rmSync(directory, { recursive: true }));
+afterEach(() => {
+  jest.restoreAllMocks();
+  rmSync(directory, { recursive: true });
+});
 
 const paths = () => readdirSync(join(directory, 'ballast')).map((name) => join(directory, 'ballast', name));
 const held = () => ({ files: paths().length, bytes: paths().reduce((sum, path) => sum + statSync(path).size, 0) });
@@ -34,3 +38,23 @@ test('the ballast of 0.6.0 is released part by part, and completed to the same s
   expect(await ballast.hold(true)).toBe(true);
   expect(held()).toEqual({ files: 40, bytes: 8 * PART_BYTES });
 });
+
+describe.each([{ bsize: 1_048_576, frsize: 4096 }, { bsize: 4096 }])(
+  'with blocks of 4 KiB, reported as %j',
+  (sizes) => {
+    const reportDisk = (blocks: number, bavail: number) =>
+      jest.spyOn(fs, 'statfs').mockResolvedValue({ blocks, bavail, files: 0, ffree: 0, ...sizes } as never);
+
+    test('the ballast takes a sixteenth of a tiny disk', async () => {
+      reportDisk(1_024, 1_024);
+      expect(await ballastIn(directory).hold(false)).toBe(true);
+      expect(held().bytes).toBe((1_024 * 4096) / 16);
+    });
+
+    test('the ballast is not written if less than twice its size is free', async () => {
+      reportDisk(1_000_000, 1_023);
+      expect(await ballastIn(directory).hold(false)).toBe(false);
+      expect(readdirSync(directory)).toEqual([]);
+    });
+  },
+);
