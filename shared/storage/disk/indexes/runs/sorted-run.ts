@@ -23,7 +23,7 @@ import type { StreamRange } from '#protocol/stream-index';
 import { type OpenFile, readRange } from '#storage/disk/io/file-system';
 import type { FileRange } from '#storage/disk/io/gathering/gatherer';
 import { damagedFault, lostFault } from '#storage/storage-fault';
-import { BloomFilter } from './filter';
+import { BloomFilter, filterBytesFor } from './filter';
 import type { KeyHash } from './hash';
 import { type Found, highAt, indexAt, lowAt, POSTING_BYTES, readFound } from './postings';
 
@@ -45,10 +45,11 @@ export const SALT_LENGTH = 16;
 const NAME = /^([0-9]{16})-([0-9]{16})\.ids$/;
 
 /**
- * A run with more postings keeps no filter in memory, which limits the memory of all filters. There are few
- * such runs, and each of them costs a lookup one read.
+ * A larger filter is not kept in memory, which limits the memory of all filters. Few runs have such a filter,
+ * and each of them costs a lookup one read. The limit is in bytes, because a merge sizes the filter for its
+ * inputs, and may then leave out most of their postings.
  */
-const FILTER_POSTINGS_MAX = 12_000_000;
+const KEPT_FILTER_BYTES_MAX = filterBytesFor(12_000_000);
 
 /** The number of blocks that `verify` reads at once. */
 const VERIFIED_BLOCKS = 64;
@@ -166,10 +167,7 @@ export class SortedRun {
    */
   private readonly block = Buffer.allocUnsafe(BLOCK_BYTES);
   private blockNumber = -1;
-  /**
-   * The Bloom filter. Null until it is loaded, and always for a run with more than `FILTER_POSTINGS_MAX`
-   * postings.
-   */
+  /** The Bloom filter. It is null until it is loaded, and stays null if it is too large to keep. */
   private filter: BloomFilter | null = null;
   private hasVerifiedFences = false;
   private loading: Promise<boolean> | null = null;
@@ -197,6 +195,10 @@ export class SortedRun {
 
   get blockCount(): number {
     return this.fences.length;
+  }
+
+  private get keepsFilter(): boolean {
+    return this.trailer.filterBytes <= KEPT_FILTER_BYTES_MAX;
   }
 
   get trailerOffset(): number {
@@ -338,7 +340,7 @@ export class SortedRun {
    * Reads the filter, and resolves with whether the fences and the filter match their CRC. The filter stays
    * in memory only if `isKept`.
    */
-  private async readFilter(isKept = this.trailer.count <= FILTER_POSTINGS_MAX): Promise<boolean> {
+  private async readFilter(isKept = this.keepsFilter): Promise<boolean> {
     const { file, blockCount, trailer } = this;
     const bytes = Buffer.alloc(isKept ? trailer.filterBytes : Math.min(trailer.filterBytes, FILTER_CHUNK_BYTES));
     let crc = crc32(encodeFences(this.fences));
@@ -365,7 +367,7 @@ export class SortedRun {
     const isTooEarly = UNFILTERED_DIVISOR * this.unfilteredLookups * BLOCK_BYTES < this.trailer.filterBytes;
     if (isTooEarly || this.loading !== null) return;
     // The scrub reports a failure to load. Until then, lookups keep checking their fences.
-    if (this.trailer.count <= FILTER_POSTINGS_MAX) this.loadFilter().catch(() => undefined);
+    if (this.keepsFilter) this.loadFilter().catch(() => undefined);
   }
 
   /**

@@ -1,0 +1,28 @@
+import { hashKey } from '#storage/disk/indexes/runs/hash';
+import { POSTING_BYTES, writePosting } from '#storage/disk/indexes/runs/postings';
+import { writeRun } from '#storage/disk/indexes/runs/run-writer';
+import { CrashingFileSystem } from '../../crashing-file-system';
+
+const SALT = 'fedcba9876543210';
+const FOUND = { index: 7, value: 1 };
+
+async function* onePosting() {
+  const posting = Buffer.alloc(POSTING_BYTES);
+  writePosting(posting, 0, hashKey(SALT, 'kept'), FOUND);
+  yield posting;
+}
+
+// A merge sizes the filter for all its inputs, before it leaves out the postings of trimmed records.
+test.each([
+  { idsMax: 1_000, isFilterInMemory: true },
+  { idsMax: 12_000_001, isFilterInMemory: false },
+])('the size of its filter decides whether a run of one posting keeps it in memory: %j', async (row) => {
+  const fileSystem = CrashingFileSystem.empty();
+  await fileSystem.makeDirectory('/ids');
+  const plan = { storeId: '0123456789abcdef', salt: SALT, from: 1, to: 7, level: 1, idsMax: row.idsMax };
+  const run = await writeRun(fileSystem, '/ids', plan, onePosting());
+  // Without the filter, the run has to name a block even for a key that it lacks.
+  expect(run.blockOf(hashKey(SALT, 'absent'))).toBe(row.isFilterInMemory ? null : 0);
+  expect([run.find(hashKey(SALT, 'kept'), 7), run.find(hashKey(SALT, 'absent'), 7)]).toEqual([FOUND, null]);
+  await run.close();
+});
