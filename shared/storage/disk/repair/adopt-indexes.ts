@@ -1,8 +1,12 @@
 /**
- * Replaces the base and the indexes of a store by those of another node's snapshot, and keeps the records
- * after it, the store id and the hard state. The running store makes a segment begin at the snapshot's
- * base and renames the snapshot to `snapshot-indexes`. The next open does the rest, and removes that file
- * last; it then indexes the retained records from the log.
+ * Replaces the base and the indexes of a store with those of another node's snapshot. A node does that when
+ * it has lost postings of trimmed records, which its own log cannot rebuild. The store keeps its id, its hard
+ * state and the records after the snapshot's base.
+ *
+ * The running store only prepares the adoption (operations/snapshotting.ts). It makes a segment begin right
+ * after the snapshot's base, and renames the snapshot to `snapshot-indexes`. The next open does the rest
+ * here, and then indexes the retained records from the log. `snapshot-indexes` is removed last, so after a
+ * crash at any step the next open starts again.
  */
 import { unlessDamaged } from '#storage/storage-fault';
 import { readBase } from '../format/base';
@@ -13,15 +17,19 @@ import type { RepairReport } from '../segments/patch';
 import { locationOf, removeFolder } from '../set-aside/folder';
 import { beginWithSnapshot, openSnapshot, verifySnapshot, withSnapshot } from '../snapshots/snapshot';
 
-/** Older releases ignore it. */
+/** The file name of a snapshot that waits for its adoption. Older releases ignore the file. */
 export const ADOPTED = 'snapshot-indexes';
 
-/** Does nothing without that file, and discards one that no longer fits. Rejects with the system error. */
+/**
+ * Adopts the snapshot in `snapshot-indexes`, if that file exists. The snapshot is discarded if it is damaged
+ * or no longer fits the store. Rejects with the system error.
+ */
 export async function finishAdoption(location: StoreLocation, report: RepairReport): Promise<void> {
   const { fileSystem, directory } = location;
   const names = await fileSystem.list(directory);
   if (!names.includes(ADOPTED)) return;
-  // After a kill the name may not be durable yet.
+  // After a kill, the file's name may not be durable yet. A power loss below could then lose both the old
+  // indexes and the snapshot that replaces them.
   await fileSystem.syncDirectory(directory);
   await withSnapshot(location, ADOPTED, async (taken) => {
     const manifest = await unlessDamaged(readManifest(location));

@@ -1,8 +1,11 @@
 /**
- * Refuses to open a store whose disk fails as a whole. Without store.json or promise.json, a repair sets
- * aside everything that it cannot read, and the log would be empty although the error is transient. Either
- * file starts the check, because the page cache may still hold the other. One unreadable file is a bad
- * sector, and is repaired as usual.
+ * Refuses to open a store whose disk is failing as a whole.
+ *
+ * If store.json or promise.json is unreadable, a repair follows, and sets aside everything that it cannot
+ * read. On a disk that fails every read for a while, that would empty the log although the error is
+ * transient. So the open first looks for a second unreadable file. A read error in either of the two files
+ * starts the search, because the page cache may still hold the other file. A single unreadable file counts as
+ * a bad sector, and is repaired as usual.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -13,7 +16,7 @@ import { type OpenFile, withFile } from '../io/file-system';
 import type { ScanProgress } from '../segments/log-scan';
 
 const CHUNK_BYTES = 4 * 1024 * 1024;
-/** Reports of progress are this far apart. */
+/** The number of bytes that are read between two progress reports. */
 const PROGRESS_BYTES = 16 * CHUNK_BYTES;
 
 interface Reading extends StoreLocation {
@@ -21,10 +24,11 @@ interface Reading extends StoreLocation {
 }
 
 /**
- * Changes nothing. Rejects with a `StorageError` `failed` if two files give read errors, and one of them is
- * store.json or promise.json. A folder without store.json is not checked: an operator renames that file to
- * start the node in spite of the errors.
- * @param reading with a file system that does not tolerate bad sectors
+ * Rejects with a `StorageError` `failed` if two files give read errors, and one of them is store.json or
+ * promise.json. The check changes nothing. It skips a folder without store.json, so that an operator can
+ * rename that file to start the node in spite of the errors.
+ *
+ * @param reading its file system must pass read errors on, unlike `toleratingBadSectors`
  */
 export async function refuseFailingDisk(reading: Reading): Promise<void> {
   const { fileSystem, directory } = reading;
@@ -40,7 +44,9 @@ export async function refuseFailingDisk(reading: Reading): Promise<void> {
   );
 }
 
-/** Throws the error with which the store's lock could not be taken, with advice if the disk caused it. */
+/**
+ * Rethrows the error that prevented locking the store. An I/O error is wrapped in advice for the operator.
+ */
 export function explainUnreadableLock(directory: string, cause: unknown): never {
   return ifUnreadable(cause, () => {
     throw new StorageError(
@@ -50,7 +56,7 @@ export function explainUnreadableLock(directory: string, cause: unknown): never 
   });
 }
 
-/** The small files first, because a failing disk shows in them at once. */
+/** Lists the store's files. The small files come first, because they reveal a failing disk quickly. */
 async function filesOf({ fileSystem, directory }: StoreLocation): Promise<string[]> {
   const names = await fileSystem.list(directory);
   const runsIn = async (folder: string): Promise<string[]> =>

@@ -1,10 +1,17 @@
 /**
- * Fills holes. A copy replaces the damaged bytes once it fits the outline, and leads from the checksum before
- * the hole to the one behind it. It comes from another node (`#protocol/log/repair`) or from this one: a read
- * error may have been transient, a cache or the outline may have the records, and a damaged header leaves its
- * record intact.
+ * Fills the holes of an open store (holes.ts) with intact copies of their records.
  *
- * No drop, split or other filling may be under way.
+ * A copy replaces the damaged bytes only after two checks. Its epochs and seqs must match the outline, and
+ * its records must lead from the running checksum before the hole to the checksum after the hole.
+ *
+ * A copy may come from another node (`take`, driven by `#protocol/log/repair`) or from this node (`repair`).
+ * This node has several sources:
+ *
+ * - The segment itself, because a read error may have passed, or only a frame header may be damaged.
+ * - The segment's *original*: its earlier file, which was set aside as unreadable (segments/rewrite.ts).
+ * - The tail cache, and the outline, from which control records can be encoded again.
+ *
+ * No drop, split or other filling may run meanwhile, so the caller uses `Dropping.between`.
  */
 
 import { nullIfMissing } from '#process/system-error';
@@ -27,23 +34,26 @@ import type { Holes, OpenHole } from './holes';
 interface FillingParts extends StoreParts {
   readonly holes: Holes;
   readonly cache: TailCache;
-  /** Undefined when it is damaged or dropped. */
+  /** Reads one record. Resolves with undefined if the record is damaged or dropped. */
   readonly recordAt: (index: number) => Promise<LogRecord | undefined>;
-  /** As `patchSegment`, between two groups. */
+  /** Overwrites bytes of a segment durably, between two groups of the writer (segments/patch.ts). */
   readonly patch: (segment: Segment, offset: number, bytes: Buffer) => Promise<void>;
-  /** Begins a new segment, if the log ends with this record. */
+  /** Begins a new segment if the log ends with this record. */
   readonly rollAfter: (index: number) => Promise<void>;
-  /** As `LogStore.renew`; then rejects with `damaged`. */
+  /** Makes the next open set aside the records after `keptIndex`, and then rejects with `damaged`. */
   readonly abandon: (abandonment: Abandonment) => Promise<void>;
 }
 
 export class Filling {
   constructor(private readonly parts: FillingParts) {}
 
-  /** Fills what this node can by itself, and prepares the other holes to last. */
+  /**
+   * Fills every hole for which this node has a copy, and makes sure that the next open can find the other
+   * holes again.
+   */
   async repair(): Promise<void> {
     const { holes, openSegments, patch, rollAfter } = this.parts;
-    // A hole that waits for free space delays no other.
+    // A transient fault, such as a full disk, is thrown only after the loop, so that it delays no other hole.
     let refusal: Error | undefined;
     for (const hole of holes.open)
       await this.repairHole(hole).catch((error: unknown) => {
@@ -53,14 +63,21 @@ export class Filling {
     for (const hole of holes.open) await this.findUnit(hole);
     if (refusal !== undefined) throw refusal;
     for (const { after, segment } of holes.open.filter(({ header }) => header === null)) {
-      // The next open finds the hole's end by the size of the file, and its checksum in the next segment's header.
+      // No frame header is known to mark the end of this hole. The next open then takes the hole's end from
+      // the size of the file, and its checksum from the next segment's header. So the file must reach that
+      // far, and a next segment must exist.
       const size = await openSegments.withSegment(segment, (file) => file.size());
       if (size < after.offset) await patch(segment, after.offset - 1, Buffer.alloc(1));
       await rollAfter(after.index);
     }
   }
 
-  /** As `LogStore.patch`. */
+  /**
+   * Adds records from another node to the copy of the hole that needs them, and fills the hole once the copy
+   * is complete. Records that do not continue the copy, or that contradict the outline, are ignored.
+   *
+   * @param prevChecksum the running CRC before the records, which lets a new copy begin inside the hole
+   */
   async take(arrived: readonly LogRecord[], prevChecksum?: number): Promise<void> {
     const { holes } = this.parts;
     const index = (arrived[0]?.index ?? 0) - 1;
@@ -72,11 +89,13 @@ export class Filling {
     const wanted = arrived.filter((record) => record.index <= after.index);
     if (begun.index + begun.records.length !== index || !wanted.every(this.fits)) return;
     const copy = { ...begun, records: [...begun.records, ...wanted] };
-    // A complete copy that is not written makes way for that of the next node.
+    // A complete copy is not kept. If it fails verification or cannot be written, the next node's copy can
+    // then start from the beginning of the hole.
     hole.copy = index + wanted.length === after.index ? { ...before, records: [] } : copy;
     await this.fill(hole, copy, holes.behind(hole.segment, after.index)[0]);
   }
 
+  /** Fills or narrows one hole from this node's own sources. */
   private async repairHole(hole: OpenHole): Promise<void> {
     const { holes, location, setAside } = this.parts;
     const { before, after, segment } = hole;
@@ -89,16 +108,22 @@ export class Filling {
       if (bytes !== null && ((await this.fillFrom(hole, bytes)) || (await this.narrow(hole, bytes, true)))) return;
     }
     if (hole.joined === undefined) return;
+    // The second of two joined holes has found no copy (see `fill`). They are separated again, so that the
+    // copy of the first hole is written.
     const [first, second] = holes.replace([hole], hole.joined) as [OpenHole, OpenHole];
     await this.fill(first, hole.joined[0].copy);
     await this.repairHole(second);
   }
 
-  /** As `fill`, with the leading records of `bytes`, and then those that are in memory. */
+  /**
+   * Tries to fill the hole with the intact records at the start of `bytes`, continued from the tail cache and
+   * the outline. Resolves like `fill`.
+   */
   private async fillFrom(hole: OpenHole, bytes: Buffer): Promise<boolean> {
     const { cache, outline } = this.parts;
     const { before, after } = hole;
     const leading = recordsIn(bytes, before);
+    // A control record can have several encodings, and only the checksum tells which is right.
     for (const controls of rebuiltControls(outline, before.index, after.index)) {
       const records = [...leading];
       for (let index = before.index + 1 + records.length; index <= after.index; index += 1) {
@@ -111,7 +136,13 @@ export class Filling {
     return false;
   }
 
-  /** Takes the records that are intact in `bytes` out of the hole. Resolves with false if there are none. */
+  /**
+   * Takes the records that are intact in `bytes` out of the hole, and tries to repair the smaller holes that
+   * remain. Resolves with false if the hole cannot be narrowed.
+   *
+   * @param isOriginal `bytes` come from the segment's original, so the intact frames must be written to the
+   * segment
+   */
   private async narrow(hole: OpenHole, bytes: Buffer, isOriginal = false): Promise<boolean> {
     const { holes, indexes, patch } = this.parts;
     const { before, after, segment } = hole;
@@ -128,6 +159,7 @@ export class Filling {
     return true;
   }
 
+  /** Returns whether the record has the epoch and the seq that the outline expects at its index. */
   private readonly fits = ({ index, epoch, seq }: LogRecord): boolean =>
     epoch === this.parts.outline.epochAt(index) && seq === this.parts.outline.seqAt(index);
 
@@ -135,7 +167,15 @@ export class Filling {
     return { records, kinds: records.map((record) => kindOf(record, this.parts.outline.reignAt(record.index))) };
   }
 
-  /** Resolves with false, and changes nothing, unless the copy reaches the checksum behind the hole. */
+  /**
+   * Verifies a copy, and writes it over the hole. If the copy begins inside the hole, the part before it
+   * remains a hole. The copy may lack the last record, which is then taken from the disk (see `ownLast`).
+   *
+   * Resolves with false, and changes nothing, unless the copy reaches the checksum after the hole. True may
+   * also mean that the hole was widened, or joined with the next hole.
+   *
+   * @param next the following hole in the same segment
+   */
   private async fill(hole: OpenHole, copy: OpenHole['copy'], next?: OpenHole): Promise<boolean> {
     const { holes, indexes, patch, report } = this.parts;
     const { before, after, segment } = hole;
@@ -150,7 +190,9 @@ export class Filling {
     const isWhole = copy.index === before.index;
     if (isWhole ? start.offset !== before.offset : start.offset <= before.offset)
       return this.widen(hole, copy, records);
-    // An unreadable sector is replaced in place only whole, so its next hole gets one round to find a copy.
+    // An unreadable sector often makes two adjacent holes, and can be overwritten in place only as a whole.
+    // Filling the first hole alone would need a copy of the entire segment. So the holes are joined, which
+    // gives the second hole one repair round to find its records too.
     if (next?.before.index === after.index && hasFiller(old)) {
       const [both] = holes.replace([hole, next], [{ ...next, before }]) as [OpenHole];
       both.copy = { ...copy, records };
@@ -163,22 +205,31 @@ export class Filling {
     indexes.fill(kinded);
     holes.replace([hole], isWhole ? [] : [{ before, after: start, header: null }]);
     report('store.repaired', { what: holes.describe({ before: start, after }) });
+    // The repaired records may reveal where the unit before a later hole begins.
     for (const each of holes.open)
       if (each.before.index >= before.index && (each.keptIndex ?? 0) < after.index) await this.findUnit(each);
     return true;
   }
 
-  /** The right records have another size than the hole, so the frames up to a neighbour are misplaced, or a file is lost. */
+  /**
+   * Handles a verified copy whose size differs from that of its hole. Either the frames between this hole and
+   * a neighbouring hole are misplaced (segments/damaged-ranges.ts), or the segment's end or the next segment
+   * is lost.
+   *
+   * The hole is merged with its neighbour, including the frames between them. If the segment has no other
+   * hole, the store gives up the hole, and this rejects with `damaged`.
+   */
   private async widen(hole: OpenHole, copy: OpenHole['copy'], records: readonly LogRecord[]): Promise<boolean> {
     const { holes } = this.parts;
     const { segment, before } = hole;
     const own = holes.behind(segment);
     const damage = `${segment.name} has no room for ${holes.describe(hole)}: its end or the next segment is lost`;
-    // The survey finds how much of the hole can stay.
+    // At the next open, the survey (survey.ts) decides how many of the hole's records can stay.
     if (own.length === 1) await this.parts.abandon({ keptIndex: hole.after.index - 1, damage });
     const at = Math.min(own.indexOf(hole), own.length - 2);
     const [lower, upper] = [own[at], own[at + 1]] as [OpenHole, OpenHole];
-    // The copy for the lower one will settle it, but none is fetched for a trimmed hole.
+    // The holes will be merged when the copy for the lower hole arrives. But no copy is fetched for a trimmed
+    // hole, so in that case they are merged now.
     if (hole === upper && lower.after.index > holes.trimmedIndex) return false;
     const between = recordsIn(await holes.bytesOf({ segment, before: lower.after, after: upper.before }), lower.after);
     const [widened] = holes.replace([lower, upper], [{ ...upper, before: lower.before }]) as [OpenHole];
@@ -190,6 +241,7 @@ export class Filling {
     return true;
   }
 
+  /** Sets the hole's `keptIndex` to the end of the last whole unit before it. */
   private async findUnit(hole: OpenHole): Promise<void> {
     const { holes, recordAt } = this.parts;
     const { before } = hole;
@@ -198,14 +250,19 @@ export class Filling {
   }
 }
 
-/** Those before the first damage. */
+/** Decodes the records in `bytes` up to the first damaged frame. */
 function recordsIn(bytes: Buffer, start: ScanPosition): LogRecord[] {
   const records: LogRecord[] = [];
   scanBuffer(bytes, start, (frame) => records.push(decodeRecord(frame.index, frame.bytes)) > 0);
   return records;
 }
 
-/** The hole's last record may lack only a checksum, and be the only intact copy. Empty when it is no record. */
+/**
+ * Returns the hole's last record as it is on the disk, or an empty array if those bytes are not a record.
+ *
+ * That record may be intact, and belong to the hole only because the checksum before it is lost. This node
+ * may even have its only intact copy.
+ */
 function ownLast({ after, header }: OpenHole, copy: OpenHole['copy'], old: Buffer): LogRecord[] {
   const copied = copy.records.reduce((sum, { bytes }) => sum + FRAME_HEADER_BYTES + bytes.length, 0);
   const at = header?.index === after.index ? old.length - header.size : copied;
@@ -217,7 +274,10 @@ function ownLast({ after, header }: OpenHole, copy: OpenHole['copy'], old: Buffe
   }
 }
 
-/** An intact header stays, because only it knows the frame's position in its group. */
+/**
+ * Copies the intact frame headers of `old` into `frames`. Only the old header knows the frame's position in
+ * the group in which it was first written.
+ */
 function keepHeaders(frames: Buffer, old: Buffer, start: ScanPosition): void {
   const own = new Frame();
   scanBuffer(frames, start, ({ at, index, running, length }) => {

@@ -1,8 +1,9 @@
 /**
- * Keeps the holes of an open store: ranges of damaged records that are committed. Reads go around a hole. A
- * hole lasts until a copy fills it (filling.ts), a trim drops it, or an operator abandons it.
+ * Tracks the holes of an open store. A *hole* is a range of committed records that are damaged, and that keep
+ * their place in the log. Reads stop before a hole, and a read inside it fails with `repairing`. A hole lasts
+ * until a copy fills it (filling.ts), a trim drops it, or an operator abandons it.
  *
- * Holes are known only in memory: the next open, read or scrub finds them again.
+ * Holes are known only in memory. After a restart, the open, a read or the scrub finds them again.
  */
 
 import type { Hole } from '#protocol/log/repair';
@@ -19,21 +20,33 @@ import { missingFault } from '../segments/patch';
 import type { Between, Pace, SegmentFiles } from '../segments/verifier';
 import type { StoreParts } from '../store-parts';
 
-/** Damage that a second read does not confirm so often in a row needs a reopen. */
+/**
+ * The number of times that a read is repeated after damage which `isolate` does not confirm. Beyond that, the
+ * read fails with `damaged`, and the store must be reopened.
+ */
 export const REREADS_MAX = 8;
 
 export interface OpenHole extends DamagedRange {
   readonly segment: Segment;
-  /** The records that have arrived so far, and the point that they follow. */
+  /** The records that have arrived from other nodes so far, and the point in the log that they follow. */
   copy: LogPoint & { readonly records: readonly LogRecord[] };
-  /** As `Hole.keptIndex`; absent until the record before it has been read. */
+  /**
+   * The end of the last whole unit before the hole. It is absent until the record before the hole was read.
+   */
   keptIndex?: number;
-  /** It has frames that look intact, and are misplaced. */
+  /** The hole includes frames that look intact but are misplaced, so it must not be narrowed again. */
   isWidened?: true;
-  /** The two holes of one unreadable sector that it consists of. The first one has its whole copy. */
+  /**
+   * The two holes from which this hole was joined, because they share an unreadable sector. The copy of the
+   * first hole is complete.
+   */
   joined?: readonly [OpenHole, OpenHole];
-  /** What reads wait for, and its early end; absent until one has needed the hole. */
+  /**
+   * The wait that all reads of this hole share. It is absent until a read needs the hole, and resolves after
+   * `repairWaitMs`.
+   */
   waiting?: Promise<void>;
+  /** Ends `waiting` early, when the hole is filled or replaced. */
   wake?: () => void;
 }
 
@@ -44,19 +57,21 @@ interface HoleParts extends StoreParts {
 }
 
 export class Holes {
-  /** Ascending. */
+  /** The holes in ascending order. Dropped holes stay here until `open` removes them. */
   private known: OpenHole[] = [];
+  /** The last call of `confirm`. The calls run one at a time. */
   private isolating: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly parts: HoleParts) {}
 
-  /** Those that no drop has removed. */
+  /** The holes that no drop has removed, in ascending order. */
   get open(): readonly OpenHole[] {
     const isKept = ({ after }: OpenHole): boolean => after.index > this.parts.log.base.index;
     if (this.known[0] !== undefined && !isKept(this.known[0])) this.known = this.known.filter(isKept);
     return this.known;
   }
 
+  /** The holes as the repair protocol sees them (`#protocol/log/repair`). */
   get all(): readonly Hole[] {
     return this.open.map(({ before, after, copy, keptIndex = before.index }) => ({
       keptIndex,
@@ -70,7 +85,10 @@ export class Holes {
     return trimmedIndexOf(this.parts.outline, this.parts.files.hardState);
   }
 
-  /** As `LogStore.losses`. */
+  /**
+   * A message for the operator about the holes and their remedies. It omits holes that a drop will remove,
+   * because they are trimmed and indexed.
+   */
   get losses(): readonly string[] {
     const { outline, indexes } = this.parts;
     if (this.open.length === 0) return [];
@@ -90,25 +108,31 @@ export class Holes {
     ];
   }
 
-  /** The records around this one that no hole interrupts. Throws `repairing` if it is in one. */
+  /**
+   * Returns the longest range of records around `index` that no hole interrupts. Throws `repairing` if the
+   * record is in a hole.
+   */
   intactAround(index: number): { readonly first: number; readonly last: number } {
     const { open } = this;
     const at = open.findLastIndex(({ before }) => before.index < index);
     const [below, above] = [open[at], open[at + 1]];
     if (below !== undefined && below.after.index >= index)
       throw repairingFault(`corruption has damaged ${this.describe(below)}`);
-    // Reads begin and end there.
+    // The edges of the range become read points, so that a read does not scan through a hole.
     below?.segment.addPoint(below.after);
     above?.segment.addPoint(above.before);
     return { first: (below?.after.index ?? 0) + 1, last: above?.before.index ?? Number.POSITIVE_INFINITY };
   }
 
-  /** Those of the segment that end after this record. */
+  /** Returns the segment's holes that end after the record at `index`. By default, it returns all of them. */
   behind(segment: Segment, index = 0): OpenHole[] {
     return this.open.filter((hole) => hole.segment === segment && hole.after.index > index);
   }
 
-  /** Whether a segment with one of these names has a hole. Reads them, unless one is known. */
+  /**
+   * Resolves with whether any of the named segments has a hole. A segment without a known hole is verified
+   * first.
+   */
   readonly areIn = async (names: readonly string[]): Promise<boolean> => {
     for (const segment of this.parts.log.all.filter(({ name }) => names.includes(name))) {
       if (await this.parts.log.isGone(segment)) continue;
@@ -118,6 +142,7 @@ export class Holes {
     return false;
   };
 
+  /** Reads the bytes that the segment's file has in this range. */
   bytesOf({ segment, before, after }: Pick<OpenHole, 'segment' | 'before' | 'after'>): Promise<Buffer> {
     return this.parts.openSegments
       .withSegment(segment, (file) => readRange(file, before.offset, after.offset - before.offset))
@@ -126,7 +151,7 @@ export class Holes {
       });
   }
 
-  /** A split has moved these holes into a new segment, so many bytes nearer to its beginning. */
+  /** Updates holes that a split has moved into a new segment, where their offsets are lower by `bytes`. */
   move(holes: readonly OpenHole[], bytes: number): void {
     const moved = (position: ScanPosition): ScanPosition => ({ ...position, offset: position.offset - bytes });
     for (const hole of holes) {
@@ -138,7 +163,10 @@ export class Holes {
     this.parts.invalidateReads();
   }
 
-  /** Returns the position behind the durable record at `index`. Rejects with `repairing` inside a hole. */
+  /**
+   * Returns the position after the durable record at `index`. Rejects with `repairing` if the record is in a
+   * hole, unless it is the hole's last record.
+   */
   async positionBehind(index: number): Promise<ScanPosition> {
     const hole = this.at(index);
     if (hole?.after.index === index) hole.segment.addPoint(hole.after);
@@ -146,7 +174,10 @@ export class Holes {
     return this.parts.log.positionBehind(index);
   }
 
-  /** Waits briefly for the repair of the first hole among these records. Resolves with whether it has ended. */
+  /**
+   * Waits briefly for the repair of the first hole among these records. Resolves with true if the read is
+   * worth repeating, because that hole is gone or has changed.
+   */
   async awaitRepair(indexes: readonly number[]): Promise<boolean> {
     const hole = this.at(indexes.find((index) => this.at(index) !== undefined) ?? 0);
     if (hole === undefined) return true;
@@ -161,8 +192,11 @@ export class Holes {
   }
 
   /**
-   * Reads the segment in which a frame was damaged a second time, and makes holes of what that confirms.
-   * Rejects with any other error, and with damage that needs a reopen.
+   * Handles the error of a read. For a `DamagedFrame`, it reads the segment a second time, and turns the
+   * damage that this confirms into holes. The caller can then repeat its read.
+   *
+   * Rethrows any other error. Rejects with a `DamagedFrame` if some damage does not qualify as a hole, so
+   * that the store must be reopened.
    */
   async isolate(error: unknown, source: SegmentFiles = this.parts.openSegments): Promise<void> {
     const { log, openSegments } = this.parts;
@@ -177,7 +211,10 @@ export class Holes {
     await done;
   }
 
-  /** As `verifyFrames`, for the segment's records after this one. Damage becomes a hole where it can. */
+  /**
+   * Verifies the segment's records after `index`, and skips known holes. New damage becomes a hole if it
+   * qualifies, and otherwise rejects. Resolves with false if `pace` has stopped the work.
+   */
   async verify(
     segment: Segment,
     index: number,
@@ -200,13 +237,14 @@ export class Holes {
     }
   }
 
-  /** The damage in this file of the segment, beside the known holes. */
+  /** Returns the damaged ranges in `file`, which holds the segment, apart from the known holes. */
   async newIn(segment: Segment, file: OpenFile): Promise<DamagedRange[]> {
     const found: DamagedRange[] = [];
     for (const part of this.intactParts(segment)) found.push(...(await findDamagedRanges(file, ...part)));
     return found;
   }
 
+  /** Registers newly found holes, logs them, and starts their repair. */
   add(found: readonly DamagedRange[]): void {
     const { log, outline, report, onFound } = this.parts;
     if (found.length === 0) return;
@@ -219,6 +257,10 @@ export class Holes {
     onFound();
   }
 
+  /**
+   * Replaces the `old` holes with new holes for `ranges`, and returns the new holes. Reads under way start
+   * again.
+   */
   replace(old: readonly OpenHole[], ranges: readonly DamagedRange[]): OpenHole[] {
     const { log, invalidateReads } = this.parts;
     const added = ranges.map(({ before, after, header }) => {
@@ -232,7 +274,10 @@ export class Holes {
     return added;
   }
 
-  /** As `Segment.forgetPoints`, but a truncation under way can still begin its scan behind a hole. */
+  /**
+   * Discards the segment's read points, which may come from misplaced frames. The end of each hole stays a
+   * read point, so that a truncation under way can still begin its scan after the hole.
+   */
   forgetPoints(segment: Segment): void {
     segment.forgetPoints();
     for (const hole of this.behind(segment)) segment.addPoint(hole.after);
@@ -242,6 +287,7 @@ export class Holes {
     return this.open.find(({ before, after }) => before.index < index && index <= after.index);
   }
 
+  /** Names the records of a range for the operator, such as "entries 4 to 7". */
   describe({ before, after }: Pick<DamagedRange, 'before' | 'after'>): string {
     const { outline } = this.parts;
     const [first, last] = [outline.seqAt(before.index) + 1, outline.seqAt(after.index)];
@@ -249,7 +295,11 @@ export class Holes {
     return first === last ? `entry ${first}` : `entries ${first} to ${last}`;
   }
 
-  /** A patch changes only known holes, which this leaves out. A truncation, split or drop meanwhile voids it. */
+  /**
+   * Searches the segment for new damage, as `isolate` describes. The result is discarded if the segment was
+   * truncated, split or dropped meanwhile. A concurrent patch is harmless, because the search skips the known
+   * holes.
+   */
   private async confirm(segment: Segment, source: SegmentFiles): Promise<void> {
     const { log, openSegments, files, invalidateReads } = this.parts;
     const { truncations } = segment;
@@ -269,7 +319,7 @@ export class Holes {
     throw new DamagedFrame(openSegments.pathOf(segment), end.stop === 'bad' ? end : other.before);
   }
 
-  /** The synced frames from `start` on that are in no hole. */
+  /** Returns the ranges of synced frames from `start` on that lie outside the known holes. */
   private intactParts(segment: Segment, start = segment.positionBefore(0)): Between[] {
     return intactParts(start, this.behind(segment, start.index), segment.endPosition);
   }

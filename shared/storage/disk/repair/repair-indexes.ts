@@ -1,12 +1,15 @@
 /**
- * Reduces the indexes of a store to the runs of its trimmed and damaged records, which the log cannot rebuild,
- * and makes those open again. The next open indexes the other records from the log.
+ * Repairs the id and stream indexes of a store that does not open, while its repair is planned (plan.ts).
+ *
+ * The next open indexes all readable records from the log again. So only the runs up to the last trimmed or
+ * damaged record are kept, because the log cannot rebuild their postings. Damage in those runs is handled as
+ * follows:
  *
  * | Damage | Remedy |
  * | --- | --- |
  * | A block | The run is marked (indexes/runs/damage-marks.ts). Only lookups that need the block fail. |
- * | Fences, filter or trailer | They are derived from the blocks. |
- * | Anything more, or a missing run | A placeholder fails every lookup in its range. |
+ * | Fences, filter or trailer | They are derived from the blocks (repair-run.ts). |
+ * | Anything more, or a missing run | For trimmed records, a placeholder fails every lookup in its range. |
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -18,16 +21,20 @@ import { encodeTrailer, type RecordRange, rangeOf, runName, SALT_LENGTH, SortedR
 import { locationOf } from '../set-aside/folder';
 import { type RunOwner, repairRun, writePlaceholder } from './repair-run';
 
-/** A run that stays, and the trailer that makes it one of the repaired store. */
+/** A run that stays, and its new trailer with the repaired store's id. carry-out.ts writes the trailer. */
 export interface RunStamp {
-  /** From the store's folder. */
+  /** The path of the run, relative to the store's folder. */
   readonly path: string;
+  /** The offset of the trailer in the run's file. */
   readonly offset: number;
-  /** As base64. */
+  /** The new trailer, in base64. */
   readonly trailer: string;
 }
 
-/** Can be repeated after a crash. The store must have no checkpoint. Rejects with the system error. */
+/**
+ * Repairs both indexes, and resolves with the runs that stay. The caller must have removed the checkpoint.
+ * The work can be repeated after a crash. Rejects with the system error.
+ */
 export async function repairIndexes(
   location: StoreLocation,
   base: LogBase,
@@ -46,6 +53,10 @@ export async function repairIndexes(
   return stamps;
 }
 
+/**
+ * Keeps consecutive runs from record 1 up to `keptTo`, as far as they exist, and removes all other runs. The
+ * records up to `neededTo` are trimmed, so a placeholder stands in for any run that is missing there.
+ */
 async function repairIndex(
   folder: StoreLocation,
   owner: RunOwner,
@@ -63,6 +74,8 @@ async function repairIndex(
     try {
       const block = await run.firstDamagedBlock();
       if (block !== null) await markDamaged(folder, from, block);
+      // A run answers only for the range in its name, so the rename truncates a run that reaches beyond
+      // `keptTo`.
       const path = runName({ from, to: Math.min(run.savedTo, keptTo) });
       if (path !== run.name) await fileSystem.rename(join(directory, run.name), join(directory, path));
       const trailer = encodeTrailer({ ...run.trailer, storeId: owner.storeId }).toString('base64');
@@ -80,7 +93,11 @@ async function repairIndex(
   return stamps;
 }
 
-/** Opens the longest run that begins at `from` and can be used, or else a placeholder for trimmed records. */
+/**
+ * Opens the longest usable run that begins at record `from`. Unusable runs are renamed to `*.unreadable`. If
+ * no run is usable, it writes a placeholder for trimmed records, or resolves with null if `from` is beyond
+ * them.
+ */
 async function runFrom(
   folder: StoreLocation,
   owner: RunOwner,

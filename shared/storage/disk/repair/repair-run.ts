@@ -1,4 +1,9 @@
-/** Makes a run open again whose fences, filter or trailer are damaged, or writes a placeholder for it. */
+/**
+ * Repairs one index run that does not open, or writes a placeholder for a lost run (see repair-indexes.ts).
+ *
+ * A run consists of blocks of postings, followed by fences, a Bloom filter and a trailer
+ * (indexes/runs/sorted-run.ts). Those three parts can be derived from intact blocks.
+ */
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { StoreLocation } from '../format/files';
@@ -24,8 +29,9 @@ export interface RunOwner {
 }
 
 /**
- * Derives all that follows the blocks, and writes it in place. Resolves with false, and changes nothing,
- * unless the trailer or the fences prove that every block is there and intact.
+ * Derives the run's fences, filter and trailer from its blocks, and writes them in place. Resolves with
+ * false, and changes nothing, unless the old trailer or the old fences prove that every block is present and
+ * intact.
  */
 export async function repairRun(
   { fileSystem, directory }: StoreLocation,
@@ -59,8 +65,8 @@ export async function repairRun(
 }
 
 /**
- * Writes a run whose filter admits every key and whose only block is damaged. An empty run would say
- * that the keys never existed; this one fails each lookup, in older releases too.
+ * Writes a run that fails every lookup, in older releases too: its filter admits every key, and its only
+ * block is damaged. An empty run would wrongly say that the lost keys never existed.
  */
 export async function writePlaceholder(
   { fileSystem, directory }: StoreLocation,

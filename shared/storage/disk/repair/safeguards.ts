@@ -1,9 +1,10 @@
 /**
- * Saves, in the background, what a damaged record could no longer tell the next open:
+ * Saves, in the background, two kinds of data that the next open could not derive from damaged records:
  *
- * - The committed control records after the base, in `controls.json`. Without them the log could not be
- *   understood behind a hole, and a repair that sets its end aside would forget a trim.
- * - The postings of trimmed and of damaged entries, in the runs. No node may have those entries any more.
+ * - The committed control records after the base go to `controls.json`. Without that copy, the open could not
+ *   continue the outline across a hole, and a repair that sets aside the end of the log would forget a trim.
+ * - The postings of trimmed and of damaged entries are flushed to index runs, because those entries may no
+ *   longer exist on any node.
  */
 import { isOutOfResources, isTransient } from '#storage/storage-fault';
 import type { StoreLocation } from '../format/files';
@@ -11,10 +12,10 @@ import { controlsOf, readControls, trimmedIndexOf, writeControls } from '../segm
 import type { StoreParts } from '../store-parts';
 
 interface SafeguardParts extends StoreParts {
-  /** The last record in a hole; 0: none. */
+  /** Returns the index of the last record that is in a hole, or 0 if there is no hole. */
   readonly damagedIndex: () => number;
   readonly flushableIndex: () => number;
-  /** Receives what fails, unless a later attempt can succeed. */
+  /** Receives the error of a failed save, unless a later attempt can succeed. */
   readonly fail: (error: unknown) => void;
 }
 
@@ -22,15 +23,17 @@ export class Safeguards {
   private last: Promise<void> = Promise.resolve();
   private isQueued = false;
 
-  /** @param count as in the file */
+  /** @param count the `count` of control records in controls.json, as the open has read it */
   constructor(
     private readonly parts: SafeguardParts,
     private count: number,
   ) {}
 
   /**
-   * The hard state or the holes may have changed.
-   * @param disk given: controls.json is read from there first
+   * Queues a save, because the hard state or the holes may have changed.
+   *
+   * @param disk the scrub's view of the folder. If it is given, controls.json is read again first, so that a
+   * damaged file is rewritten.
    */
   update(disk?: StoreLocation): void {
     if (this.isQueued && disk === undefined) return;
@@ -40,7 +43,7 @@ export class Safeguards {
       .catch((error) => (isTransient(error) || isOutOfResources(error) ? undefined : this.parts.fail(error)));
   }
 
-  /** Never rejects. */
+  /** Resolves when the saves that were queued so far have ended. Never rejects. */
   settled(): Promise<void> {
     return this.last;
   }

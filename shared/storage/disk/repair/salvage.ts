@@ -1,13 +1,20 @@
 /**
- * Installs a snapshot (snapshots/snapshot.ts) in the place of a log that ends before the base of the other
- * nodes. All that the store has acknowledged was committed and trimmed, so it keeps its id and its hard
- * state. The old log is deleted before the snapshot is unpacked, so the snapshot can use its space.
+ * Installs a snapshot (snapshots/snapshot.ts) in place of a log that ends before the base of the other nodes.
+ * Everything that the store has acknowledged is already committed and trimmed, so the store keeps its id and
+ * its hard state.
+ *
+ * The running store only writes `salvage.json` (`beginInstallation`), and the next open does the rest. The
+ * old log is deleted before the snapshot is unpacked, so that the snapshot can use its space. `salvage.json`
+ * records the phase:
  *
  *     moving (the old log is whole) ──the snapshot is verified──▶ copying ─▶ (new store)
  *
- * `salvage.json` records the phase, and is removed last. Releases up to 0.3 also repaired a store this
- * way: they moved it aside and copied its prefix, which a small disk never let them finish. Such a
- * repair is undone here, and done again in place (repair/).
+ * The file also holds the store id and the hard state, and it is removed last. After a crash in either phase,
+ * the next open can therefore start the installation again.
+ *
+ * Releases up to 0.3 used the same file for repairs: they moved the store into a subfolder and copied its
+ * intact prefix back, which could never finish on a small disk. `undo` reverts such a repair, and the open
+ * then repeats it in place (plan.ts).
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -32,7 +39,7 @@ import { locationOf, removeFolder } from '../set-aside/folder';
 import { checkSnapshot, unpackSnapshot } from '../snapshots/snapshot';
 import type { Belongings, Finding } from './plan';
 
-/** Why a store was repaired or replaced. `snapshot`: see `LogStore.installSnapshot`. */
+/** The reason why a store was repaired or replaced. `snapshot` stands for `LogStore.installSnapshot`. */
 export type SalvageReason = Finding['why'] | 'snapshot';
 
 /** The content of salvage.json. */
@@ -41,9 +48,9 @@ export interface Salvage {
   readonly why: SalvageReason;
   /** The finding, as a sentence for the operator. */
   readonly what: string;
-  /** Name of the subfolder into which an older release moves the old files. */
+  /** The name of the subfolder into which an older release moves the old files. */
   readonly folder: string;
-  /** Id of a store that begins with a snapshot; left out for a repair. */
+  /** The id that the store keeps when it installs a snapshot. It is absent for an older release's repair. */
   readonly storeId?: string;
   readonly kept: Belongings;
 }
@@ -53,17 +60,16 @@ const SALVAGE = 'salvage.json';
 const STORE_FILE =
   /^(?:(?:(?:store|promise|checkpoint|controls|base|base\.spare)\.json|begin|renew)(?:\.new)?|synced|ids|streams|[0-9]{16}\.log)$/;
 
-/**
- * The salvage that was begun and is not finished; null when there is none. Rejects with a
- * `StorageError` `damaged`.
- */
+/** Reads salvage.json, and resolves with null if there is none. Rejects with a `StorageError` `damaged`. */
 export async function readSalvage({ fileSystem, directory }: StoreLocation): Promise<Salvage | null> {
   return (await readSmallFile(fileSystem, { directory, name: SALVAGE })) as Salvage | null;
 }
 
 /**
- * Records durably that the store in the folder is to begin with the snapshot in it, unless it is to be
- * renewed: that has to come first, since a snapshot leaves the store id. Rejects with a `StorageError`.
+ * Records durably that the next open must install the received snapshot. Rejects with a `StorageError`.
+ *
+ * It does nothing if a new store id was requested. That renewal must come first, because an installation
+ * keeps the old id.
  */
 export async function beginInstallation(location: StoreLocation, now: number): Promise<void> {
   if (await isRenewalAsked(location)) return;
@@ -76,8 +82,8 @@ export async function beginInstallation(location: StoreLocation, now: number): P
 }
 
 /**
- * Replaces the store by one that begins with the snapshot. Resolves with false, and changes nothing,
- * when the salvage has no intact snapshot.
+ * Replaces the store with a new store that begins with the snapshot. Resolves with false, and changes
+ * nothing, if the snapshot is missing or damaged, or if `salvage` describes an older release's repair.
  */
 export async function install(
   location: StoreLocation & { readonly logName: string },
@@ -101,11 +107,16 @@ export async function install(
   return true;
 }
 
-/** Removes a partial copy, and moves back what is left of the old store. */
+/**
+ * Reverts a salvage that cannot be completed. It removes any partial new store, and moves back what is left
+ * of the old store.
+ */
 export async function undo(location: StoreLocation, salvage: Salvage): Promise<void> {
   const { fileSystem, directory } = location;
   if (salvage.phase === 'copying') {
     await removeStore(location);
+    // The phase changes before any file moves back. After a crash, the next open would otherwise take those
+    // files for the partial copy, and delete them.
     await note(location, { ...salvage, phase: 'moving' });
   }
   const folder = locationOf(location, salvage.folder);
@@ -124,7 +135,10 @@ function note({ fileSystem, directory }: StoreLocation, salvage: Salvage): Promi
   return replaceSmallFile(fileSystem, { directory, name: SALVAGE }, salvage);
 }
 
-/** The manifest goes first: without it the other files are not a store. */
+/**
+ * Removes the store's files. store.json goes first, so that a crash does not leave a partial store that looks
+ * valid.
+ */
 async function removeStore(location: StoreLocation): Promise<void> {
   const { fileSystem, directory } = location;
   const names = (await fileSystem.list(directory)).filter((name) => STORE_FILE.test(name));

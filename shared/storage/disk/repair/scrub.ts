@@ -1,8 +1,10 @@
 /**
- * Verifies what the next start will read: each file by its name, past the page cache. Damage is thus repaired
- * before the other copies are damaged too. Damaged records become holes. Anything else is written again if this
- * process still has it, in memory, in the page cache or through an open descriptor: a reopen would lose that
- * copy, or be misled by it.
+ * Runs one pass of the scrub, which finds and repairs damage before the other nodes' copies are damaged too.
+ *
+ * The scrub verifies what the next start will read. So it opens each file by its name, and bypasses the page
+ * cache. Damaged records become holes (holes.ts). Any other damage is repaired by rewriting the file, if this
+ * process still has the content in memory, in the page cache or through an open descriptor. Reopening the
+ * store would lose that intact copy, or be misled by it.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -30,12 +32,15 @@ import type { StoreParts } from '../store-parts';
 import type { Holes } from './holes';
 import type { Safeguards } from './safeguards';
 
-/** The unit of `fsRead`. */
+/** The unit in which `process.resourceUsage().fsRead` counts, in bytes. */
 const FS_READ_BYTES = 512;
-/** A segment that changes under so many attempts is left to the next pass. */
+/**
+ * The number of attempts to verify a segment. A segment that changes during all of them is left to the next
+ * pass.
+ */
 const ATTEMPTS_MAX = 3;
 
-/** What a scrub needs of the store's drops. */
+/** The methods of `Dropping` (operations/dropping.ts) that a scrub needs. */
 interface ScrubDropping {
   between<T>(work: () => Promise<T>): Promise<T>;
   keepConsumers(baseIndex: number, location: StoreLocation): Promise<void>;
@@ -46,17 +51,17 @@ interface ScrubParts extends StoreParts {
   readonly holes: Holes;
   readonly dropping: ScrubDropping;
   readonly safeguards: Safeguards;
-  /** Changes small files after the changes before it. */
+  /** Runs a change of small files after the earlier changes. `fails` begins the error message. */
   readonly keep: (fails: string, change: () => Promise<void>) => Promise<void>;
-  /** Changes segments between two groups. */
+  /** Runs a change of segments between two groups of the writer. */
   readonly inTurn: (work: () => Promise<void>) => Promise<void>;
   readonly repairHeaders: (segments: readonly Segment[]) => Promise<void>;
 }
 
-/** One pass. */
 export class Scrub {
-  /** The store's folder, read past the page cache. */
+  /** The store's folder, with a file system whose `readAll` bypasses the page cache. */
   private readonly disk: StoreLocation;
+  /** Opens each segment by its name, instead of using the descriptor that the store has open. */
   private readonly byName: SegmentFiles = { withSegment: ({ name }, read) => this.withName(name, read) };
   private source: ScrubSource = 'disk';
 
@@ -70,26 +75,29 @@ export class Scrub {
   }
 
   /**
-   * Begins at a random file, so that frequent restarts leave none out. Resolves with what it has read, or with null
-   * when `pace` has ended it. Rejects with a `StorageError`: `damaged` if the store has to be reopened.
+   * Verifies the small files, the segments and the index runs. Resolves with where the reads were served
+   * from, or with null if `pace` has stopped the pass. Rejects with a `StorageError`, which is `damaged` if
+   * the store must be reopened.
    */
   async run(): Promise<ScrubSource | null> {
     const { log, indexes, checkpoints, keep } = this.parts;
     await keep('a damaged file could not be written again', () =>
       this.smallFiles().catch((cause) => Promise.reject(storageFault('the small files could not be verified', cause))),
     );
-    // Writing the marker costs less than checking it.
+    // Rewriting the synced marker costs less than checking it.
     await this.parts.inTurn(async () => log.advanceMarker());
-    // An empty store has nothing else to measure.
+    // A store without segments has no other read from which `measured` could determine the source.
     if (log.all.length === 0) await this.withName(MANIFEST, (file) => readRange(file, 0, 1));
     const jobs = log.all.map((segment) => () => checkpoints.watch(() => this.segment(segment)));
     for (const name of [IDS, STREAMS] as const)
       for (const run of await indexes[name].withRuns(async (runs) => runs)) jobs.push(() => this.indexRun(name, run));
+    // The pass begins at a random file, so that frequent restarts do not always leave out the same files.
     jobs.push(...jobs.splice(0, Math.floor(Math.random() * jobs.length)));
     for (const job of jobs) if (!(await job())) return null;
     return this.source;
   }
 
+  /** Rewrites each damaged small file from the state in memory. */
   private async smallFiles(): Promise<void> {
     const { files, outline, log, indexes, dropping, safeguards, report } = this.parts;
     const { disk } = this;
@@ -107,6 +115,10 @@ export class Scrub {
     for (const name of names) report('store.repaired', { what: join(directory, name) });
   }
 
+  /**
+   * Verifies the identity, the frames and the header of a segment's file. Resolves with false if `pace` has
+   * stopped the pass.
+   */
   private async segment(segment: Segment): Promise<boolean> {
     const { log, files, holes, repairHeaders } = this.parts;
     const { firstIndex, name } = segment;
@@ -131,7 +143,10 @@ export class Scrub {
     return true;
   }
 
-  /** Resolves with false unless this process has a better copy than the folder. */
+  /**
+   * Rewrites a segment from the file that this process has open, if the segment's name is missing or that
+   * file reads intact. Resolves with false if there is no such copy.
+   */
   private async restore(segment: Segment): Promise<boolean> {
     const { location, log, holes, dropping, inTurn } = this.parts;
     let isRestored = true;
@@ -149,7 +164,11 @@ export class Scrub {
     return isRestored;
   }
 
-  /** A run that is merged meanwhile is verified by the merge. */
+  /**
+   * Verifies an index run, and rewrites it from the open descriptor if only the file on the disk is damaged.
+   * Resolves with false if `pace` has stopped the pass. A run that is merged meanwhile is verified by the
+   * merge.
+   */
   private async indexRun(name: typeof IDS | typeof STREAMS, run: SortedRun): Promise<boolean> {
     const index = this.parts.indexes[name];
     await index.withRuns(async (runs) => (runs.includes(run) ? run.loadFilter() : undefined));
@@ -171,7 +190,10 @@ export class Scrub {
     return withFile(Promise.resolve(this.measured(file)), read);
   }
 
-  /** A file system may accept O_DIRECT and still read its cache, so only the kernel's accounting tells. */
+  /**
+   * Makes the file's reads note in `source` if they were served from the page cache. A file system may accept
+   * O_DIRECT and still use its cache, which only the kernel's I/O accounting reveals.
+   */
   private measured(file: OpenFile): OpenFile {
     const read = file.read.bind(file);
     file.read = async (into, position) => {

@@ -1,6 +1,9 @@
 /**
- * Finds the part of the log that a store keeps when it cannot be opened: the records and holes up to the
- * first damage that is no hole, without an atomic append that the damage splits in two. It changes nothing.
+ * Finds the *prefix* of the log that a repair keeps when the store does not open (plan.ts). The survey
+ * changes no file.
+ *
+ * The prefix has the records and holes up to the first damage that does not qualify as a hole. If that damage
+ * splits a unit (an atomic append), the prefix ends before the unit.
  */
 import { type Identity, isForeign } from '#protocol/identity';
 import { LogOutline } from '#protocol/log/outline';
@@ -14,31 +17,34 @@ import { LogScan, type ScanParams, type ScanProgress, segmentSizes } from '../se
 
 export interface Prefix {
   readonly outline: LogOutline;
-  /** Its segments, each with the running CRC before it. */
+  /** The segments of the prefix, each with the running CRC before its first record. */
   readonly segments: readonly { readonly firstIndex: number; readonly running: number }[];
   readonly end: SyncedUpTo;
-  /** Bytes follow it in its last segment. */
+  /** The last segment has bytes after the prefix, which must be set aside. */
   readonly hasTail: boolean;
-  /** No later record is in a hole. */
+  /** The index up to which the prefix may have holes, or 0 if the scan found none. */
   readonly damagedIndex: number;
-  /** It reaches the synced marker and the commit index, and nothing but a torn write follows it. */
+  /** The prefix reaches the synced marker and the commit index, and at most a torn write follows it. */
   readonly isWhole: boolean;
-  /** The records after it are of another log. */
+  /** The records after the prefix belong to another log. */
   readonly endsAtForeign: boolean;
-  /** Of the segments whose header is intact. */
+  /** The store ids in the intact segment headers. */
   readonly storeIds: ReadonlySet<string>;
 }
 
 interface SurveyOptions extends Pick<ScanParams, 'fileSystem' | 'directory' | 'synced' | 'commit' | 'controls'> {
   readonly base: LogBase;
-  /** The log that the store belongs to; null: it is not known. */
+  /** The log that the store belongs to, or null if that is unknown. */
   readonly log: Identity | null;
-  /** No later record is kept. */
+  /** The last record that the prefix may include. */
   readonly keptIndex: number;
   readonly onProgress: (progress: ScanProgress) => void;
 }
 
-/** Rejects with the system error, or with a `StorageError` `unknown-format`. */
+/**
+ * Scans the segments after the base. Rejects with the system error, or with a `StorageError`
+ * `unknown-format`.
+ */
 export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
   const { synced, commit, keptIndex } = options;
   const [base, outline] = [pointOf(options.base), new LogOutline()];
@@ -50,6 +56,7 @@ export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
     ...{ ...options, sizes, base, outline, storeId: null },
     commit: Math.min(commit, keptIndex),
     onFrame({ index, bytes, offset, size, running }, { firstIndex: segment }) {
+      // The scan turns an error from this callback into a fault, and ends before the record.
       if (index > keptIndex) throw new Error('it is abandoned');
       endsAtForeign = isForeign(identityOfRecords(outline), options.log);
       if (endsAtForeign) throw new Error('it is of another log');
@@ -60,7 +67,7 @@ export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
     },
     onHole({ after: { index, offset, running } }, { firstIndex: segment }) {
       last = { index, segment, offset, running };
-      // A commit index lies between units.
+      // A hole hides where units end, but the commit index is always at the end of a unit.
       if (index === commit) lastWholeUnit = last;
     },
     onFault({ kind }) {
@@ -70,7 +77,8 @@ export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
     onChunk: async (progress) => options.onProgress(progress),
   }).run();
   const isWhole = isClean && last.index >= Math.max(synced.index, commit);
-  // An elected master would delete the intact beginning of a unit.
+  // The intact beginning of a split unit is set aside too. If it stayed in the log, this node would delete it
+  // when it is elected (`#protocol/log/units`).
   const end = isWhole ? last : lastWholeUnit;
   outline.truncateAfter(end.index);
   const segments = scan.segments
