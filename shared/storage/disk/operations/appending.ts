@@ -1,6 +1,8 @@
 /**
- * Appends and truncates. The appended view (outline, tail cache, indexes) changes within the call, and the
- * segments follow through the writer: invariants 1 and 2 of store.ts.
+ * Appends records to an open store, and truncates its log.
+ *
+ * The *appended view* (the outline, the tail cache and the indexes) changes within the call. The segments
+ * follow later, through the writer's queue. Invariants 1 and 2 in store.ts state the details.
  */
 import type { LogRecord } from '#protocol/record';
 import { takeRecords } from '#storage/record-kind';
@@ -44,7 +46,7 @@ export class Appending {
     return this.parts.writer.truncateAfter(index);
   }
 
-  /** Makes the appended view end at `index`. */
+  /** Makes the appended view end at `index`, for a truncation or after the writer has refused a group. */
   takeBack(index: number): void {
     this.parts.invalidateReads();
     this.parts.outline.truncateAfter(index);
@@ -53,6 +55,10 @@ export class Appending {
     this.parts.indexes.truncateAfter(index);
   }
 
+  /**
+   * Starts the work that is due after the durable log has changed: a checkpoint, cache eviction and index
+   * flushes.
+   */
   becomeDurable(): void {
     const { indexes, checkpoints } = this.parts;
     checkpoints.saveIfDue(() => this.makeCheckpoint());
@@ -62,7 +68,10 @@ export class Appending {
       .catch((cause) => this.changes.failBeside('an index could not be written', cause));
   }
 
-  /** Null while a truncation waits, or the indexes lack a record. */
+  /**
+   * Returns a checkpoint of the durable log. Returns null if the log has no segment, a queued truncation will
+   * shorten it, or the indexes lack one of its records.
+   */
   makeCheckpoint(): Checkpoint | null {
     const { log, indexes } = this.parts;
     const { covered, lastIndex } = log;
@@ -76,10 +85,17 @@ export class Appending {
     };
   }
 
-  /** A failed writer has discarded its queued truncations, so the indexes may differ from the files. */
+  /**
+   * Returns the index up to which postings may be flushed to runs. It is 0 once the writer has failed: the
+   * writer has then discarded its queued truncations, so the indexes may no longer match the segments.
+   */
   readonly flushableIndex = (): number => (this.parts.writer.failure === null ? this.parts.writer.stableIndex : 0);
 
-  /** A release that does not know a control record must refuse the store, and not take it for damaged. */
+  /**
+   * Raises the format in store.json if the records include a `format` or `trim` record, and otherwise returns
+   * null. The records are written only afterwards. An older release that does not know them then refuses the
+   * store, instead of taking it for damaged.
+   */
   private prepareFor(records: readonly LogRecord[]): Promise<void> | null {
     const kinds = records.filter(({ control }) => control !== null).map(({ control }) => control?.control);
     if (!kinds.includes('format') && !kinds.includes('trim')) return null;
@@ -87,7 +103,7 @@ export class Appending {
     const prepared = this.changes.keep('the format of the store could not be changed', (files) =>
       files.raiseFormat(format),
     );
-    // The writer takes the rejection when it gets there.
+    // The writer awaits this promise only later, so a rejection must not count as unhandled until then.
     prepared.catch(() => undefined);
     return prepared;
   }

@@ -1,4 +1,9 @@
-/** Admits and orders the changes to an open store, and decides which of their faults stop it. */
+/**
+ * Admits and orders the changes to an open store, and decides which of their faults stop the store.
+ *
+ * There are two queues. Changes of small files, such as the hard state, go through `keep`. Changes of
+ * segments go through the writer, between two groups (`inTurn`).
+ */
 import { closedFault, fatalFault, isDamage, isOutOfSpace, isTransient, storageFault } from '#storage/storage-fault';
 import type { StoreFiles } from '../format/files';
 import type { DiskSpace } from '../io/disk-space';
@@ -16,9 +21,12 @@ interface ChangeParts extends StoreParts {
 }
 
 export class StoreChanges {
-  /** A snapshot or a drop has found the disk full since the last `pruneSetAside`. */
+  /**
+   * An operation in `orFault`, such as a snapshot or a drop, has found the disk full since the last
+   * `pruneSetAside`.
+   */
   wasRefusedSpace = false;
-  /** The last write of a small file; they are written one after the other. */
+  /** The end of the queue of small-file changes. */
   private keeping: Promise<void> = Promise.resolve();
 
   constructor(private readonly parts: ChangeParts) {}
@@ -27,12 +35,12 @@ export class StoreChanges {
     return this.parts.isClosing();
   }
 
-  /** The fault that stopped all writes; null while the store works. */
+  /** The fault that has stopped all writes, or null while the store works. */
   get failure(): Error | null {
     return this.parts.writer.failure;
   }
 
-  /** Resolves after the changes of small files that were asked for so far. Never rejects. */
+  /** Resolves when the small-file changes that were queued so far have ended. Never rejects. */
   settled(): Promise<void> {
     return this.keeping;
   }
@@ -48,8 +56,13 @@ export class StoreChanges {
   }
 
   /**
-   * Changes a small file after the changes before it. A failure other than a full disk stops the
-   * store.
+   * Runs a change of small files after the earlier changes. Any failure stops the store, except a transient
+   * `StorageError` such as `full`.
+   *
+   * The option `check` runs just before the change, and may throw to refuse it without stopping the store. If
+   * `isEssential` returns true, the change may spend the ballast (io/ballast.ts) on a full disk.
+   *
+   * @param fails the beginning of the error message
    */
   async keep(
     fails: string,
@@ -74,22 +87,28 @@ export class StoreChanges {
     return keeping;
   }
 
-  /** As `keep`, for a change that is not worth the ballast. */
+  /** Runs a change like `keep`, but does not spend the ballast on it. */
   readonly keepIfSpace = (fails: string, change: () => Promise<void>): Promise<void> =>
     this.keep(fails, change, { isEssential: () => false });
 
-  /** Changes segments between two groups. */
+  /**
+   * Runs a change of segments between two groups of the writer. If an unreadable sector is in the way, the
+   * change is repeated on a copy of the segment.
+   */
   readonly inTurn = async (work: () => Promise<void>): Promise<void> => {
     this.checkWritable();
     return this.parts.writer.inTurn(() => aroundUnreadable(this.parts, work));
   };
 
-  /** Work that nobody waits for has failed. */
+  /**
+   * Stops the store because background work has failed, which no caller waits for. Damage is also reported.
+   */
   failBeside(what: string, cause: unknown): void {
     if (isDamage(cause)) this.parts.onDamage(cause);
     this.parts.writer.fail(storageFault(what, cause));
   }
 
+  /** Returns `work`, and calls `onDamage` if it rejects with `damaged`. */
   reporting<T>(work: Promise<T>): Promise<T> {
     return work.catch((error: unknown) => {
       if (isDamage(error)) this.parts.onDamage(error);
@@ -97,6 +116,9 @@ export class StoreChanges {
     });
   }
 
+  /**
+   * Runs `work`, turns its failure into a `StorageError`, and notes a full disk. It does not stop the store.
+   */
   async orFault<T>(what: string, work: () => Promise<T>): Promise<T> {
     try {
       return await work();

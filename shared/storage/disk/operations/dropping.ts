@@ -1,7 +1,9 @@
 /**
- * Drops records from the beginning of a disk store's log. Whole segments go first, because that needs next to
- * no free space. An exact drop then splits the segment in which the kept records begin (segments/split.ts),
- * and drops its first part. It also erases the entries from set-aside folders.
+ * Drops records from the beginning of a disk store's log, to free the space of trimmed entries.
+ *
+ * Whole segments go first, because that needs almost no free space. An *exact* drop, such as a purge, goes
+ * further. It splits the segment in which the kept records begin (segments/split.ts), and drops the first
+ * part. It also erases the dropped entries from the set-aside folders.
  */
 
 import { isOutOfSpace, isRepairing, repairingFault, storageFault } from '#storage/storage-fault';
@@ -17,35 +19,41 @@ import type { Holes } from '../repair/holes';
 import type { DamagedRange } from '../segments/damaged-ranges';
 import type { StoreParts } from '../store-parts';
 
-/** Appends wait while a piece is copied, so it is no larger than a large group. */
+/**
+ * The most bytes that one step of a split copies. Appends wait meanwhile, so a piece is no larger than a
+ * large group.
+ */
 const PIECE_BYTES = 4 * 1024 * 1024;
 
 interface DroppingParts extends StoreParts {
   readonly holes: Holes;
-  /** Replaces `PIECE_BYTES`; for tests. */
+  /** A replacement for `PIECE_BYTES`, for tests. */
   readonly splitBytes: number | undefined;
-  /** Index up to which the indexes may be flushed. */
+  /** Returns the index up to which the indexes may be flushed. */
   readonly flushableIndex: () => number;
   readonly makeCheckpoint: () => Checkpoint | null;
-  /** Changes small files after the changes before it. */
+  /** Runs a change of small files after the earlier changes. `fails` begins the error message. */
   readonly keep: (fails: string, change: () => Promise<void>) => Promise<void>;
-  /** Changes segments between two groups. */
+  /** Runs a change of segments between two groups of the writer. */
   readonly inTurn: (work: () => Promise<void>) => Promise<void>;
-  /** Records were moved or dropped. */
+  /** Makes the reads under way start again, because records were moved or dropped. */
   readonly invalidateReads: () => void;
 }
 
-/** The drops of one store, one after the other. */
+/** Runs the drops of one store, one at a time. */
 export class Dropping {
   private last: Promise<unknown> = Promise.resolve();
-  /** Names are purged from memory, and not yet from the files. */
+  /** Consumer names were purged from memory, but may still be in consumers.json or the checkpoint. */
   private hasPurgedNames = false;
-  /** The last drop that damage has refused, until one gets as far or nobody repeats it. */
+  /**
+   * The last drop that damage has blocked, or null. It is cleared when a later drop gets as far, or when the
+   * caller will not retry (`DiskLogStore.tryDrop`).
+   */
   blocked: { readonly index: number; readonly isExact: boolean; readonly why: string } | null = null;
 
   constructor(private readonly parts: DroppingParts) {}
 
-  /** As `LogStore.losses`. */
+  /** A message for the operator while damage blocks a drop. */
   get losses(): readonly string[] {
     if (this.blocked === null) return [];
     const seq = this.parts.outline.seqAt(this.blocked.index);
@@ -54,11 +62,15 @@ export class Dropping {
     ];
   }
 
-  /** As `LogStore.dropUpTo`; `index` is committed. */
+  /**
+   * Drops the records up to `index`, which must be committed. Unless `isExact`, it drops only whole segments.
+   * Rejects with `repairing` if damage blocks the drop.
+   */
   dropUpTo(index: number, isExact: boolean): Promise<void> {
     return this.between(async () => {
       const { completeTo } = this.parts.indexes;
-      // The rest has to wait for a repair, which may need this space for a snapshot.
+      // Records whose postings are missing cannot be dropped until they are repaired. The segments before
+      // them go first, because that repair may need their space for a snapshot.
       if (completeTo < index) await this.dropSegments(completeTo);
       await (isExact ? this.dropExactly(index) : this.dropSegments(index));
       if (this.blocked !== null && index >= this.blocked.index && (isExact || !this.blocked.isExact))
@@ -69,7 +81,7 @@ export class Dropping {
     });
   }
 
-  /** Runs work on segments that no drop may move or remove meanwhile. */
+  /** Runs `work` in the queue of the drops, so that no drop moves or removes segments meanwhile. */
   between<T>(work: () => Promise<T>): Promise<T> {
     const done = this.last.then(work);
     this.last = done.catch(() => undefined);
@@ -96,15 +108,19 @@ export class Dropping {
     if (log.base.index < index) {
       await this.split(index);
       await this.dropSegments(index);
-      // The old one describes other files, and one of version 2 has ids in clear text.
+      // The old checkpoint describes the segments before the split. A checkpoint of version 2 also holds ids
+      // in clear text.
       await this.replaceCheckpoint();
-      // The split may have ended a hole, or kept an original.
+      // The drop may have removed a hole that needed a set-aside folder, and the split may have set aside
+      // another original (segments/rewrite.ts).
       unreadable = await purgeSetAside();
     }
     if (unreadable !== undefined) throw repairingFault(`${unreadable} has an unreadable file`);
   }
 
-  /** As `keepDroppedConsumers`; to be called in `keep`. */
+  /**
+   * Saves the consumers of the records up to `baseIndex` in consumers.json. The caller must be inside `keep`.
+   */
   keepConsumers(baseIndex: number, location = this.parts.location): Promise<void> {
     const { indexes, outline } = this.parts;
     return keepDroppedConsumers(location, indexes.consumers, outline.seqAt(baseIndex)).catch((cause) =>
@@ -112,6 +128,7 @@ export class Dropping {
     );
   }
 
+  /** Removes the checkpoint durably, and starts a new one if the log is large enough. */
   async replaceCheckpoint(): Promise<void> {
     const { log, checkpoints, makeCheckpoint } = this.parts;
     await checkpoints.dropAbove(-1);
@@ -120,14 +137,17 @@ export class Dropping {
   }
 
   /**
-   * Makes a segment begin after this record; to be called in `between`. It reads nothing before that record's
-   * span. Holes move with their records. Pieces get smaller until they fit on the disk.
+   * Makes a segment begin right after the record at `index`. The caller must be inside `between`.
+   *
+   * The later records move to new segments in pieces, from the end backwards, and holes move with them. On a
+   * full disk the pieces shrink until they fit. Nothing before the record's nearest read point is read.
    */
   async split(index: number): Promise<void> {
     const { log, holes, checkpoints, inTurn, splitBytes = PIECE_BYTES } = this.parts;
     if (log.baseUpTo(index).index >= index) return;
     const segment = log.segmentOf(index);
-    // First, so that a retry does not read the segment again.
+    // This check precedes the verification, so that each retry of a blocked drop does not read the segment
+    // again.
     await this.checkMovable(segment, index);
     await checkpoints.watch(() => holes.verify(segment, index, async () => true));
     let bytes = splitBytes;
@@ -142,6 +162,7 @@ export class Dropping {
     }
   }
 
+  /** Moves about `bytesMax` from the end of the segment into a new segment, but no record up to `index`. */
   private async movePiece(segment: Segment, index: number, bytesMax: number): Promise<void> {
     const { log, holes } = this.parts;
     await this.checkMovable(segment, index);
@@ -152,7 +173,10 @@ export class Dropping {
     await log.split({ segment, at, holes: moving }, () => holes.move(moving, at.offset - SEGMENT_HEADER_BYTES));
   }
 
-  /** Throws `repairing` if a hole hides where this record ends, or if unreadable bytes would have to move. */
+  /**
+   * Rejects with `repairing` if a hole hides where this record ends, or if unreadable bytes would have to
+   * move.
+   */
   private async checkMovable(segment: Segment, index: number): Promise<void> {
     const { holes } = this.parts;
     let obstacle = this.holeAround(segment, index);
@@ -162,8 +186,9 @@ export class Dropping {
   }
 
   /**
-   * The first hole of those that leave the end of this record in doubt. Between two holes whose size
-   * no header confirms, the frames may be misplaced.
+   * Returns the first of the holes that leave the end of this record in doubt, or undefined if the end is
+   * certain. The end is in doubt inside or between holes whose size no frame header confirms, because the
+   * frames between such holes may be misplaced.
    */
   private holeAround(segment: Segment, index: number): DamagedRange | undefined {
     const unsized = this.parts.holes.behind(segment).filter(({ before, header }) => header?.index !== before.index + 1);
@@ -172,11 +197,18 @@ export class Dropping {
       : undefined;
   }
 
+  /**
+   * Drops the whole segments up to `index`.
+   *
+   * Everything that outlives their records is saved first: the postings, the consumers and the new base. A
+   * crash before base.json is replaced leaves the old log. After a later crash, the next open removes the
+   * remaining files.
+   */
   private async dropSegments(index: number): Promise<void> {
     const { location, files, outline, indexes, log, keep, flushableIndex, invalidateReads } = this.parts;
     const base = log.baseUpTo(index);
     if (base.index <= log.base.index) return;
-    // Merges of many ids take their time, and saves of the hard state should not wait for them.
+    // The indexes are written outside `keep`, because a large merge would delay saves of the hard state.
     await indexes.flushTo(base.index, flushableIndex);
     await indexes.ids.forgetTo(forgottenIndexOf(outline, files.hardState.commit));
     const encoded = await encodeBase(baseAt(base, outline, indexes.ids.salt));
@@ -188,7 +220,7 @@ export class Dropping {
       invalidateReads();
       await log.beginAfter(base);
       await keepSpare(location);
-      // A full disk may have refused the file above.
+      // A full disk may have refused consumers.json above, and the drop has now freed space.
       await this.keepConsumers(base.index);
     });
   }

@@ -10,7 +10,10 @@ import type { Holes } from '../repair/holes';
 import type { GroupTarget } from '../segments/writer';
 import type { StoreParts } from '../store-parts';
 
-/** Repeats the writer's work on a copy of the segment whose unreadable bytes it would have destroyed. */
+/**
+ * Runs a write to the segments. If the write would destroy unreadable bytes, the segment's file moves to a
+ * set-aside folder, and the write is repeated once on a copy (segments/rewrite.ts).
+ */
 export function aroundUnreadable({ log, setAside }: StoreParts, work: () => Promise<void>): Promise<void> {
   const repeat = onUnreadable(async ({ file: name, message }) => {
     const segment = log.all.find((each) => each.name === name) as Segment;
@@ -20,10 +23,6 @@ export function aroundUnreadable({ log, setAside }: StoreParts, work: () => Prom
   return work().catch(repeat);
 }
 
-/**
- * Truncates the indexes before the records, so that a key never answers for a record that took
- * another's place, and removes before both a checkpoint of what is truncated.
- */
 export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace }, holes: Holes): GroupTarget {
   const { log, indexes, checkpoints, space } = parts;
   return {
@@ -48,12 +47,16 @@ export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace },
       checkpoints.note(group.bytes.length);
     },
     async truncateAfter(index) {
-      // This makes a hole of any damage on the way. The truncation reports other faults itself.
+      // The truncation must find the end of the record at `index`, so any damage on the way becomes a hole
+      // first. Other faults are ignored here, because the truncation reports them itself.
       if (index > log.base.index && index < log.lastIndex)
         await holes
           .verify(log.segmentOf(index), index, async () => true)
           .catch(() => holes.positionBehind(index))
           .catch(() => undefined);
+      // A checkpoint that covers the truncated records goes first, then their postings, and the records last.
+      // So no old posting can ever point to a new record at the same index. A crash in between leaves the
+      // longer log, which the next open indexes again.
       await checkpoints.dropAbove(index);
       await indexes.saveTruncation();
       await checkpoints.watch(() => log.truncateAfter(index));

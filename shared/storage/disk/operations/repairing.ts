@@ -1,4 +1,7 @@
-/** Runs the repairs of an open store between its other changes: fills holes, rewrites headers, and scrubs. */
+/**
+ * Runs the repairs of an open store between its other changes: it fills holes, rewrites segment headers, and
+ * scrubs. The algorithms are in repair/, and this file puts their work into the store's queues.
+ */
 import type { LogRecord } from '#protocol/record';
 import { type Abandonment, ONE_RECORD, type ReadLimits, type ScrubSource } from '#storage/log-store';
 import { damagedFault, isTransient, repairingFault, storageFault } from '#storage/storage-fault';
@@ -20,7 +23,7 @@ interface RepairingParts extends StoreParts {
   readonly dropping: Dropping;
   readonly cache: TailCache;
   readonly space: DiskSpace;
-  /** The count of controls.json, as the open found it. */
+  /** The `count` of control records in controls.json, as the open has read it. */
   readonly controlCount: number;
   readonly flushableIndex: () => number;
   readonly read: (from: number, limits: ReadLimits) => Promise<readonly LogRecord[]>;
@@ -62,7 +65,10 @@ export class Repairing {
     );
   }
 
-  /** No open needs the headers, so after a transient fault they are left to the next scrub. */
+  /**
+   * Rewrites the headers of these segments. An open can do without a header, so after a transient fault the
+   * header is left to the next scrub.
+   */
   readonly repairHeaders = async (segments: readonly Segment[]): Promise<void> => {
     const { openSegments, report } = this.parts;
     for (const segment of segments) {
@@ -83,7 +89,10 @@ export class Repairing {
     await this.safeguards.settled();
   }
 
-  /** After a transient fault, the next scrub tries again. */
+  /**
+   * Starts to fill the holes from this node's own sources, in the background. After a transient fault, the
+   * next `reread` or scrub tries again.
+   */
   repair(): void {
     if (this.changes.isClosing) return;
     this.safeguards.update();
@@ -95,7 +104,10 @@ export class Repairing {
       });
   }
 
-  /** One pass of `DiskLogStore.verify`. Resolves with what it has read, or with null if the store closes or fails. */
+  /**
+   * Runs one pass of the scrub. Resolves with where its reads were served from, or with null if the store
+   * closes or fails meanwhile.
+   */
   async scrub(pause: (bytes: number) => Promise<void>): Promise<ScrubSource | null> {
     const { changes } = this;
     if (changes.isClosing) return null;
@@ -114,10 +126,14 @@ export class Repairing {
     }
   }
 
-  /** Does nothing to a segment that a drop or a truncation has removed. */
+  /**
+   * Overwrites bytes of a segment between two groups, unless a drop or a truncation has removed the segment.
+   */
   private readonly patchSegment = async (segment: Segment, offset: number, bytes: Buffer): Promise<void> => {
     const { location, log, space, setAside } = this.parts;
-    // An unreadable header is not worth a copy of the segment: it is written with the first records.
+    // The header shares a sector with the first records, and an unreadable sector can be overwritten only as
+    // a whole. A header is not worth a copy of the segment. So a patch of the first records includes the
+    // header, and a patch of the header alone is postponed while the sector is unreadable.
     if (offset === SEGMENT_HEADER_BYTES)
       return this.patchSegment(segment, 0, Buffer.concat([segment.headerFor(this.parts.files.storeId), bytes]));
     const isHeader = offset + bytes.length === SEGMENT_HEADER_BYTES;
@@ -126,7 +142,9 @@ export class Repairing {
       if (await log.isGone(segment)) return;
       const patch = { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end };
       if (await space.spend(() => patchSegment(location, patch)).catch(postpone)) return;
-      // A copy lies on other sectors. One attempt is enough, because each takes the space of a segment.
+      // The disk has not kept the write. `Unreadable` makes `inTurn` repeat the patch on a copy of the
+      // segment, which lies on other sectors. That is tried only once, because each copy takes the space of a
+      // segment.
       if (setAside.originalsOf(segment.name).length === 0) throw new Unreadable(segment.name);
       throw repairingFault(`the disk does not keep the repair of ${segment.name}`);
     });

@@ -1,4 +1,10 @@
-/** Serves and receives snapshots for an open store, and prepares the installation that the next open completes. */
+/**
+ * Serves and receives snapshots for an open store, and prepares their installation. `LogStore` documents the
+ * methods.
+ *
+ * The next open completes an installation. A snapshot replaces either the whole log (repair/salvage.ts), or
+ * only the base and the indexes (repair/adopt-indexes.ts).
+ */
 import { type SnapshotPiece, type SnapshotProgress, TrimmedError } from '#storage/log-store';
 import { closedFault, storageFault } from '#storage/storage-fault';
 import { TRIMMED_FORMAT } from '../format/files';
@@ -35,14 +41,15 @@ export class Snapshotting {
 
   async takeSnapshot(piece: SnapshotPiece): Promise<SnapshotProgress> {
     this.changes.checkWritable();
+    // The first piece accounts for the whole snapshot, which may use the disk's reserve.
     if (piece.offset === 0) this.parts.space.take(piece.size, true);
     return this.changes.orFault('the snapshot could not be stored', () => this.parts.snapshots.take(piece));
   }
 
   async installSnapshot(): Promise<void> {
     const { location, setAside } = this.parts;
-    // Only a running node can tell what it may delete of the set-aside folders, so it has to wait for the
-    // space.
+    // Only a running node can tell which set-aside records it may delete, so the next open could not free
+    // their space. The node therefore keeps running until the unpacked snapshot fits.
     if (!setAside.isEmpty)
       await this.changes.orFault('the snapshot cannot be unpacked', () =>
         checkSpaceToUnpack(location, this.parts.log.bytes),
@@ -58,6 +65,7 @@ export class Snapshotting {
       const index = base?.outline.lastIndex ?? -1;
       if (index < this.parts.log.base.index || index > this.parts.files.hardState.commit) return false;
       if ((await this.parts.checksumAt(index)) !== base?.running) return false;
+      // A base must be the end of a segment.
       await this.parts.dropping.split(index);
       await this.changes.keep(what, async (files) => {
         await files.raiseFormat(TRIMMED_FORMAT);

@@ -1,7 +1,9 @@
 /**
- * Reads the records of a disk store: the newest from the tail cache, which has every record that is not on
- * disk yet, and the others from the files. Scattered reads also use the record cache. Repairs and backups
- * read ranges, and the scrub reads files, so all three see what is on the disk.
+ * Reads the records of a disk store. The newest records come from the tail cache, which has every record that
+ * is not durable yet. The others come from the segment files.
+ *
+ * Scattered reads (`readAt`, `readEntriesAt`) also use the record cache. Repairs and backups read ranges, and
+ * the scrub reads whole files, so that cache hides no damage from them.
  */
 import type { LogRecord } from '#protocol/record';
 import { type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '#storage/log-store';
@@ -16,23 +18,23 @@ import type { StoreParts } from '../store-parts';
 interface ReadParts extends StoreParts {
   readonly cache: TailCache;
   readonly holes: Holes;
-  /** Throws when the store is closed. */
+  /** Throws if the store is closing or closed. */
   readonly checkOpen: () => void;
 }
 
-/** The reads of one store; as the port says. */
+/** Implements the read methods that `LogStore` documents. */
 export class StoreReads {
   /**
-   * Incremented when records are taken back, moved or dropped, so that a read in progress notices that it
-   * may have read them, or that their file is gone.
+   * A counter that rises whenever records are truncated, moved or dropped, or the holes change. A read that
+   * spans such a change starts again, because its result may be stale or its file may be gone.
    */
   private generation = 0;
-  /** Holds only records that were read in the present generation. */
+  /** The record cache. It holds only records that were read in the current generation. */
   private readonly recent = new RecordCache();
 
   constructor(private readonly parts: ReadParts) {}
 
-  /** Records were taken back, moved or dropped: what is being read has to be read again. */
+  /** Makes the reads under way start again, and empties the record cache. */
   invalidate(): void {
     this.generation += 1;
     this.recent.clear();
@@ -69,6 +71,7 @@ export class StoreReads {
     });
   }
 
+  /** Adds the records at `indexes` to the sink, until the sink is full or an index lies outside the log. */
   private async gather<Sink extends RecordSink>(indexes: readonly number[], sink: Sink): Promise<Sink> {
     const { cache, log, outline, holes } = this.parts;
     const { generation, recent } = this;
@@ -95,7 +98,10 @@ export class StoreReads {
     });
   }
 
-  /** Running CRC-32 up to this durable index. It waits for no repair, which may itself wait for the caller. */
+  /**
+   * Resolves with the running CRC-32 up to this durable index. It does not wait for the repair of a hole,
+   * because the repair may itself be waiting for the caller.
+   */
   runningAt(index: number): Promise<number> {
     const { log, holes, checkOpen } = this.parts;
     return this.retrying(null, async () => {
@@ -104,6 +110,7 @@ export class StoreReads {
     });
   }
 
+  /** Reads consecutive records, either all from the tail cache or all from the disk. */
   private readFrom<T>(
     from: number,
     limits: ReadLimits,
@@ -122,14 +129,18 @@ export class StoreReads {
     });
   }
 
+  /** Returns limits that end the read before the next hole. Throws `repairing` if `from` is in a hole. */
   private beforeHole(from: number, limits: ReadLimits): ReadLimits {
     const { last } = this.parts.holes.intactAround(from);
     return last < limits.to ? { ...limits, to: last } : limits;
   }
 
   /**
-   * Reads again when records were taken back, moved or dropped meanwhile, and after a hole was found or filled.
-   * @param awaited the records for whose repair it waits
+   * Runs `read`, and repeats it if the generation has changed meanwhile. A damaged frame is first turned into
+   * a hole (`Holes.isolate`), and the read is then repeated too.
+   *
+   * @param awaited the records for whose repair the read waits briefly. With null, a read of a hole fails at
+   * once.
    */
   private async retrying<T>(awaited: readonly number[] | null, read: () => T | Promise<T>): Promise<T> {
     const { checkpoints, holes } = this.parts;
