@@ -1,10 +1,14 @@
 /**
- * Erases the entries up to a seq from a set-aside folder, damaged frames included. Files with nothing else
- * are removed. In the others the bytes are overwritten with zeros, which needs no free space:
+ * Erases the entries up to a seq from a set-aside folder, including damaged frames. A purge needs that, and
+ * so does a node that is short of space.
  *
- *     a stub is synced before the first kept byte ─▶ all before the stub is removed or zeroed
+ * A file that holds only such entries is removed. In a file that also holds later entries, the erased bytes
+ * are overwritten with zeros, which needs no free space:
  *
- * Each step can be repeated after a crash, and the kept frames can be verified at every moment.
+ *     a stub is synced in front of the first kept byte ─▶ everything before the stub is removed or zeroed
+ *
+ * The stub (frames.ts) carries the checksum that the first kept frame is verified with. It is written first,
+ * so that the kept frames can still be verified after a crash. Each step can be repeated.
  */
 import { join } from 'node:path';
 import type { StoreLocation } from '../format/files';
@@ -16,21 +20,27 @@ import { withFile } from '../io/file-system';
 import { framesOf, stubOf } from './frames';
 import { type LoadedSegment, loadSegment, moveTail, segmentsAmong, UNFINISHED_PART } from './parts';
 
-/** An unfinished part has entries, and a checkpoint of version 2 has ids in clear text. */
+/**
+ * Files that are removed whole. An unfinished part holds entries, and a checkpoint of version 2 holds ids in
+ * clear text.
+ */
 const LEFTOVERS = [UNFINISHED_PART, CHECKPOINT, `${CHECKPOINT}.new`];
 const CHUNK_BYTES = 256 * 1024;
 
-/** Where the kept bytes of a segment begin. */
+/** The offset at which the kept bytes of a segment begin, and the running CRC before them. */
 interface Boundary {
   readonly offset: number;
   readonly running: number;
-  /** No kept entry has a lower seq. */
+  /** A lower bound for the seqs of the kept entries. */
   readonly firstSeq: number;
 }
 
 /**
- * Resolves with the lowest seq that the folder may still hold; infinite for none. Rejects with `Unreadable`.
- * @param mustFree zeros are not enough: the kept bytes of a file move to new parts, and the file is removed
+ * Erases the entries up to `seq` durably. Resolves with the lowest seq that the folder may still hold, or
+ * with infinity if it holds no entry. Rejects with `Unreadable` if it meets an unreadable sector.
+ *
+ * @param mustFree also frees the erased space, which zeros do not. The kept bytes of a file move to new
+ * parts, and the file is removed.
  */
 export async function eraseUpTo(folder: StoreLocation, seq: number, mustFree = false): Promise<number> {
   const { fileSystem, directory } = folder;
@@ -52,7 +62,10 @@ export async function eraseUpTo(folder: StoreLocation, seq: number, mustFree = f
   return firstSeq;
 }
 
-/** Null when nothing is kept. A damaged range is kept only if all its entries must be above `seq`. */
+/**
+ * Returns where the bytes after the entry `seq` begin, or null if the segment keeps nothing. A damaged range
+ * is kept only if all its entries must be above `seq`.
+ */
 function boundaryOf({ name, bytes }: LoadedSegment, seq: number): Boundary | null {
   let before: { readonly offset: number; readonly running: number; readonly seq: number } | null = null;
   for (const [frame] of framesOf(bytes)) {
@@ -60,7 +73,10 @@ function boundaryOf({ name, bytes }: LoadedSegment, seq: number): Boundary | nul
       before = { offset: frame.offset + frame.size, running: frame.running, seq: frame.seq };
       continue;
     }
+    // This is the first frame to keep. Any damage between the entry `seq` and this frame is kept too.
     if (before?.seq === seq) return { ...before, firstSeq: seq + 1 };
+    // The segment's first seq is at least this, even if all records before the frame were entries. Index 0
+    // marks a stub.
     const firstSeq = frame.index === 0 ? frame.seq + 1 : frame.seq - (frame.index - (firstIndexOf(name) ?? 0));
     if (before === null && firstSeq > seq) return { offset: SEGMENT_HEADER_BYTES, running: 0, firstSeq };
     return { offset: frame.offset, running: frame.runningBefore, firstSeq: frame.seq };
@@ -68,6 +84,7 @@ function boundaryOf({ name, bytes }: LoadedSegment, seq: number): Boundary | nul
   return before?.seq === seq && !isZero(bytes.subarray(before.offset)) ? { ...before, firstSeq: seq + 1 } : null;
 }
 
+/** Writes a stub in front of the boundary, and erases the segment's bytes before the stub. */
 async function eraseBefore(
   folder: StoreLocation,
   segment: LoadedSegment,
@@ -101,7 +118,8 @@ async function overwrite(
       const position = from - part.offset;
       if (!wanted.equals(part.bytes.subarray(position, position + wanted.length))) await file.write(wanted, position);
     }
-    // Also when nothing differs: a killed process may have written it without a sync.
+    // The sync is needed even if nothing differs, because a killed process may have written the bytes without
+    // it.
     await file.sync();
   });
 }

@@ -1,8 +1,9 @@
 /**
  * Reads the frames of set-aside segments.
  *
- * A frame is verified with the running CRC of the one before it. Where that one was truncated or erased, a
- * *stub* stands in for it: a frame of index 0 without a record.
+ * A frame is verified with the running CRC of the previous frame. If that frame has stayed in the store or
+ * was erased, a *stub* stands in for it: a frame with index 0 and an empty record, which carries the running
+ * CRC and the seq.
  */
 import type { StoreLocation } from '../format/files';
 import { encodeGroup, type Frame, FrameKind, RUNNING_AT } from '../format/frame';
@@ -12,15 +13,16 @@ import { loadSegment, segmentsAmong } from './parts';
 
 type FramePosition = Pick<Frame, 'index' | 'epoch' | 'seq'>;
 
-/** The stub for a log whose entries up to `seq` have this running CRC. */
+/** Encodes the stub that stands in for the records up to the entry `seq`, whose running CRC is `running`. */
 export function stubOf({ seq, running }: { readonly seq: number; readonly running: number }): Buffer {
   const record = { index: 0, epoch: 0, seq, id: null, control: null, bytes: Buffer.alloc(0) };
   return encodeGroup([{ records: [record], kinds: [FrameKind.control] }], running)?.bytes as Buffer;
 }
 
 /**
- * As `framesIn`, for a whole segment.
- * @param before the running CRC at the end of the previous segment, in case this one's header is damaged
+ * Yields each frame of a whole segment that has an intact header, and whether its record is intact too.
+ *
+ * @param before the running CRC at the end of the previous segment, in case this segment's header is damaged
  */
 export function framesOf(bytes: Buffer, before = 0): ReturnType<typeof framesIn> {
   const offset = SEGMENT_HEADER_BYTES;
@@ -29,7 +31,10 @@ export function framesOf(bytes: Buffer, before = 0): ReturnType<typeof framesIn>
   return from(first === undefined || first[1] ? before : bytes.readUInt32LE(RUNNING_AT));
 }
 
-/** The last frame of a folder whose header is intact; null for none. */
+/**
+ * Finds the folder's last frame that has an intact header and is not a stub. Resolves with null if there is
+ * none.
+ */
 export async function lastFrameIn(folder: StoreLocation): Promise<FramePosition | null> {
   for (const segment of segmentsAmong(await folder.fileSystem.list(folder.directory)).reverse()) {
     let last: FramePosition | null = null;

@@ -1,7 +1,10 @@
 /**
- * Decides how much of a set-aside folder exists elsewhere. Two logs of one identity that have a
- * record of the same epoch at an index are equal up to it (Raft's log matching). A force starts
- * another identity, so its records replace nothing that was set aside.
+ * Decides how much of a set-aside folder exists elsewhere, so that keeper.ts never frees the only copy of a
+ * committed record.
+ *
+ * The decision rests on Raft's log matching: if two logs of one identity have a record of the same epoch at
+ * an index, they are equal up to that index. A force starts another identity, so the records after a force
+ * replace nothing that was set aside.
  */
 import { extendsLog } from '#protocol/identity';
 import { LogOutline, type OutlineView } from '#protocol/log/outline';
@@ -9,8 +12,11 @@ import type { PeerLog } from '#storage/log-store';
 import type { FormerLog } from './folder';
 
 /**
- * `held`: the store has all its records again. `superseded`: the store has all that were committed,
- * and the log continued without the others. `missing`: it may have committed records that the store lacks.
+ * The state of a folder's records:
+ *
+ * - `held`: the store has all of them again.
+ * - `superseded`: the store has all that were committed, and the log has continued without the others.
+ * - `missing`: the folder may have committed records that the store lacks.
  */
 export type SetAsideStatus = 'held' | 'superseded' | 'missing';
 
@@ -28,15 +34,16 @@ export function statusOf(former: FormerLog, own: OwnLog): SetAsideStatus {
   return hasPassed || branch.lastIndex >= former.lastIndex ? 'superseded' : 'missing';
 }
 
-/** Seq up to which the store or the peer has every entry of the folder that the log has kept. */
+/** Returns the seq up to which the store or the peer has the folder's entries, apart from superseded ones. */
 export function copiedSeqOf(former: FormerLog, own: OwnLog, peer: PeerLog | null): number {
   const isAbreast = peer !== null && peer.log === former.log && peer.epoch >= former.epoch;
   return Math.max(committedBranch(former, own)?.lastSeq ?? 0, isAbreast ? peer.lastSeq : 0);
 }
 
 /**
- * Does a purge up to `seq` reach an entry that was appended after a force abandoned the folder's records?
- * All of them are older than that entry, whatever their seqs, and may have been imported under others.
+ * Returns whether a purge up to `seq` reaches an entry that was appended after a force abandoned the folder's
+ * records. The whole folder must then go. All its records are older than that entry, whatever their seqs, and
+ * they may have been imported again under other seqs.
  */
 export function isOvertaken({ log }: FormerLog, own: OwnLog, seq: number): boolean {
   if (log === null || !extendsLog(own.outline.identity, log)) return false;
@@ -44,7 +51,10 @@ export function isOvertaken({ log }: FormerLog, own: OwnLog, seq: number): boole
   return branch !== null && branch.lastSeq < seq;
 }
 
-/** The committed records before any later force; null when they are not of the former log. */
+/**
+ * Returns the outline of the store's committed records, up to the force that ended the former log, if there
+ * was one. Returns null if those records do not belong to the former log.
+ */
 function committedBranch({ log }: Pick<FormerLog, 'log'>, { outline, commit }: OwnLog): LogOutline | null {
   const facts = outline.factsUpTo(Math.min(commit, outline.lastIndex));
   const branch = new LogOutline();
