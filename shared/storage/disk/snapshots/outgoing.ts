@@ -1,9 +1,12 @@
 /**
- * Sends the snapshot of one base straight from the indexes, so that it takes no space on the disk.
+ * Generates the snapshot of one base straight from the indexes, so that it takes no space on the sender's
+ * disk.
  *
- * Its size comes first, so one pass divides it into parts, each a range of hashes, and notes their sizes and
- * checksums. A piece is made by merging those ranges again. Merges of the index do not change the result,
- * because a snapshot has only each key's newest posting.
+ * Every piece that is sent states the size of the whole snapshot. So a first pass divides the snapshot into
+ * *parts*, and notes only their sizes and checksums. Apart from the header and the tail, each part holds the
+ * postings of one range of hashes. A requested piece is then made by merging those ranges from the runs
+ * again. Merges of the index in between do not change the result, because a snapshot has only the newest
+ * posting of each key.
  */
 import { crc32 } from 'node:zlib';
 import { partitionPoint } from '#protocol/partition-point';
@@ -16,7 +19,7 @@ import { mergedPostings } from '../indexes/runs/run-writer';
 import { ALL_HASHES, type HashRange } from '../indexes/runs/sorted-run';
 import { encodeHeader, encodeTail } from './snapshot';
 
-/** The number of postings in a range of hashes: a little less than a piece. */
+/** The approximate number of postings in a part, which makes a part a little smaller than a piece. */
 const PART_POSTINGS = 10_000;
 
 interface Part {
@@ -34,8 +37,8 @@ export class OutgoingSnapshot {
   private constructor(private readonly baseIndex: number) {}
 
   /**
-   * The runs must reach the base. Resolves with null once `isOutdated`. Rejects with the system error, or
-   * with a `StorageError` for a damaged block.
+   * Runs the first pass. The runs must reach the base. Resolves with null once `isOutdated` returns true.
+   * Rejects with the system error, or with a `StorageError` for a damaged block.
    */
   static async of(base: LogBase, indexes: StoreIndexes, isOutdated: () => boolean): Promise<OutgoingSnapshot | null> {
     const { lastIndex } = base.outline;
@@ -55,14 +58,17 @@ export class OutgoingSnapshot {
     return isOutdated() ? null : snapshot;
   }
 
-  /** Null when a later trim has changed the indexes. Rejects like `of`. */
+  /**
+   * Resolves with the piece at `offset`, or with null if a later trim has changed the indexes. Rejects with
+   * the system error, or with a `StorageError` for a damaged block.
+   */
   async read(offset: number, bytesMax: number): Promise<SnapshotPiece | null> {
     const { parts, baseIndex, size } = this;
     const end = offset + bytesMax;
     const loaded: Buffer[] = [];
     for (let at = partitionPoint(1, parts.length, (each) => (parts[each] as Part).offset <= offset) - 1; ; at += 1) {
       const part = parts[at];
-      // A piece ends between two parts if it can, so that none is merged twice.
+      // A piece ends between two parts if it can, so that no part is merged twice.
       if (part === undefined || (loaded.length > 0 && part.offset + part.size > end)) break;
       const bytes = await part.load();
       if (bytes.length !== part.size || crc32(bytes) !== part.crc) return null;
@@ -81,7 +87,10 @@ export class OutgoingSnapshot {
   }
 }
 
-/** Hashes are uniform, so equal ranges have about equal numbers of keys. */
+/**
+ * Divides the hashes into ranges of about `PART_POSTINGS` postings. Hashes are uniform, so the ranges are
+ * equally wide.
+ */
 function rangesOf(index: KeyIndex, upTo: number): Promise<HashRange[]> {
   return index.withRuns(async (runs) => {
     const postings = runs.reduce((sum, { from, trailer }) => sum + (from <= upTo ? trailer.count : 0), 0);
@@ -91,6 +100,7 @@ function rangesOf(index: KeyIndex, upTo: number): Promise<HashRange[]> {
   });
 }
 
+/** Resolves with the newest posting up to the record `upTo` of each key in this range of hashes. */
 function postingsOf(index: KeyIndex, upTo: number, hashes: HashRange): Promise<Buffer> {
   return index.withRuns(async (runs) => {
     const pieces: Buffer[] = [];

@@ -1,17 +1,19 @@
 /**
- * Encodes and reads a snapshot: all that a node needs to hold a log from a base on, so that it fetches
- * the records after it as any other. It has no entries.
+ * Encodes, verifies and unpacks snapshots. A snapshot has everything that a node needs to hold a log from a
+ * base on, and contains no entries. The node fetches the records after the base in the usual way. The format
+ * is:
  *
  *     "RLOGSNP1", u32 length of the base, the base as JSON (format/base.ts)
  *     the postings of the client-chosen ids of entries up to the base (indexes/runs/postings.ts), ascending
  *     u32 CRC-32 of all that
  *
- * A base of format 3 has the magic "RLOGSNP2", which releases without streams refuse. After the ids come the
- * postings of each stream's newest version and position, ascending, and their number as a u48.
+ * A base of format 3 has the magic "RLOGSNP2", which releases without streams refuse. The ids are then
+ * followed by the postings of each stream's newest version and position, ascending, and by their number as a
+ * u48.
  *
- * Numbers are big-endian. The ids are salted as the base says, so another store can use them. It
- * travels in pieces, from any offset on: a piece that is lost is asked for again. A backup of a log that
- * was trimmed begins with a snapshot (shared/storage/backup/format.ts).
+ * Numbers are big-endian. The base names the salt of the hashes, so another store can use the postings. A
+ * snapshot travels in pieces that may begin at any offset, so a lost piece is simply requested again. A
+ * backup of a trimmed log also begins with a snapshot (shared/storage/backup/format.ts).
  */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
@@ -26,13 +28,17 @@ import { levelOf } from '../indexes/runs/runs';
 import { parseMetadata } from '../io/checked-line';
 import { type OpenFile, readRange, withFile } from '../io/file-system';
 
-/** The snapshot that this node takes. */
+/** The file name of the snapshot that this node receives. */
 export const SNAPSHOT_IN = 'snapshot-in';
-/** Releases up to 0.4.0 keep the one that they send in a file too. */
+/** The file in which releases up to 0.4.0 keep the snapshot that they send. This release only removes it. */
 const SNAPSHOT_OUT = 'snapshot-out';
 
+/** The temporary file of `checkSpaceToUnpack`. */
 const SPACE_PROBE = 'snapshot-room';
-/** Runs are larger than their postings by the filter, the fences and the padding. */
+/**
+ * The size of an unpacked snapshot relative to its file. Runs add a filter, fences and padding to the
+ * postings.
+ */
 const UNPACKED_SHARE = 1.125;
 const UNPACKED_BYTES_MIN = 32 * 1024;
 
@@ -43,21 +49,21 @@ const HEADER_BYTES = MAGIC.length + 4;
 const CRC_BYTES = 4;
 const CHUNK_BYTES = 1024 * POSTING_BYTES;
 
-/** Where a snapshot lies. */
+/** The place of a snapshot in a file, which may be a backup. */
 export interface SnapshotLocation {
   readonly file: OpenFile;
-  /** Its first byte. */
+  /** The offset of the snapshot's first byte. */
   readonly from: number;
   readonly size: number;
 }
 
-/** A snapshot that is read. */
+/** An opened snapshot, whose postings are read on demand. */
 export interface Snapshot {
   readonly base: LogBase;
   readonly idCount: number;
-  /** Ascending by hash. */
+  /** The postings of the id index, ascending by hash. */
   readonly ids: Postings;
-  /** Of the stream index; none unless the base has format 3. */
+  /** The number of postings of the stream index, which is 0 unless the base has format 3. */
   readonly streamCount: number;
   readonly streams: Postings;
 }
@@ -71,8 +77,8 @@ export function encodeHeader(base: LogBase, json: Buffer): Buffer {
 }
 
 /**
- * Encodes the bytes behind the postings, whose last `streamBytes` belong to streams. `crc` is the checksum of
- * all bytes before.
+ * Encodes the bytes after the postings. `streamBytes` is the size of the streams' postings, and `crc` is the
+ * checksum of all earlier bytes.
  */
 export function encodeTail(base: LogBase, streamBytes: number, crc: number): Buffer {
   const countBytes = isUpgraded(base) ? COUNT_BYTES : 0;
@@ -83,8 +89,8 @@ export function encodeTail(base: LogBase, streamBytes: number, crc: number): Buf
 }
 
 /**
- * Reads the base of a snapshot that was taken, and checks the whole file. Rejects with a
- * `StorageError` `damaged` when it is not intact.
+ * Verifies the received snapshot, and resolves with the outline of its base. Rejects with a `StorageError`
+ * `damaged` if the snapshot is not intact.
  */
 export async function checkSnapshot(location: StoreLocation): Promise<LogOutline> {
   const base = await withSnapshot(location, SNAPSHOT_IN, verifySnapshot);
@@ -94,8 +100,8 @@ export async function checkSnapshot(location: StoreLocation): Promise<LogOutline
 }
 
 /**
- * Makes the indexes and the base of a store that is to begin with the snapshot that was taken; the
- * folder has no store yet. Resolves with the base. Rejects as `verifySnapshot`, before anything is made.
+ * Writes the indexes and the base of a new store from the received snapshot, and resolves with the base. If
+ * the snapshot is not intact, it rejects with a `StorageError` `damaged` before it writes anything.
  */
 export async function unpackSnapshot(location: StoreLocation, storeId: string): Promise<LogBase> {
   return withSnapshot(location, SNAPSHOT_IN, async (taken) => {
@@ -107,8 +113,8 @@ export async function unpackSnapshot(location: StoreLocation, storeId: string): 
 }
 
 /**
- * Rejects with the system error unless the disk can take the unpacked snapshot, once `freedBytes` are
- * deleted. It writes as much, because only that also tests a quota.
+ * Rejects with the system error unless the unpacked snapshot will fit on the disk once `freedBytes` are
+ * deleted. It really writes the missing amount, because only a write also tests a quota.
  */
 export async function checkSpaceToUnpack(location: StoreLocation, freedBytes: number): Promise<void> {
   const { fileSystem, directory } = location;
@@ -142,7 +148,7 @@ export async function verifySnapshot(location: SnapshotLocation): Promise<LogBas
   return (await openSnapshot(location)).base;
 }
 
-/** Begins to read a snapshot, which was verified. */
+/** Reads the header and the base of a snapshot, which the caller must have verified. */
 export async function openSnapshot({ file, from, size }: SnapshotLocation): Promise<Snapshot> {
   const header = await readRange(file, from, HEADER_BYTES);
   const magic = header.toString('latin1', 0, MAGIC.length);
@@ -167,7 +173,10 @@ export async function openSnapshot({ file, from, size }: SnapshotLocation): Prom
   };
 }
 
-/** Makes the indexes and the base of a store that is to begin so; the folder has no store yet. */
+/**
+ * Writes the snapshot's postings as one run for each index, and then its base. The folder must have no
+ * indexes.
+ */
 export async function beginWithSnapshot(
   location: StoreLocation,
   storeId: string,
@@ -187,14 +196,14 @@ export async function beginWithSnapshot(
   await writeBase(location, base);
 }
 
-/** Removes what is left of snapshots, while none is being installed. Rejects with the system error. */
+/** Removes leftover snapshot files. No installation may be pending. Rejects with the system error. */
 export async function removeSnapshots({ fileSystem, directory }: StoreLocation): Promise<void> {
   const names = await fileSystem.list(directory);
   for (const name of [SNAPSHOT_IN, SNAPSHOT_OUT, SPACE_PROBE])
     if (names.includes(name)) await fileSystem.remove(join(directory, name));
 }
 
-/** Reads the snapshot in the file of this name. */
+/** Opens the snapshot in the file of this name, calls `use` with it, and closes the file. */
 export async function withSnapshot<T>(
   { fileSystem, directory }: StoreLocation,
   name: string,

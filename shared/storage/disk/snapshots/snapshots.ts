@@ -1,6 +1,6 @@
 /**
- * Keeps the snapshots of an open store: those that it sends, and the one that it takes because it ends
- * before another node's base or has lost a part of its indexes.
+ * Tracks the snapshots that an open store sends, and the one snapshot that it receives. A store receives
+ * (*takes*) a snapshot if its log ends before another node's base, or if it has lost a part of its indexes.
  */
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -13,11 +13,14 @@ import type { StoreParts } from '../store-parts';
 import { OutgoingSnapshot } from './outgoing';
 import { checkSnapshot, openSnapshot, SNAPSHOT_IN, withSnapshot } from './snapshot';
 
-/** Bytes of a piece: some milliseconds of a broker's time. */
+/** The size limit of a piece, which occupies the broker for a few milliseconds. */
 const PIECE_BYTES = 256 * 1024;
-/** That of the base, and those of other nodes that repair their indexes. */
+/**
+ * The most outgoing snapshots that are cached. Besides the snapshot of this store's base, nodes that repair
+ * their indexes may ask for those of other bases.
+ */
 const SENT_MAX = 4;
-/** A transfer without a piece for this long is abandoned. */
+/** An incoming transfer counts as abandoned after this many milliseconds without a piece. */
 const IDLE_MS = 60_000;
 
 interface SnapshotParts extends StoreParts {
@@ -28,16 +31,27 @@ interface SnapshotParts extends StoreParts {
 }
 
 export class Snapshots {
-  /** By base. Null: the log got another base meanwhile. */
+  /**
+   * The outgoing snapshots by base index. A promise resolves with null if its base was outdated meanwhile.
+   */
   private readonly sent = new Map<number, Promise<OutgoingSnapshot | null>>();
-  /** How much has come of the one that is taken. */
+  /**
+   * The progress of the incoming snapshot, or null if none is arriving. `next` is the offset of the next
+   * piece.
+   */
   private taken: { readonly baseIndex: number; readonly size: number; next: number } | null = null;
-  /** The file of that one: its base, when it last grew, and whether it is verified. Null: there is none. */
+  /**
+   * The state of the incoming snapshot's file, or null if there is none. `at` is the monotonic time at which
+   * it last grew, and `isWhole` means that it is complete and verified.
+   */
   private file: { readonly baseIndex: number; readonly at: number; readonly isWhole: boolean } | null = null;
 
   constructor(private readonly parts: SnapshotParts) {}
 
-  /** As `LogStore.readSnapshot`. All readers of a base share the pass that measures it. */
+  /**
+   * Resolves with a piece of the snapshot up to `baseIndex`, or with null if that index is below the base or
+   * is not trimmed. All readers of a base share the pass that measures its snapshot.
+   */
   async read(baseIndex: number, offset: number): Promise<SnapshotPiece | null> {
     const { files, outline, log, indexes, pieceBytes = PIECE_BYTES } = this.parts;
     const isTrimmed = baseIndex <= Math.max(log.base.index, trimmedIndexOf(outline, files.hardState));
@@ -57,13 +71,13 @@ export class Snapshots {
     }
   }
 
-  /** The base of the snapshot that was taken; null unless all of it is here. */
+  /** Resolves with the base of the received snapshot, or with null unless that snapshot is complete. */
   async takenBase(): Promise<LogBase | null> {
     if (this.file?.isWhole !== true) return null;
     return (await withSnapshot(this.parts.location, SNAPSHOT_IN, openSnapshot)).base;
   }
 
-  /** Gives the snapshot that was taken another name, durably. */
+  /** Renames the received snapshot durably. */
   async keepAs(name: string): Promise<void> {
     const { fileSystem, directory } = this.parts.location;
     this.file = null;
@@ -71,7 +85,10 @@ export class Snapshots {
     await fileSystem.syncDirectory(directory);
   }
 
-  /** Removes a snapshot whose transfer was abandoned, or which the log has overtaken since. */
+  /**
+   * Removes the incoming snapshot after `IDLE_MS` without a piece, if it is incomplete or the log has reached
+   * its base.
+   */
   async removeUnused(): Promise<void> {
     const { file } = this;
     const { location, log } = this.parts;
@@ -81,7 +98,10 @@ export class Snapshots {
     await location.fileSystem.remove(join(location.directory, SNAPSHOT_IN)).catch(nullIfMissing);
   }
 
-  /** Takes the piece, if it is the one that is missing. */
+  /**
+   * Stores the piece if it is the next one and intact, and resolves with the offset to request next. The
+   * first piece of a different snapshot starts a new transfer.
+   */
   async take({ baseIndex, offset, size, crc, bytes }: SnapshotPiece): Promise<SnapshotProgress> {
     const isNew = offset === 0 && (this.taken?.baseIndex !== baseIndex || this.taken.size !== size);
     if (isNew) this.taken = { baseIndex, size, next: 0 };
@@ -96,7 +116,7 @@ export class Snapshots {
       await file.write(bytes, offset);
       if (offset + bytes.length === size) await file.sync();
     } catch (error) {
-      // The part that has come would keep the space that a drop needs.
+      // The partial file is removed, because it would occupy the space that a drop needs.
       this.taken = null;
       await fileSystem.remove(path).catch(() => undefined);
       throw error;
@@ -107,6 +127,7 @@ export class Snapshots {
     return { next: taken.next, outline: taken.next === size ? await this.check() : null };
   }
 
+  /** Ends the transfer, verifies the complete file, and makes its name durable. */
   private async check(): Promise<LogOutline> {
     this.taken = null;
     const outline = await checkSnapshot(this.parts.location);
@@ -115,10 +136,14 @@ export class Snapshots {
     return outline;
   }
 
+  /**
+   * Runs the first pass over the snapshot of this base (outgoing.ts). Resolves with null if the base is
+   * outdated.
+   */
   private async measure(index: number): Promise<OutgoingSnapshot | null> {
     const { outline, log, indexes, flushableIndex, checksumAt, isClosing } = this.parts;
     if (index > log.base.index) await indexes.flushTo(index, flushableIndex);
-    // After a later trim, a merge may have removed the heads as of this base.
+    // After a later trim, a merge may have removed the postings that were the streams' newest at this base.
     const isOutdated = (): boolean => log.base.index > index || indexes.streams.compactTo > index || isClosing();
     if (isOutdated()) return null;
     const base = baseAt({ index, running: await checksumAt(index) }, outline, indexes.ids.salt);
