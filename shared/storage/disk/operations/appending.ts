@@ -35,7 +35,7 @@ export class Appending {
     const kinds = takeRecords(this.parts.outline, records);
     this.parts.cache.add(records);
     const indexed = this.backlog.add(records, kinds);
-    const formatted = this.prepareFor(records);
+    const formatted = this.raiseFormatFor(records);
     const prepared = [indexed, formatted].filter((work) => work !== null);
     return this.parts.writer.append(records, kinds, { prepared, mayUseReserve });
   }
@@ -96,7 +96,7 @@ export class Appending {
    * null. The records are written only afterwards. An older release that does not know them then refuses the
    * store, instead of taking it for damaged.
    */
-  private prepareFor(records: readonly LogRecord[]): Promise<void> | null {
+  private raiseFormatFor(records: readonly LogRecord[]): Promise<void> | null {
     const kinds = records.filter(({ control }) => control !== null).map(({ control }) => control?.control);
     if (!kinds.includes('format') && !kinds.includes('trim')) return null;
     const format = kinds.includes('format') ? STREAMS_FORMAT : TRIMMED_FORMAT;

@@ -73,8 +73,9 @@ export class Dropping {
       // them go first, because that repair may need their space for a snapshot.
       if (completeTo < index) await this.dropSegments(completeTo);
       await (isExact ? this.dropExactly(index) : this.dropSegments(index));
-      if (this.blocked !== null && index >= this.blocked.index && (isExact || !this.blocked.isExact))
-        this.blocked = null;
+      const { blocked } = this;
+      const coversBlocked = blocked !== null && index >= blocked.index && (isExact || !blocked.isExact);
+      if (coversBlocked) this.blocked = null;
     }).catch((error: unknown) => {
       if (isRepairing(error)) this.blocked = { index, isExact, why: error.message };
       throw error;

@@ -60,7 +60,7 @@ export class Filling {
         if (!isTransient(error)) throw error;
         refusal = error;
       });
-    for (const hole of holes.open) await this.findUnit(hole);
+    for (const hole of holes.open) await this.updateKeptIndex(hole);
     if (refusal !== undefined) throw refusal;
     for (const { after, segment } of holes.open.filter(({ header }) => header === null)) {
       // No frame header is known to mark the end of this hole. The next open then takes the hole's end from
@@ -169,7 +169,7 @@ export class Filling {
 
   /**
    * Verifies a copy, and writes it over the hole. If the copy begins inside the hole, the part before it
-   * remains a hole. The copy may lack the last record, which is then taken from the disk (see `ownLast`).
+   * remains a hole. The copy may lack the last record, which is then taken from the disk (see `lastRecordOnDisk`).
    *
    * Resolves with false, and changes nothing, unless the copy reaches the checksum after the hole. True may
    * also mean that the hole was widened, or joined with the next hole.
@@ -182,14 +182,14 @@ export class Filling {
     const lacking = after.index - copy.index - copy.records.length;
     if (lacking > 1) return false;
     const old = await holes.bytesOf(hole);
-    const records = copy.records.concat(lacking === 0 ? [] : ownLast(hole, copy, old));
+    const records = copy.records.concat(lacking === 0 ? [] : lastRecordOnDisk(hole, copy, old));
     const kinded = this.kinded(records);
     const group = encodeGroup([kinded], copy.running);
     if (group?.lastIndex !== after.index || group.running !== after.running) return false;
     const start = { index: copy.index, running: copy.running, offset: after.offset - group.bytes.length };
     const isWhole = copy.index === before.index;
-    if (isWhole ? start.offset !== before.offset : start.offset <= before.offset)
-      return this.widen(hole, copy, records);
+    const hasWrongSize = isWhole ? start.offset !== before.offset : start.offset <= before.offset;
+    if (hasWrongSize) return this.widen(hole, copy, records);
     // An unreadable sector often makes two adjacent holes, and can be overwritten in place only as a whole.
     // Filling the first hole alone would need a copy of the entire segment. So the holes are joined, which
     // gives the second hole one repair round to find its records too.
@@ -197,7 +197,7 @@ export class Filling {
       const [both] = holes.replace([hole, next], [{ ...next, before }]) as [OpenHole];
       both.copy = { ...copy, records };
       both.joined = [{ ...hole, copy: both.copy }, next];
-      await this.findUnit(both);
+      await this.updateKeptIndex(both);
       return true;
     }
     keepHeaders(group.bytes, old.subarray(start.offset - before.offset), start);
@@ -207,7 +207,7 @@ export class Filling {
     report('store.repaired', { what: holes.describe({ before: start, after }) });
     // The repaired records may reveal where the unit before a later hole begins.
     for (const each of holes.open)
-      if (each.before.index >= before.index && (each.keptIndex ?? 0) < after.index) await this.findUnit(each);
+      if (each.before.index >= before.index && (each.keptIndex ?? 0) < after.index) await this.updateKeptIndex(each);
     return true;
   }
 
@@ -222,12 +222,13 @@ export class Filling {
   private async widen(hole: OpenHole, copy: OpenHole['copy'], records: readonly LogRecord[]): Promise<boolean> {
     const { holes } = this.parts;
     const { segment, before } = hole;
-    const own = holes.behind(segment);
+    const inSegment = holes.behind(segment);
     const damage = `${segment.name} has no room for ${holes.describe(hole)}: its end or the next segment is lost`;
     // At the next open, the survey (survey.ts) decides how many of the hole's records can stay.
-    if (own.length === 1) await this.parts.abandon({ keptIndex: hole.after.index - 1, damage });
-    const at = Math.min(own.indexOf(hole), own.length - 2);
-    const [lower, upper] = [own[at], own[at + 1]] as [OpenHole, OpenHole];
+    if (inSegment.length === 1) await this.parts.abandon({ keptIndex: hole.after.index - 1, damage });
+    const at = Math.min(inSegment.indexOf(hole), inSegment.length - 2);
+    const lower = inSegment[at] as OpenHole;
+    const upper = inSegment[at + 1] as OpenHole;
     // The holes will be merged when the copy for the lower hole arrives. But no copy is fetched for a trimmed
     // hole, so in that case they are merged now.
     if (hole === upper && lower.after.index > holes.trimmedIndex) return false;
@@ -235,14 +236,14 @@ export class Filling {
     const [widened] = holes.replace([lower, upper], [{ ...upper, before: lower.before }]) as [OpenHole];
     widened.isWidened = true;
     holes.forgetPoints(segment);
-    await this.findUnit(widened);
+    await this.updateKeptIndex(widened);
     if (hole === lower) await this.take([...records, ...between], copy.running);
     else if (copy.index === before.index) await this.take([...between, ...records], lower.after.running);
     return true;
   }
 
   /** Sets the hole's `keptIndex` to the end of the last whole unit before it. */
-  private async findUnit(hole: OpenHole): Promise<void> {
+  private async updateKeptIndex(hole: OpenHole): Promise<void> {
     const { holes, recordAt } = this.parts;
     const { before } = hole;
     const index = wholeIndexAt((await recordAt(before.index)) ?? before);
@@ -263,7 +264,7 @@ function recordsIn(bytes: Buffer, start: ScanPosition): LogRecord[] {
  * That record may be intact, and belong to the hole only because the checksum before it is lost. This node
  * may even have its only intact copy.
  */
-function ownLast({ after, header }: OpenHole, copy: OpenHole['copy'], old: Buffer): LogRecord[] {
+function lastRecordOnDisk({ after, header }: OpenHole, copy: OpenHole['copy'], old: Buffer): LogRecord[] {
   const copied = copy.records.reduce((sum, { bytes }) => sum + FRAME_HEADER_BYTES + bytes.length, 0);
   const at = header?.index === after.index ? old.length - header.size : copied;
   try {

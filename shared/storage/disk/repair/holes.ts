@@ -94,7 +94,8 @@ export class Holes {
     if (this.open.length === 0) return [];
     const droppable = Math.min(this.trimmedIndex, indexes.completeTo);
     const holes = this.open.filter(({ after }) => after.index > droppable);
-    const [first, last] = [holes[0], holes.at(-1)?.after.index ?? 0];
+    const first = holes[0];
+    const last = holes.at(-1)?.after.index ?? 0;
     if (first === undefined) return [];
     const more = holes.length > 1 ? ` and further records up to entry ${outline.seqAt(last)}` : '';
     const canForce = outline.findConfiguration(first.before.index).members !== null;
@@ -115,7 +116,8 @@ export class Holes {
   intactAround(index: number): { readonly first: number; readonly last: number } {
     const { open } = this;
     const at = open.findLastIndex(({ before }) => before.index < index);
-    const [below, above] = [open[at], open[at + 1]];
+    const below = open[at];
+    const above = open[at + 1];
     if (below !== undefined && below.after.index >= index)
       throw repairingFault(`corruption has damaged ${this.describe(below)}`);
     // The edges of the range become read points, so that a read does not scan through a hole.
@@ -250,7 +252,8 @@ export class Holes {
     if (found.length === 0) return;
     this.replace([], found);
     for (const range of found) {
-      const [index, { offset }] = [range.before.index + 1, range.before];
+      const index = range.before.index + 1;
+      const { offset } = range.before;
       const where = `record ${index} (seq ${outline.seqAt(index)}) at byte ${offset} of ${log.segmentOf(index).name}`;
       report('store.record-damaged', { what: `${this.describe(range)}, from ${where}` });
     }

@@ -86,8 +86,8 @@ async function repairIndex(
     }
   }
   for (const name of await fileSystem.list(directory)) {
-    const isSpare = (rangeOf(name) !== null || TEMPORARY_RUN.test(name)) && !stamps.some(({ path }) => path === name);
-    if (isSpare) await fileSystem.remove(join(directory, name));
+    const isUnused = (rangeOf(name) !== null || TEMPORARY_RUN.test(name)) && !stamps.some(({ path }) => path === name);
+    if (isUnused) await fileSystem.remove(join(directory, name));
   }
   await fileSystem.syncDirectory(directory);
   return stamps;

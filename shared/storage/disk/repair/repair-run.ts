@@ -49,8 +49,9 @@ export async function repairRun(
     const stored = decodeTrailer(await readRange(file, size - TRAILER_BYTES, TRAILER_BYTES));
     const hasFences =
       count === 0 ? filterBytes === filterBytesFor(0) : fences.equals(await readRange(file, offset, fences.length));
-    if (stored === null ? !hasFences : stored.count !== count || stored.from !== range.from || stored.to < range.to)
-      return false;
+    const hasAllBlocks =
+      stored === null ? hasFences : stored.count === count && stored.from === range.from && stored.to >= range.to;
+    if (!hasAllBlocks) return false;
     const filter = new BloomFilter(Buffer.alloc(filterBytes));
     await readPostings(file, (block, at) => filter.add(highAt(block, at), lowAt(block, at)));
     const memory = Buffer.concat([fences, filter.bytes]);

@@ -78,7 +78,7 @@ export async function beginInstallation(location: StoreLocation, now: number): P
   const { storeId, logName, log } = manifest;
   const what = 'this node was behind the retained log';
   const kept = { logName, log, promised: await readHardState(location) };
-  await note(location, { phase: 'moving', why: 'snapshot', what, folder: `replaced-${now}`, storeId, kept });
+  await writeSalvage(location, { phase: 'moving', why: 'snapshot', what, folder: `replaced-${now}`, storeId, kept });
 }
 
 /**
@@ -92,7 +92,7 @@ export async function install(
   const { storeId, kept } = salvage;
   if (storeId === undefined || (await unlessDamaged(checkSnapshot(location)).catch(nullIfMissing)) === null)
     return false;
-  await note(location, { ...salvage, phase: 'copying' });
+  await writeSalvage(location, { ...salvage, phase: 'copying' });
   await removeStore(location);
   await removeFolder(locationOf(location, salvage.folder));
   const outline = new LogOutline();
@@ -117,7 +117,7 @@ export async function undo(location: StoreLocation, salvage: Salvage): Promise<v
     await removeStore(location);
     // The phase changes before any file moves back. After a crash, the next open would otherwise take those
     // files for the partial copy, and delete them.
-    await note(location, { ...salvage, phase: 'moving' });
+    await writeSalvage(location, { ...salvage, phase: 'moving' });
   }
   const folder = locationOf(location, salvage.folder);
   for (const name of (await fileSystem.list(folder.directory).catch(nullIfMissing)) ?? [])
@@ -131,7 +131,7 @@ export function endSalvage({ fileSystem, directory }: StoreLocation): Promise<vo
   return removeSmallFile(fileSystem, { directory, name: SALVAGE });
 }
 
-function note({ fileSystem, directory }: StoreLocation, salvage: Salvage): Promise<void> {
+function writeSalvage({ fileSystem, directory }: StoreLocation, salvage: Salvage): Promise<void> {
   return replaceSmallFile(fileSystem, { directory, name: SALVAGE }, salvage);
 }
 

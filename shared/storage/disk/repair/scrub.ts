@@ -173,8 +173,10 @@ export class Scrub {
     const index = this.parts.indexes[name];
     await index.withRuns(async (runs) => (runs.includes(run) ? run.loadFilter() : undefined));
     if (run.isLossy) return true;
-    const goesOn = await unlessDamaged(this.withName(join(name, run.name), (file) => run.verify(file, this.pace)));
-    if (goesOn !== null) return goesOn;
+    const shouldContinue = await unlessDamaged(
+      this.withName(join(name, run.name), (file) => run.verify(file, this.pace)),
+    );
+    if (shouldContinue !== null) return shouldContinue;
     await index.whileUnchanged(run, async () => {
       await run.verify(run.file, async () => true);
       await rewriteFile(locationOf(this.parts.location, name), run.file, { name: run.name, temporary: 'new.run' });

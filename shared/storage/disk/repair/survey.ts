@@ -47,11 +47,14 @@ interface SurveyOptions extends Pick<ScanParams, 'fileSystem' | 'directory' | 's
  */
 export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
   const { synced, commit, keptIndex } = options;
-  const [base, outline] = [pointOf(options.base), new LogOutline()];
+  const base = pointOf(options.base);
+  const outline = new LogOutline();
   outline.restore(options.base.outline);
   const sizes = await segmentSizes(options, base.index);
   let last: SyncedUpTo = { ...base, segment: 0, offset: 0 };
-  let [lastWholeUnit, isClean, endsAtForeign] = [last, true, false];
+  let lastWholeUnit = last;
+  let isClean = true;
+  let endsAtForeign = false;
   const scan = await new LogScan({
     ...{ ...options, sizes, base, outline, storeId: null },
     commit: Math.min(commit, keptIndex),

@@ -36,8 +36,8 @@ export function statusOf(former: FormerLog, own: OwnLog): SetAsideStatus {
 
 /** Returns the seq up to which the store or the peer has the folder's entries, apart from superseded ones. */
 export function copiedSeqOf(former: FormerLog, own: OwnLog, peer: PeerLog | null): number {
-  const isAbreast = peer !== null && peer.log === former.log && peer.epoch >= former.epoch;
-  return Math.max(committedBranch(former, own)?.lastSeq ?? 0, isAbreast ? peer.lastSeq : 0);
+  const isPeerCurrent = peer !== null && peer.log === former.log && peer.epoch >= former.epoch;
+  return Math.max(committedBranch(former, own)?.lastSeq ?? 0, isPeerCurrent ? peer.lastSeq : 0);
 }
 
 /**

@@ -92,9 +92,11 @@ export class Snapshots {
   async removeUnused(): Promise<void> {
     const { file } = this;
     const { location, log } = this.parts;
-    if (file === null || performance.now() - file.at < IDLE_MS || (file.isWhole && file.baseIndex > log.lastIndex))
-      return;
-    [this.file, this.taken] = [null, null];
+    if (file === null || performance.now() - file.at < IDLE_MS) return;
+    const awaitsInstallation = file.isWhole && file.baseIndex > log.lastIndex;
+    if (awaitsInstallation) return;
+    this.file = null;
+    this.taken = null;
     await location.fileSystem.remove(join(location.directory, SNAPSHOT_IN)).catch(nullIfMissing);
   }
 
