@@ -169,7 +169,7 @@ export class Filling {
 
   /**
    * Verifies a copy, and writes it over the hole. If the copy begins inside the hole, the part before it
-   * remains a hole. The copy may lack the last record, which is then taken from the disk (see `lastRecordOnDisk`).
+   * remains a hole. The copy may lack the last record, which `lastRecordOnDisk` then supplies.
    *
    * Resolves with false, and changes nothing, unless the copy reaches the checksum after the hole. True may
    * also mean that the hole was widened, or joined with the next hole.
