@@ -1,6 +1,6 @@
 /**
- * Builds the master's HTTP adapter from its routes. The routes form the responses; the `MasterPort` decides
- * them.
+ * Builds the master's HTTP application from its routes. A route parses the request and formats the response,
+ * and leaves the decisions to the `MasterPort`.
  */
 import Router from '@koa/router';
 import type Koa from 'koa';
@@ -34,19 +34,21 @@ import { addTrimRoute } from './trim-route';
 import { addUpgradeRoute } from './upgrade-route';
 import { addWhatIfRoute } from './what-if-route';
 
-/** The parts and the limits of the HTTP adapter. */
 interface MasterAppOptions {
   readonly master: MasterPort;
   readonly logger: Logger;
   /** Aborts when the server stops: `HttpServer.stopping`. */
   readonly stopping: AbortSignal;
-  /** Without a metrics page, the adapter measures nothing. */
+  /** Without a metrics page, requests are not counted and `/metrics` is not served. */
   readonly metrics?: MetricsPage | undefined;
   readonly settings: {
     readonly defaultWriteConcern: WriteConcern;
-    /** Largest message, in UTF-8 bytes. */
+    /** The size limit of a message, in UTF-8 bytes. */
     readonly messageBytesMax: number;
-    /** Bytes of all bodies that arrive at once. Left out: four of the largest bodies. */
+    /**
+     * The limit on the total size of the append bodies in flight. It defaults to four times the largest body,
+     * and is never less than one such body.
+     */
     readonly inFlightBytesMax?: number;
     readonly logName: string;
     readonly http: HttpAdapterSettings;
@@ -55,7 +57,6 @@ interface MasterAppOptions {
   };
 }
 
-/** Creates the koa application with all routes of a master. */
 export function createMasterApp({ master, logger, stopping, metrics, settings }: MasterAppOptions): Koa {
   const { http, defaultWriteConcern, messageBytesMax, logName } = settings;
   const router = new Router();
@@ -106,6 +107,7 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   return createHttpApp({ logger, router, stopping, http, forward, onResponse: (ctx) => metrics?.requests.count(ctx) });
 }
 
+/** Loads the OpenAPI description on first use, because building its schemas would slow down the start. */
 function operationsOf(logName: string): Operations {
   const { masterOperations } = require('./openapi/operations') as typeof import('./openapi/operations');
   return masterOperations(logName);

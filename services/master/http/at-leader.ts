@@ -1,6 +1,6 @@
 /**
- * A standby knows neither the members nor who holds an entry. It sends whoever asks to the master that
- * leads, once it has heard one.
+ * Redirects status requests from a standby to the master that leads. A standby knows neither the members nor
+ * which nodes hold an entry.
  */
 import type { Context } from 'koa';
 import { onlyAtMaster } from '#http/not-master';
@@ -8,7 +8,11 @@ import { sendProblem } from '#http/problem';
 import { setStaleness } from '#http/reading/routes';
 import type { MasterPort } from '../ports';
 
-/** A handler that answers with 307 on such a standby. A master without a quorum says that it is stale. */
+/**
+ * Wraps a handler. A standby that has heard from the leading master redirects the request there (307). Any
+ * other master runs the handler, and sets `Rlog-Stale` if its answer may be outdated, as it is without a
+ * quorum.
+ */
 export function atLeader(
   master: Pick<MasterPort, 'leaderUrl' | 'reader'>,
   handle: (ctx: Context) => unknown,

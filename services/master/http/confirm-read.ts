@@ -1,4 +1,4 @@
-/** Tells a linearizable read what it has to show, or who can serve it instead of this master. */
+/** Confirms that this master still leads before it serves a linearizable read (Raft's ReadIndex). */
 import type { Context } from 'koa';
 import { onlyAtMaster } from '#http/not-master';
 import type { Problem } from '#http/problem';
@@ -6,8 +6,8 @@ import { refusedProblem } from '../appends/answer';
 import type { MasterPort } from '../ports';
 
 /**
- * Resolves with the head that the read has to show, or with a problem: 307 from a standby that knows the
- * leader, else 503.
+ * Resolves with the head that the read must include. If the leadership is not confirmed, it resolves with a
+ * problem: a redirect (307) on a standby that knows the leading master, and 503 otherwise.
  */
 export async function confirmRead(
   master: Pick<MasterPort, 'confirmRead' | 'leaderUrl'>,

@@ -1,4 +1,7 @@
-/** Checks `holds` for the routes at which the master reports on one entry. */
+/**
+ * Checks the parameter `holds` for the routes that report on one entry. A failover can give a seq to another
+ * entry, so a client names the entry that it means by its position.
+ */
 import type { Context } from 'koa';
 import { ProblemError } from '#http/problem';
 import { checkPositions, otherHistory, type Pin } from '#http/reading/history-check';
@@ -7,9 +10,12 @@ import type { MasterPort } from '../ports';
 import { confirmRead } from './confirm-read';
 
 /**
- * Resolves with a pin of the positions, or throws a `ProblemError`. A replaced master also lacks
- * entries, so a position is reported as lost (409), or `seq` as absent, only after a majority has confirmed
- * this one.
+ * Checks that the log holds all `positions`, or throws a `ProblemError`. Resolves with a function that tells
+ * whether the log still holds them, which the caller checks after each `await`.
+ *
+ * A master that has been replaced without noticing also lacks entries. So if a position or `seq` is missing,
+ * a majority must first confirm that this master leads. Only then is the position reported as lost (409), or
+ * may the caller report `seq` as absent.
  */
 export async function requireHeld(
   ctx: Context,

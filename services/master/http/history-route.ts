@@ -1,4 +1,6 @@
-/** Serves `GET /messages/:seq/history`: what happened to an entry, and when. */
+/**
+ * Serves `GET /messages/:seq/history`, which shows when an entry was stored, published, acked and committed.
+ */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { permitEntry } from '#http/grants/permit';
@@ -11,7 +13,6 @@ import type { MasterPort } from '../ports';
 import { atLeader } from './at-leader';
 import { requireHeld } from './held-positions';
 
-/** Adds the route to `router`. */
 export function addHistoryRoute(
   router: Router,
   master: Pick<MasterPort, 'reader' | 'history' | 'leaderUrl' | 'confirmRead'>,
@@ -24,6 +25,7 @@ export function addHistoryRoute(
     const isStillHeld = await requireHeld(ctx, master, query.data.holds, seq);
     const position = reader.position();
     const [entry] = seq < 1 || seq > position.head ? [] : await reader.read({ from: seq, to: seq, maxBytes: 1 });
+    // The log was truncated during the read, so the request starts over.
     if (!isStillHeld()) return send(ctx);
     if (entry === undefined) throw noSuchEntry(seq, position);
     permitEntry(ctx, entry);

@@ -1,4 +1,7 @@
-/** Serves `PUT` and `DELETE /leases/:name`: the advisory leases of standby consumers. */
+/**
+ * Serves `PUT` and `DELETE /leases/:name`. A running consumer holds an advisory lease, by which its standby
+ * instances know that they need not take over.
+ */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { z } from 'zod';
@@ -38,7 +41,6 @@ export const LEASE = z.strictObject(
 
 export const RELEASE_QUERY = z.strictObject({ holder: HOLDER });
 
-/** Adds the routes to `router`. */
 export function addLeaseRoutes(router: Router, master: Leasing, bounds: BodyBounds): void {
   const readBody = createSmallBodyReader(bounds);
   router.put('/leases/:name', async (ctx) => {
@@ -68,7 +70,7 @@ export function addLeaseRoutes(router: Router, master: Leasing, bounds: BodyBoun
   );
 }
 
-/** Whether an instance of the consumer is running; null: this node cannot know. */
+/** Returns whether an instance of the consumer holds its lease, or null if this node cannot know. */
 export function isConsumerActive(master: Leasing, name: string): boolean | null {
   const table = master.leases();
   return 'outcome' in table ? null : table.isHeld(performance.now(), name);
@@ -79,7 +81,11 @@ function nameFaults(name: string): readonly RequestFault[] {
   return message === null ? [] : [{ path: 'name', message }];
 }
 
-/** @throws ProblemError 307 from a standby that knows the master, 503 from another node that does not lead */
+/**
+ * Returns the leases, which only the leading master has.
+ * @throws ProblemError 307 on a standby that knows the leading master, and 503 on any other node that does
+ * not lead
+ */
 function tableOf(master: Leasing, request: Pick<Context, 'url' | 'req'>): LeaseTable {
   const table = master.leases();
   if (!('outcome' in table)) return table;

@@ -1,9 +1,9 @@
 /**
- * Serves `/members`: shows the members, removes and admits members, and forces a configuration when
- * a majority of the voters is lost.
+ * Serves `/members`. These routes list, admit and remove members, transfer the leadership, and force a new
+ * configuration when a majority of the voters is lost.
  *
- * A force is never automatic, and its body must name the log, because entries that only the lost
- * voters had are lost.
+ * A force loses the entries that only the lost voters had. It is therefore never automatic, and the request
+ * must name the log, or say "new" to begin one.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
@@ -29,20 +29,18 @@ const FORCE_REFUSALS: Readonly<Record<ForceRefusal, ProblemKind>> = {
   'plan-changed': PROBLEM_KINDS.planChanged,
 };
 
-/** Seconds after which a force that is being prepared may be ready. */
+/** The `Retry-After`, in seconds, for a force that is still being prepared. */
 const FORCE_RETRY_AFTER_S = 1;
 
-/** The parts of the routes. */
 interface MemberRoutesOptions {
   readonly master: MasterPort;
   readonly logName: string;
-  /** For those who wait until a change is committed. */
+  /** The limit on the number of requests that wait, here for a change to be committed. */
   readonly waits: ConcurrencyLimit;
-  /** Of the bodies, which are small in any case. */
+  /** The limits for reading a body. `createSmallBodyReader` lowers the size limit further. */
   readonly bounds: BodyBounds;
 }
 
-/** Adds the routes to `router`. */
 export function addMemberRoutes(router: Router, options: MemberRoutesOptions): void {
   const { master, waits, bounds } = options;
   router.get(
@@ -56,6 +54,7 @@ export function addMemberRoutes(router: Router, options: MemberRoutesOptions): v
     if (member === undefined) sendProblem(ctx, noMember(ctx.params.id ?? ''));
     else ctx.body = member;
   });
+  // `/members/force` matches this pattern too, but has a route of its own.
   router.get('/members/:id', (ctx, next) => (ctx.params.id === 'force' ? next() : sendMember(ctx)));
   router.delete('/members/:id', async (ctx) => {
     const id = ctx.params.id ?? '';
@@ -98,7 +97,7 @@ export const TRANSFER = z.strictObject({ to: ADMIT.shape.id.exactOptional() }, {
 
 function addTransferRoute(router: Router, { master, waits }: MemberRoutesOptions, readBody: BodyReader): void {
   router.post('/members/transfer', async (ctx) => {
-    // Without a body: to the most up-to-date node. A chunked body has no length.
+    // The body is optional: without one, the most up-to-date node takes over. A chunked body has no length.
     const hasBody = Number(ctx.get('Content-Length')) > 0 || ctx.get('Transfer-Encoding') !== '';
     const body = hasBody ? await readBody(ctx) : { value: {} };
     if ('problem' in body) return sendProblem(ctx, body.problem);
@@ -107,6 +106,7 @@ function addTransferRoute(router: Router, { master, waits }: MemberRoutesOptions
     const change = await waits.within(() => master.transfer(request.data.to ?? null));
     if (change.outcome === 'refused') return sendProblem(ctx, refusedProblem(change));
     const leader = change.outcome === 'done' ? change : master.report().leader;
+    // A transfer to the master itself changes nothing, and counts as a success.
     const leadsAlready = request.data.to === master.node && leader?.node === master.node;
     if (change.outcome === 'impossible' && !leadsAlready)
       return sendProblem(ctx, { kind: PROBLEM_KINDS.noSuccessor, detail: change.detail });
@@ -115,6 +115,7 @@ function addTransferRoute(router: Router, { master, waits }: MemberRoutesOptions
   });
 }
 
+/** Sends the problem for a member change that was not made. */
 function sendUnchanged(ctx: Context, id: string, change: Exclude<MemberChange, { readonly outcome: 'done' }>): void {
   if (change.outcome === 'refused') sendProblem(ctx, refusedProblem(change));
   else if (change.outcome === 'unknown') sendProblem(ctx, noMember(id));
@@ -130,7 +131,7 @@ function noMember(id: string): Problem {
   return { kind: PROBLEM_KINDS.notFound, detail: `"${id}" is not a member of this log` };
 }
 
-/** The body of `POST /members/force`, of the log with this name. */
+/** Returns the schema of the body of `POST /members/force`, which must name this log or "new". */
 export function forceBody(logName: string) {
   const error = `must be the name of this log, ${logName}, or "new" where there is no log`;
   const plan = z

@@ -1,7 +1,9 @@
 /**
- * Serves `GET /messages/:seq/replication`: the nodes that hold the entry. With `w` or `timeoutMs` the request
- * waits, as an append does, and fails as an append does. With `holds` the response is about that entry and
- * never about another one with its seq.
+ * Serves `GET /messages/:seq/replication`, which lists the nodes that hold an entry.
+ *
+ * With `w` or `timeoutMs`, the request waits for a write concern, and can fail in the same ways as an append.
+ * With `holds`, the response is about that very entry, and never about another entry that got its seq in a
+ * failover.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
@@ -17,17 +19,16 @@ import type { MasterPort } from '../ports';
 import { atLeader } from './at-leader';
 import { requireHeld } from './held-positions';
 
-/** The parts of the route. `defaultWriteConcern` applies to a request with only `timeoutMs`. */
 interface ReplicationOptions {
   readonly master: MasterPort;
+  /** The write concern of a request that gives `timeoutMs` but no `w`. */
   readonly defaultWriteConcern: WriteConcern;
-  /** For those who wait. */
+  /** The limit on the number of requests that wait. */
   readonly waits: ConcurrencyLimit;
-  /** Longest wait. */
+  /** The longest that a request may wait, whatever its `timeoutMs`. */
   readonly waitMsMax: number;
 }
 
-/** Adds the route to `router`. */
 export function addReplicationRoute(router: Router, options: ReplicationOptions): void {
   router.get(
     '/messages/:seq/replication',
@@ -43,6 +44,7 @@ async function sendReplication(ctx: Context, options: ReplicationOptions): Promi
   const { w, timeoutMs, holds } = query.data;
   const isStillHeld = await requireHeld(ctx, master, holds, seq);
   await permitSeq(ctx, master.reader, seq);
+  // The log can be truncated during any `await`. The request then starts over.
   if (!isStillHeld()) return sendReplication(ctx, options);
   if (w === undefined && timeoutMs === undefined) return sendState(ctx, master, seq, null);
   const boundMs = Math.min(timeoutMs ?? waitMsMax, waitMsMax, WAIT_MS_MAX);
@@ -51,14 +53,17 @@ async function sendReplication(ctx: Context, options: ReplicationOptions): Promi
   if (!isStillHeld()) return sendReplication(ctx, options);
   if (outcome === null || outcome.outcome === 'trimmed') throw noSuchEntry(seq, master.reader.position());
   if (outcome.outcome === 'acknowledged') return sendState(ctx, master, seq, outcome.w);
-  // This request stores nothing, so the response omits `stored: false`. It keeps `stored` for an entry that
-  // may or may not stay in the log.
+  // This request appends nothing, so `stored: false` would mislead and is omitted. Any other value of
+  // `stored` is kept, because it says whether the entry may stay in the log.
   const { members = {}, ...problem } = problemOfOutcome(outcome, committedAt(master));
   const { stored, ...others } = members;
   return sendProblem(ctx, { ...problem, members: stored === false ? others : members });
 }
 
-/** @param w number of nodes that the request waited for; null: it did not wait */
+/**
+ * Sends the nodes that hold the entry now.
+ * @param w the number of nodes that the request waited for, or null if it did not wait
+ */
 function sendState(ctx: Context, master: MasterPort, seq: number, w: number | null): void {
   const state = master.replication(seq);
   if (state === null) throw noSuchEntry(seq, master.reader.position());

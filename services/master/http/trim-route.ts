@@ -1,4 +1,4 @@
-/** Serves `POST /log/trim`: gives up the beginning of the log. */
+/** Serves `POST /log/trim`, which deletes the start of the log on all nodes. */
 import type Router from '@koa/router';
 import { z } from 'zod';
 import type { BodyBounds } from '#http/body/raw';
@@ -26,7 +26,6 @@ export const TRIM = z.strictObject(
   { error: 'must be a JSON object with the seq of the first entry that is kept' },
 );
 
-/** Adds the route to `router`. */
 export function addTrimRoute(
   router: Router,
   {

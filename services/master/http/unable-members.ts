@@ -1,10 +1,11 @@
-/** Explains a trim or an upgrade that is refused because of some members. */
+/** Explains why a trim or an upgrade is refused when some members are not known to support it. */
 import type { MasterPort } from '../ports';
 
 /**
- * A member that is down cannot tell a new master what it supports, whatever its release.
- * @param feature to follow "support"
- * @param requirement of the members that are up
+ * Returns the `detail` of the problem, which names `nodes`. Members that are down get different advice:
+ * whatever their release, they cannot tell a new master what they support.
+ * @param feature the words that follow "supports", such as "trimming"
+ * @param requirement a sentence that says what the members that are up must do
  */
 export function unableMembers(
   nodes: readonly string[],

@@ -1,4 +1,4 @@
-/** Serves `POST /log/upgrade`: moves a log of format 2 to format 3. */
+/** Serves `POST /log/upgrade`, which upgrades a log from format 2 to format 3. */
 import type Router from '@koa/router';
 import { z } from 'zod';
 import type { BodyBounds } from '#http/body/raw';
@@ -17,7 +17,6 @@ export const UPGRADE = z.strictObject(
   { error: 'must be the JSON object {"format": 3}' },
 );
 
-/** Adds the route to `router`. */
 export function addUpgradeRoute(
   router: Router,
   {

@@ -1,4 +1,4 @@
-/** Serves `GET /members/what-if`: what would be left of the log without some of its nodes. */
+/** Serves `GET /members/what-if`, which predicts whether the log would survive the loss of some nodes. */
 import type Router from '@koa/router';
 import { z } from 'zod';
 import { invalidRequest, type RequestFault, sendProblem } from '#http/problem';
@@ -14,7 +14,7 @@ export const WHAT_IF_QUERY = z.strictObject({
     .describe('Names of the nodes, comma-separated; the master may be one.'),
 });
 
-/** Adds the route to `router`, before that of one member. */
+/** Must be called before `addMemberRoutes`, whose `/members/:id` would otherwise match this path. */
 export function addWhatIfRoute(
   router: Router,
   master: Pick<MasterPort, 'nodes' | 'whatIf' | 'leaderUrl' | 'reader'>,

@@ -1,12 +1,15 @@
 /**
- * Decides how large an NDJSON body may be. MAX_BODY_BYTES has two exemptions, so a body is read with an
- * allowance for them and judged once it is parsed: the line of one position entry in a bulk append, and the
- * growth of an import (`Rlog-Import: true`).
+ * Decides how large the NDJSON body of an append may be. MAX_BODY_BYTES has two exemptions, so a body is
+ * first read with an allowance for them, and is checked exactly once it is parsed:
+ *
+ * - In a bulk append, the line of one *position entry* (an entry that stores a consumer's position) is free.
+ * - An import (`Rlog-Import: true`) may exceed the limit by what the export has added.
  *
  * An exported append is larger than the request that stored it: every line is an object with an id and its
- * writer, each stream has a condition, and a message from AMQP gains escapes. So MAX_BODY_BYTES limits the
- * *content* of an import, which leaves these out. No accepted request is smaller than its content, and an
- * export does not change it, so an imported log can be exported and imported again.
+ * writer, each stream has a condition, and a message from AMQP gains escapes. So for an import,
+ * MAX_BODY_BYTES limits the *content*, which leaves these additions out. No accepted request is smaller than
+ * its content, and an export does not change the content. An imported log can therefore be exported and
+ * imported again.
  */
 import type { IncomingMessage } from 'node:http';
 import { type RawBody, readRawBody, tooLarge } from '#http/body/raw';
@@ -20,17 +23,20 @@ import { BULK_LINES_MAX, type BulkBody } from './bulk-request';
 import { type AppendOptions, boundsOf } from './options';
 import type { RequestHead } from './request-head';
 
-/** A line gains up to 54 bytes. The rest covers a position entry, and the conditions of 1,000 streams. */
+/**
+ * The allowance for each line of an import. An export adds up to 54 bytes to a line. The rest of the
+ * allowance covers a position entry, and the conditions of 1,000 streams.
+ */
 const LINE_GROWTH_BYTES = 60;
 const WRITER_BYTES_MAX = `"headers":{"${WRITER_HEADER}":""},`.length + WRITER_LENGTH_MAX;
-/** Bytes that JSON takes for one byte of a message, at most. */
+/** The most bytes that JSON needs for one byte of a message, as in `\u0000`. */
 const ESCAPED_BYTES_MAX = 6;
-/** Bytes of a line besides its message, at most. */
+/** An upper bound on the bytes of a line apart from its message. */
 const FIELDS_BYTES_MAX = HEADERS_BYTES_MAX + 4 * 1024;
-/** A line that is only a string does without this. */
+/** The bytes that a client saves by sending a line as a bare string. They do not count as content. */
 const OBJECT_BYTES = '{"message":}'.length;
 
-/** Reads the body, with an allowance for its exemption. */
+/** Reads an NDJSON body, with an allowance for the exemption that may apply to it. */
 export async function readLines(
   request: IncomingMessage,
   requestHead: RequestHead,
@@ -43,16 +49,20 @@ export async function readLines(
   const overdraftBytes = requestHead.isImport ? importBytesMax(options) - bodyBytesMax : forPosition;
   const bytesMax = bodyBytesMax + overdraftBytes;
   const body = await readRawBody(request, { ...boundsOf(options), bytesMax, overdraftBytes });
+  // Except for an import, the problem names the configured limit and not the limit with the allowance.
   const isTooLarge = 'problem' in body && body.problem.kind === PROBLEM_KINDS.tooLarge;
   return isTooLarge && !requestHead.isImport ? { problem: tooLarge(bodyBytesMax) } : body;
 }
 
-/** Bytes of a bulk append that count against MAX_BODY_BYTES. */
+/** Returns the bytes of a bulk append that count against MAX_BODY_BYTES. */
 export function countedBytes(body: Buffer, parsed: BulkBody): number {
   return body.length - ('entries' in parsed ? Math.min(parsed.positionBytes ?? 0, POSITION_BYTES_MAX) : 0);
 }
 
-/** The largest export of an accepted append. */
+/**
+ * Returns the size of the largest export of an append that these limits accept. That is either a bulk append
+ * with the most lines, or a single message in which every byte is escaped.
+ */
 function importBytesMax({ bodyBytesMax, messageBytesMax, hasGrants }: AppendOptions): number {
   return Math.max(
     bodyBytesMax + (LINE_GROWTH_BYTES + (hasGrants ? WRITER_BYTES_MAX : 0)) * BULK_LINES_MAX,
@@ -60,7 +70,10 @@ function importBytesMax({ bodyBytesMax, messageBytesMax, hasGrants }: AppendOpti
   );
 }
 
-/** Whether an atomic append has more content than `bytesMax`. One entry is limited by its fields alone. */
+/**
+ * Returns whether an atomic append has more than `bytesMax` bytes of content. An append of one entry never
+ * has, because only the limits of its fields apply to it.
+ */
 export function* hasMoreContent(entries: readonly NewEntry[], bytesMax: number): Sliced<boolean> {
   if (entries.length === 1) return false;
   const free = entries.findLast(hasPosition);
@@ -74,11 +87,18 @@ export function* hasMoreContent(entries: readonly NewEntry[], bytesMax: number):
   return bytes > bytesMax;
 }
 
-/** Separate appends can be sent in several requests, so only a single one may exceed MAX_BODY_BYTES. */
+/**
+ * Returns whether the body has more than one line. An import with `atomic=false` may exceed MAX_BODY_BYTES
+ * only with a single line, because several independent appends can be split over several requests.
+ */
 export function hasSeveralLines(body: Buffer): boolean {
   return body.subarray(0, -1).includes('\n');
 }
 
+/**
+ * Returns the size of an entry's content: its JSON without a generated id, a condition or the writer's
+ * header.
+ */
 function contentBytes(entry: NewEntry): number {
   const id = entry.id === null || parseGeneratedId(entry.id) !== null ? undefined : entry.id;
   const headers = writerOf(entry) === undefined ? entry.headers : withoutWriter(entry.headers);

@@ -1,14 +1,15 @@
-/** Forms the problems of a bulk append whose lines are invalid or too large. */
+/** Builds the problem responses for a bulk append whose lines are invalid, too large or too many. */
 import { invalidRequest, PROBLEM_KINDS, type Problem, type RequestFault } from '#http/problem';
 import type { BulkBody, BulkLines, LineFault } from './bulk-request';
 import { FAULTS_EXPLAINED_MAX } from './lines';
 
-/** Largest number of faults in the sentence for people. */
+/** The most faults or line numbers that the `detail` text of a problem lists. */
 const FAULTS_SAID_MAX = 10;
 
 /**
- * @param faults of the append, outside its lines
- * @param bytesMax of a message
+ * Returns the lines of a valid bulk append, or else the problem that refuses it.
+ * @param faults the faults outside the lines, such as in the query
+ * @param bytesMax the size limit of a message
  */
 export function orProblem(parsed: BulkBody, faults: readonly RequestFault[], bytesMax: number): BulkLines | Problem {
   if ('faults' in parsed) return badLines([...faults, ...parsed.faults]);
@@ -34,7 +35,7 @@ function badLines(faults: readonly (LineFault | RequestFault)[]): Problem {
   return { ...problem, detail: said, members: lines.length === 0 ? { errors } : { errors, lines } };
 }
 
-/** "line 3", "lines 3, 5 and 9 more". */
+/** Lists line numbers in words, as in "line 3" or "lines 3, 5 and 9 more". */
 function saidLines(lines: readonly number[]): string {
   const shown = lines.slice(0, FAULTS_SAID_MAX).join(', ');
   const more = lines.length - FAULTS_SAID_MAX;

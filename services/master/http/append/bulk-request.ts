@@ -1,9 +1,9 @@
 /**
- * Parses the NDJSON body of a bulk append: each line is a new entry, a JSON string or a check. All
- * faults are reported at once, each with the number of its line. Empty lines are skipped.
+ * Parses the NDJSON body of an atomic bulk append. Each line is an entry, a JSON string (a bare message) or a
+ * check (check-line.ts). Empty lines are skipped. All faults are reported at once, each with its line number.
  *
- * The body is not parsed by a generic parser, because most of the time of a request of 100 entries
- * is spent here. A good line costs its `JSON.parse` and two checks; only a bad line costs more.
+ * The lines are not validated by a generic schema, because a request of 100 entries spends most of its time
+ * here. A valid line costs one `JSON.parse` and two checks; only an invalid line costs more.
  */
 import { isUtf8 } from 'node:buffer';
 import type { RequestFault } from '#http/problem';
@@ -21,28 +21,33 @@ import {
 import { checkFaults, ONLY_CHECKS } from './check-line';
 import { everyLine, FAULTS_EXPLAINED_MAX, lineOfValue, type ParsedLine, SLICE_LINES_MAX } from './lines';
 
-/** Largest number of entries in one request. One step of the core adds all of them to the log. */
+/** The most entries that one request may have. A single step of the core adds all of them to the log. */
 export const BULK_LINES_MAX = 100_000;
 
-/** So few take less memory with their hidden classes. */
+/**
+ * An entry with fewer headers than this keeps its hidden classes, which then take less memory than a
+ * dictionary.
+ */
 const FEW_HEADERS = 4;
 
 /** A fault in one line. */
 export interface LineFault extends RequestFault {
-  /** From 1. */
+  /** The line number, from 1. */
   readonly line: number;
 }
 
 /** The fault of a body without a line. */
 export const NO_LINE: RequestFault = { path: '', message: 'the body is empty: it must have a line' };
 
-/** The entries, and the line of each, from 1. Empty lines and checks have no entry. */
+/**
+ * A valid bulk append. `lines` holds the line number of each entry, from 1. It skips empty lines and checks.
+ */
 export interface BulkLines {
   readonly entries: readonly NewEntry[];
   readonly lines: readonly number[];
-  /** Left out: none. */
+  /** The field is absent if the append has no checks. */
   readonly checks?: readonly Check[];
-  /** Of the last line with a position. Left out: there is none. */
+  /** The size of the last line that stores a consumer's position (body-size.ts). Absent if no line does. */
   readonly positionBytes?: number;
 }
 
@@ -50,12 +55,12 @@ export interface BulkLines {
 export type BulkBody =
   | BulkLines
   | { readonly faults: readonly RequestFault[] }
-  /** Lines, from 1, with messages that are too large. */
+  /** The numbers of the lines whose message is too large. */
   | { readonly largeLines: readonly number[] }
   /** The body has more lines than this maximum. */
   | { readonly tooMany: number };
 
-/** Parses a body. `messageBytesMax`: largest message, in UTF-8 bytes. */
+/** Parses the body of a bulk append. `messageBytesMax` is the size limit of a message, in UTF-8 bytes. */
 export function* parseBulkBody(body: Buffer, messageBytesMax: number): Sliced<BulkBody> {
   if (!isUtf8(body)) return { faults: [{ path: '', message: 'the body is not UTF-8' }] };
   const reader = new LineReader(messageBytesMax);
@@ -64,8 +69,8 @@ export function* parseBulkBody(body: Buffer, messageBytesMax: number): Sliced<Bu
 }
 
 /**
- * As `parseBulkBody`, for lines that are the elements of an array.
- * @param explainedMax number of faults after which a line is only called invalid
+ * Validates a bulk append whose lines are the elements of an array, as they are with `atomic=lines`.
+ * @param explainedMax the number of faults after which a line is only reported as "invalid"
  */
 export function readBulkValues(values: readonly unknown[], messageBytesMax: number, explainedMax: number): BulkBody {
   const reader = new LineReader(messageBytesMax, explainedMax);
@@ -81,14 +86,16 @@ function resultOf({ entries, lines, checks, faults, largeLines, positionBytes }:
 }
 
 /**
- * V8 makes a hidden class for each new header name, and cannot collect a million live ones in slices. An object
- * without a prototype is a dictionary, and has none.
+ * Returns the entry with its headers in an object without a prototype, which V8 stores as a dictionary. For
+ * an ordinary object, V8 creates a hidden class for each new header name. The garbage collector cannot
+ * process a million live hidden classes incrementally, so it would pause the master.
  */
 function withoutHiddenClasses(entry: NewEntry): NewEntry {
   if (entry.headers === undefined || Object.keys(entry.headers).length < FEW_HEADERS) return entry;
   return { ...entry, headers: Object.assign(Object.create(null), entry.headers) };
 }
 
+/** Collects the entries, checks and faults of a bulk append, line by line. */
 class LineReader implements BulkLines {
   readonly entries: NewEntry[] = [];
   readonly lines: number[] = [];
@@ -105,7 +112,7 @@ class LineReader implements BulkLines {
     private readonly explainedMax: number = FAULTS_EXPLAINED_MAX,
   ) {}
 
-  /** @returns false when the body has too many lines */
+  /** Adds a line. Returns false if the body has too many lines. */
   read(line: number, parsed: ParsedLine): boolean {
     if ('fault' in parsed) this.fault(line, '', parsed.fault);
     else if (typeof parsed.value === 'string') this.take(line, { message: parsed.value, id: null });
@@ -113,6 +120,7 @@ class LineReader implements BulkLines {
     else this.readObject(line, parsed.value);
     this.count += 1;
     if ('value' in parsed) this.positionBytes = parsed.positionBytes ?? this.positionBytes;
+    // One line that stores a consumer's position does not count against the limit.
     return this.count <= BULK_LINES_MAX + (this.positionBytes > 0 ? 1 : 0);
   }
 
@@ -152,7 +160,8 @@ class LineReader implements BulkLines {
 }
 
 /**
- * Has the message more bytes in UTF-8? A character has at most three for each unit of the string.
+ * Returns whether the message has more than `bytesMax` bytes in UTF-8. A UTF-16 code unit takes at most three
+ * bytes, so a short message need not be measured.
  */
 export function isLarger(message: string, bytesMax: number): boolean {
   return message.length * 3 > bytesMax && Buffer.byteLength(message) > bytesMax;

@@ -1,16 +1,22 @@
 /**
- * Marks the master as busy while it has large requests, so that a short election timeout is suspended. Slicing
- * cannot divide a garbage collection or the parsing of one JSON text, and either can outlast such a timeout.
+ * Marks the master as busy while it handles large requests. Its announcements then tell the other nodes to
+ * extend a short election timeout.
+ *
+ * The master parses a large body in slices, but it cannot divide a garbage collection or the parsing of one
+ * JSON text. Either can outlast a short timeout, and would then cause an election.
  */
 import type { MasterPort } from '#master/ports';
 
-/** Replication and garbage outlive a request, so it counts for as long again, up to this. */
+/**
+ * The limit on how long a finished request still counts. Its replication and the collection of its garbage go
+ * on after the response, so a request counts for as long again as it took.
+ */
 const LINGER_MS_MAX = 1_000;
 
 export class BusyPeriod {
-  /** When each request in progress turned out to be large. */
+  /** For each large request in progress, the time at which it turned out to be large. */
   private readonly since = new Map<object, number>();
-  /** Those requests, and the ones that linger. */
+  /** The number of large requests that are in progress, or have finished but still count. */
   private count = 0;
 
   constructor(private readonly master: Pick<MasterPort, 'setBusy'>) {}

@@ -1,9 +1,13 @@
-/** Validates a check: a line of an atomic append that requires a stream's version and writes nothing. */
+/**
+ * Validates a *check*: a line of an atomic append that requires a stream to have a given version, and writes
+ * nothing.
+ */
 import type { RequestFault } from '#http/problem';
 import { type EveryField, FIELD_RULES, type NewEntry } from '#protocol/entry';
 
 const FIELDS = ['stream', 'expectedVersion'] as const;
 const NAMES: readonly string[] = [...FIELDS, 'check'];
+/** A fault quotes at most this many characters of an unknown field name. */
 const NAME_LENGTH_MAX = 80;
 
 /** The fault of an append whose lines are all checks. */

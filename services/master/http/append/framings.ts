@@ -1,6 +1,9 @@
 /**
- * Divides a body into units, by its framing (request-head.ts). A problem that is returned refuses the whole
- * request. Where each line is a unit, a fault in a line costs only that line.
+ * Parses the body of an append into units, according to its framing (request-head.ts). A unit is appended
+ * whole or not at all.
+ *
+ * If a function here returns a problem, the whole request is refused. If each line is a unit of its own, an
+ * invalid line is refused alone and recorded in `Units`. Only a fail-stop request also loses its later lines.
  */
 import { parseJsonBody } from '#http/body/json';
 import { tooLarge } from '#http/body/raw';
@@ -20,13 +23,19 @@ import { Units } from './units';
 
 type Limits = Pick<AppendOptions, 'messageBytesMax' | 'bodyBytesMax'>;
 
-/** Masters up to 0.3.0 would accept the successor of a request with an invalid line. */
+/**
+ * The fault of a fail-stop request whose lines are units, and which overlaps its predecessor. Masters up to
+ * 0.3.0 would accept such a request even if the predecessor had an invalid line.
+ */
 const OVERLAPPING_FAIL_STOP: RequestFault = {
   path: 'Rlog-Order: after',
   message: 'cannot be combined with failStop=true when atomic=false; wait for the previous response',
 };
 
-/** The core decides a larger unit in several steps, and the next line would overtake it. */
+/**
+ * The problem for a line that holds too large a bulk append. The core would need several steps to decide on
+ * that unit, and the next line would overtake it.
+ */
 const LINE_TOO_LARGE: Problem = {
   kind: PROBLEM_KINDS.tooLarge,
   detail: `a line takes ${UNIT_LINE_ENTRIES_MAX} entries and ${SLICE_LENGTH_MAX} characters of messages; send a larger bulk append as a request of its own`,
@@ -35,6 +44,7 @@ const LINE_TOO_LARGE: Problem = {
 const UNEXPLAINED = invalid(`the line is invalid; only the first ${FAULTS_EXPLAINED_MAX} invalid lines are explained`);
 const BULK_NAMES = Object.keys(UNIT_LINE.shape);
 
+/** Parses a JSON body, which is one unit of one entry. */
 export function unitsOfJson(body: Buffer, requestHead: RequestHead, { messageBytesMax }: Limits): Units | Problem {
   const json = parseJsonBody(body);
   if ('problem' in json) return json.problem;
@@ -46,13 +56,15 @@ export function unitsOfJson(body: Buffer, requestHead: RequestHead, { messageByt
   return units.problems.get(0) ?? units;
 }
 
+/** Parses an NDJSON body, either as one atomic bulk append or as one unit for each line. */
 export function* unitsOfNdjson(body: Buffer, requestHead: RequestHead, limits: Limits): Sliced<Units | Problem> {
   const { messageBytesMax, bodyBytesMax } = limits;
   const faults = [...requestHead.headerFaults, ...requestHead.faults];
   const message = formatFault(body);
   if (message !== null) return invalidRequest([...faults, { path: '', message }]);
   if (faults.length === 0 && requestHead.framing !== 'bulk') return yield* unitsOfLines(body, requestHead, limits);
-  // Read as one bulk append, its lines would show faults that they do not have.
+  // An invalid request is parsed on as a bulk append, so that the problem also lists the faults of its lines.
+  // That does not work with `atomic=lines`: a valid line with `entries` would be reported as faulty.
   if (requestHead.framing === 'lines') return invalidRequest(faults);
   const parsed = yield* parseBulkBody(body, messageBytesMax);
   const isOversized = countedBytes(body, parsed) > bodyBytesMax;
@@ -65,6 +77,7 @@ export function* unitsOfNdjson(body: Buffer, requestHead: RequestHead, limits: L
   return units.problems.get(0) ?? units;
 }
 
+/** Parses a body in which each line is a unit (`atomic=false` or `atomic=lines`). */
 function* unitsOfLines(
   body: Buffer,
   requestHead: RequestHead,
@@ -80,9 +93,12 @@ function* unitsOfLines(
   return units.count === 0 ? invalidRequest([NO_LINE]) : units;
 }
 
-/** Reads lines that are units. */
+/** Adds each line of a body to `units`, as a valid unit or as a refused one. */
 class UnitLines {
-  /** What bulk appends have beyond one entry, and one fault, each. */
+  /**
+   * The entries and faults that `units` does not count. It counts a bulk append as one unit with at most one
+   * problem, but the limits of the request apply to all entries and all faults.
+   */
   private readonly further = { entries: 0, faults: 0 };
 
   constructor(
@@ -90,7 +106,7 @@ class UnitLines {
     private readonly messageBytesMax: number,
   ) {}
 
-  /** @returns false when the body has too many entries, valid or not */
+  /** Adds a line. Returns false if the body has too many entries, valid or not. */
   read(parsed: ParsedLine): boolean {
     const { units, further } = this;
     const explainedMax = FAULTS_EXPLAINED_MAX - units.problems.size - further.faults;
@@ -110,7 +126,9 @@ class UnitLines {
     else units.addSingle(read);
   }
 
-  /** Its entries have the faults that they have as the lines of a request of their own. */
+  /**
+   * Adds a line that holds a bulk append. Its entries are validated like the lines of a request of their own.
+   */
   private readBulk(line: BodyParams & { readonly entries: unknown }, explainedMax: number): void {
     const { units, further, messageBytesMax } = this;
     const { entries: values } = line;
@@ -128,7 +146,8 @@ class UnitLines {
     const bulk = orProblem(parsed, faults, messageBytesMax);
     if ('kind' in bulk) units.refuse(bulk);
     else if (sliceEnd(bulk.entries, 0) < bulk.entries.length) units.refuse(LINE_TOO_LARGE);
-    // A line has at most one slice, so it runs to its end here.
+    // `addBulk` is a generator. The line has at most one slice of entries, so `Array.from` can run it to its
+    // end.
     else Array.from(units.addBulk(bulk, params));
   }
 }

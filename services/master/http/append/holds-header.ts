@@ -1,8 +1,9 @@
 /**
- * Parses `Rlog-Holds: TOKEN, TOKEN`, the resume tokens that the log must hold for an append
- * (core/admission/history.ts), and gives a fail-stop producer the means to form its own. It is a header
- * because earlier releases ignore those. Browsers send it as `Last-Event-ID`, which those releases allow
- * in CORS.
+ * Parses `Rlog-Holds: TOKEN, TOKEN`, by which a client makes an append depend on entries that it has seen.
+ * The append is refused unless the log holds each of these resume tokens (core/admission/history.ts).
+ *
+ * The tokens travel in a header, because earlier releases ignore unknown headers. Browsers send them as
+ * `Last-Event-ID`, which those releases allow in CORS.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
@@ -10,7 +11,7 @@ import type { RequestFault } from '#http/problem';
 import type { MasterPort } from '#master/ports';
 import { parseResumePoint, type ResumeToken, tokenAt, tokenText } from '#protocol/resume-token';
 
-/** Each is compared for every line of the request. */
+/** The number of tokens is limited, because each token is compared for every line of the request. */
 const TOKENS_MAX = 64;
 
 interface ReadHolds {
@@ -35,7 +36,10 @@ export function readHoldsHeader({ headers }: IncomingMessage): ReadHolds {
   return { holds, faults: [] };
 }
 
-/** Sets `Rlog-Token`, the token of the head. With another seq it is that of any entry of the same epoch. */
+/**
+ * Sets `Rlog-Token` to the resume token of the head. By replacing its seq, a fail-stop producer can form the
+ * token of any entry of the same epoch, and send that in `Rlog-Holds`.
+ */
 export function setHeadToken(ctx: Context, { reader }: Pick<MasterPort, 'reader'>): void {
   const position = reader.position();
   const token = tokenAt(position.head, position, reader.outline);

@@ -1,4 +1,7 @@
-/** Splits an NDJSON body into lines and parses each, for both modes of a bulk append. */
+/**
+ * Splits the NDJSON body of an append into lines, and parses the JSON of each. A large body is parsed in
+ * slices, between which the event loop can do other work.
+ */
 import { isUtf8 } from 'node:buffer';
 import { isUtf16, quotingHint, textOf, UTF16_FAULT } from '#http/body/json';
 import { SLICE_BYTES } from '#http/body/raw';
@@ -6,12 +9,12 @@ import { normalizeAppend } from '#master/appends/request';
 import type { Sliced } from '#master/requests/scheduler';
 import { jsonFault, parseBoundedJson } from '#protocol/bounded-json';
 
-/** Faults that one response explains. Explaining a line costs far more than rejecting it. */
+/** The most faults that one response explains. Explaining a line costs far more than rejecting it. */
 export const FAULTS_EXPLAINED_MAX = 1_000;
 
 /**
- * A line's message or object, or its fault, which continues "the line …". `positionBytes`: the size of a
- * line that has a position, with its line feed.
+ * A parsed line: a bare message, an object, or a fault whose text continues "the line …". If the line stores
+ * a consumer's position, `positionBytes` is its size including the line feed.
  */
 export type ParsedLine =
   { readonly value: string | object; readonly positionBytes?: number } | { readonly fault: string };
@@ -21,12 +24,15 @@ const SNIFFED_BYTES = 4_096;
 const LINE_FEED = 0x0a;
 const BLANKS: readonly number[] = [LINE_FEED, 0x20, 0x0d, 0x09];
 
-/** A slice ends with the line that reaches this or `SLICE_BYTES`. The worst lines take 20 ms for either. */
+/**
+ * A slice ends after this many lines, or with the line that reaches `SLICE_BYTES`. With the worst lines,
+ * either limit takes 20 ms to reach.
+ */
 export const SLICE_LINES_MAX = 1_024;
 
 /**
- * Recognizes a body that is not NDJSON at all; null for any other. It must fail as a whole, because
- * some of its lines can be valid, such as the last element of an indented array.
+ * Returns the fault of a body that is not NDJSON at all, or null for any other body. Such a body must fail as
+ * a whole, because some of its lines can be valid, such as the last element of an indented array.
  */
 export function formatFault(body: Buffer): string | null {
   const start = textOf(body.subarray(0, 16));
@@ -39,8 +45,9 @@ export function formatFault(body: Buffer): string | null {
 }
 
 /**
- * Visits each line that is not blank, with its number from 1. Returns false as soon as `visit` does.
- * No array of lines is built: a body can have millions of empty ones.
+ * Calls `visit` for each line that is not blank, with its number from 1, and yields after each slice. Stops
+ * and returns false as soon as `visit` returns false. No array of lines is built, because a body can have
+ * millions of empty lines.
  */
 export function* everyLine(body: Buffer, visit: (parsed: ParsedLine, line: number) => boolean): Sliced<boolean> {
   const lines = new LineCursor(body);
@@ -51,13 +58,14 @@ export function* everyLine(body: Buffer, visit: (parsed: ParsedLine, line: numbe
   }
 }
 
-/** Decodes a body piece by piece, each of whole lines. */
+/** Iterates over the lines of a body. It decodes the body in pieces, each of which ends with a whole line. */
 class LineCursor {
+  /** Whether the whole body is valid UTF-8. */
   private readonly isValid: boolean;
-  /** Bytes of the body up to the end of `text`. */
+  /** The offset in the body at which the current piece, `text`, ends. */
   private decoded = 0;
   private text = '';
-  /** Offset in `text`, and number, of the next line. */
+  /** The offset in `text` at which the next line starts. `line` is the number of that line. */
   private start = 0;
   private line = 1;
 
@@ -69,7 +77,7 @@ class LineCursor {
     return this.decoded === this.body.length && this.start >= this.text.length;
   }
 
-  /** Returns false as soon as `visit` does. */
+  /** Visits the lines of one slice. Returns false as soon as `visit` does. */
   visitSlice(visit: (parsed: ParsedLine, line: number) => boolean): boolean {
     if (this.start >= this.text.length) this.decodePiece();
     const { text } = this;
@@ -100,7 +108,8 @@ class LineCursor {
     this.decoded = feed < 0 ? body.length : feed + 1;
     this.start = 0;
     const piece = body.subarray(decoded, this.decoded);
-    // Latin-1 keeps every byte, so that each line can be decoded on its own.
+    // In a body with invalid UTF-8, only the affected lines shall fail. Latin-1 keeps every byte, so that
+    // each line can be checked and decoded on its own.
     if (!this.isValid) this.text = piece.toString('latin1');
     else this.text = decoded === 0 ? textOf(piece) : piece.toString();
   }
@@ -111,7 +120,7 @@ function parseLineBytes(latin1: string): ParsedLine | null {
   return isUtf8(bytes) ? parseLine(textOf(bytes)) : { fault: 'is not UTF-8' };
 }
 
-/** Null for a line of Unicode white space. */
+/** Parses one line. Returns null if it has only Unicode white space. */
 function parseLine(text: string): ParsedLine | null {
   const trimmed = text.trim();
   if (trimmed === '') return null;
@@ -125,17 +134,25 @@ function parseLine(text: string): ParsedLine | null {
   return namesPosition(value) ? { ...parsed, positionBytes: Buffer.byteLength(text) + 1 } : parsed;
 }
 
+/** Returns whether a parsed line stores a consumer's position. */
 export function namesPosition(value: unknown): boolean {
   return typeof value === 'object' && value !== null && 'position' in value && value.position !== null;
 }
 
-/** @param text of the line, for a hint */
+/**
+ * Accepts a JSON value as a line if it is a string or an object.
+ * @param text the source of the line, from which a fault's hint is derived
+ */
 export function lineOfValue(value: unknown, text = ''): ParsedLine {
   if (typeof value === 'string') return { value };
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return { value: normalizeAppend(value) };
   return { fault: `must be a JSON object with a message, or a JSON string${hintFor(text)}` };
 }
 
+/**
+ * Returns advice for a common mistake that the line shows, to be appended to its fault, or '' if there is
+ * none.
+ */
 function hintFor(line: string): string {
   if (line.includes('\r')) return '; lines must end with LF or CRLF, not CR alone';
   if (/^\[\s*["{]/.test(line)) return `; for a JSON array, ${ARRAY_HINT}`;

@@ -1,7 +1,12 @@
 /**
- * Parses `Rlog-Order: producer=NAME, request=7, after=6`, by which a producer keeps overlapping requests
- * in order (core/admission/producers.ts). It is a header because earlier releases ignore those, and
- * refuse unknown parameters.
+ * Parses `Rlog-Order: producer=NAME, request=7, after=6`, by which a producer keeps overlapping requests in
+ * order (core/admission/producers.ts). Two further conditions are optional:
+ *
+ * - `failStop=true` makes the request *fail-stop*: once a line is not appended, no later line may be.
+ * - `seq` and `epoch` name an entry that must still be in the log.
+ *
+ * These fields travel in a header, because earlier releases ignore unknown headers but refuse unknown query
+ * parameters.
  */
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';

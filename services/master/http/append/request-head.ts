@@ -1,4 +1,7 @@
-/** Reads what an append says outside its body: how the body is framed, the query and the headers. */
+/**
+ * Reads the parts of an append request that precede its body: the query, the headers, and how the body is
+ * framed.
+ */
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
 import { grantOf } from '#http/grants/permit';
@@ -14,20 +17,31 @@ import type { AppendOptions } from './options';
 import { readOrderHeader } from './order-header';
 
 /**
- * How a body divides into units. `single`: a JSON body is one entry. `bulk`: all lines are one unit.
- * `separate`: each line is one entry. `lines`: each line is one entry, or a bulk append.
+ * How a body divides into units, each of which is appended whole or not at all:
+ *
+ * - `single`: a JSON body is one entry.
+ * - `bulk`: all lines of an NDJSON body are one unit. This is the default for NDJSON.
+ * - `separate` (`atomic=false`): each line is a unit of one entry.
+ * - `lines` (`atomic=lines`): each line is a unit, either one entry or a whole bulk append.
  */
 type Framing = 'single' | 'bulk' | 'separate' | 'lines';
 
 export interface RequestHead extends Outside, Required<Pick<AppendParams, 'requestId' | 'order' | 'holds'>> {
   readonly framing: Framing;
-  /** Of the `Rlog-*` headers. */
+  /**
+   * The faults of `Rlog-Order` and `Rlog-Holds`, and of an `Idempotency-Key` that comes with an NDJSON body.
+   */
   readonly headerFaults: readonly RequestFault[];
+  /** Whether the request has `Rlog-Import: true`, which relaxes the size limit (body-size.ts). */
   readonly isImport: boolean;
-  /** Undefined: no grant applies, and entries are stored as they are. */
+  /**
+   * Applies the caller's grant to each entry. If no grant applies, it is undefined and entries are stored
+   * unchanged.
+   */
   readonly writer: Writer | undefined;
 }
 
+/** The framing for each value of the query parameter `atomic`. Any other value means `bulk`. */
 const FRAMINGS: ReadonlyMap<string, Framing> = new Map([
   ['false', 'separate'],
   ['lines', 'lines'],
@@ -50,7 +64,7 @@ export function readRequestHead(ctx: Context, { defaultWriteConcern, master }: A
     headerFaults: [...misplaced, ...orderFaults, ...holdsFaults],
     defaultWriteConcern,
     requestId: requestIdOf(ctx),
-    // Teams choose the names of their producers independently.
+    // Teams choose their producer names independently, so each grant gets a namespace of its own.
     order: order && grant?.name ? { ...order, producer: `${grant.name}/${order.producer}` } : order,
     holds,
     isImport: /^true$/i.test(String(req.headers['rlog-import'])),
@@ -62,7 +76,10 @@ type ReadQuery = Pick<RequestHead, 'framing' | 'query' | 'faults'>;
 
 let last: (ReadQuery & { readonly url: string; readonly hasLines: boolean }) | null = null;
 
-/** A producer sends the same query each time, and parsing it costs more than a line of the body. */
+/**
+ * Parses the query, and caches the last result. A producer sends the same query each time, and parsing it
+ * costs more than parsing a line of the body.
+ */
 function queryOf(ctx: Context, hasLines: boolean): ReadQuery {
   if (last?.url === ctx.url && last.hasLines === hasLines) return last;
   const read = hasLines ? parseBulkQuery(ctx.query) : parseQuery(APPEND_QUERY, ctx.query);
@@ -72,7 +89,7 @@ function queryOf(ctx: Context, hasLines: boolean): ReadQuery {
   return last;
 }
 
-/** Is the body NDJSON in UTF-8, by its content type? */
+/** Returns whether the content type declares NDJSON in UTF-8. */
 function isNdjson(ctx: Context): boolean {
   const contentType = ctx.headers['content-type'] ?? '';
   if (contentType === 'application/json') return false;

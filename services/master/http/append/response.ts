@@ -1,10 +1,13 @@
 /**
- * Sends the outcomes of a request's units. A body that is one unit gets its receipt or problem as the
- * response. Otherwise each unit gets a line of JSON with its `status`, as soon as all units before it have
- * ended; those that end together are sent together.
+ * Collects the outcomes of the units of an append request, and sends them to the client. A unit is a single
+ * entry or an atomic bulk append. Its outcome becomes a receipt if it succeeded, and a problem otherwise.
  *
- * What waits for a slow client are outcomes, not entries: an entry is read when its line is formed,
- * and a line is formed when the connection has taken those before it.
+ * If the whole body is one unit, its receipt or problem is the response. If each line is a unit, the response
+ * is NDJSON, with one line and one `status` for each unit. Units can end in any order, so a line is sent once
+ * all earlier units have ended. Units that end together are sent together.
+ *
+ * A slow client makes the master hold outcomes, but not messages. An entry is read from the store when its
+ * line is built, and a line is built only when the connection has taken the earlier ones.
  */
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -22,26 +25,34 @@ import { generatedId, parseGeneratedId } from '#protocol/entry';
 import type { Units } from './units';
 
 const NDJSON = 'application/x-ndjson';
-/** Keeps the piece of a response that waits for a slow client small. */
+/** `takeJoined` stops at this many units, so that little text waits in memory for a slow client. */
 const JOINED_LINES_MAX = 128;
 
 type UnitResponse = Problem | Promise<TextResponse<Buffer>>;
 
+/** The common outcome of `count` consecutive units. */
 interface Ended {
   readonly count: number;
   readonly outcome: Outcome;
-  /** Of a bulk append, formed at once: it is small, and describes the log of that moment. */
+  /**
+   * The response to a bulk append. It is built as soon as the unit ends, because it is small and describes
+   * the log at that moment. It is undefined for single entries, whose receipts are built when they are sent.
+   */
   readonly response?: UnitResponse | undefined;
 }
 
 export class AppendResponse implements UnitListener {
-  /** By the number of the first unit; units that were told together are one item. */
+  /** The outcomes that have not been sent yet, by the number of their first unit. */
   private readonly ended = new Map<number, Ended>();
+  /** Whether each unit is answered by a line of an NDJSON response. */
   private readonly isLine: boolean;
-  /** The first unit that has not been sent. */
+  /** The number of the first unit that has not been sent. */
   private at = 0;
   private failure: Error | null = null;
-  /** Of the master when the first unit ended. In a later one, other entries may have the same seqs. */
+  /**
+   * The master's epoch when the first unit ended. In a later epoch other entries may have the same seqs, so a
+   * receipt can no longer be read from the log.
+   */
   private epoch: number | null = null;
   private wake: (() => void) | null = null;
 
@@ -67,7 +78,11 @@ export class AppendResponse implements UnitListener {
     this.wake?.();
   }
 
-  /** Rejects when what became of the first unit cannot be told. */
+  /**
+   * Waits for the first unit, and sets the response. Further lines are streamed after the promise resolves.
+   * Rejects if the outcome of the first unit cannot be determined, or if an entry for the first receipts
+   * cannot be read.
+   */
   send(ctx: Context): Promise<void> {
     return this.isLine ? this.sendLines(ctx) : this.sendWhole(ctx);
   }
@@ -85,6 +100,7 @@ export class AppendResponse implements UnitListener {
     return this.ended.has(this.at) || this.units.problems.has(this.at);
   }
 
+  /** Resolves when the next unit can be sent, or rejects if the master reports a failure first. */
   private untilNext(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.wake = () => (this.hasNext ? resolve() : reject(this.failure as Error));
@@ -106,7 +122,7 @@ export class AppendResponse implements UnitListener {
     if (this.at === this.units.count)
       return respondWithText(ctx, { status: 200, headers: ['Content-Type', NDJSON], text });
     ctx.status = 200;
-    // nginx would hold the first receipts back until the last line has ended.
+    // Without `X-Accel-Buffering`, nginx would hold back the first receipts until the last unit has ended.
     ctx.set({ 'Content-Type': NDJSON, 'X-Accel-Buffering': 'no' });
     ctx.body = Readable.from(this.linesAfter(text), { objectMode: false, highWaterMark: CHUNK_BYTES });
   }
@@ -114,13 +130,16 @@ export class AppendResponse implements UnitListener {
   private async *linesAfter(first: Buffer): AsyncGenerator<Buffer> {
     yield first;
     while (this.at < this.units.count) {
-      // A socket that takes every piece at once would not end the turn.
+      // If the socket accepted every piece at once, this loop would never yield to the event loop.
       await nextTurn();
       yield await this.nextLines();
     }
   }
 
-  /** The lines of the next units, at least one, once they have ended. */
+  /**
+   * Waits for the next unit. Returns its line and those of the units after it that have ended, up to about a
+   * chunk.
+   */
   private async nextLines(): Promise<Buffer> {
     await this.untilNext();
     const texts: Buffer[] = [];
@@ -136,7 +155,11 @@ export class AppendResponse implements UnitListener {
     return escapeLineBreaks(Buffer.concat(texts));
   }
 
-  /** Takes the next units. Repeats end one by one; consecutive entries are joined, to be read once. */
+  /**
+   * Removes the next outcome from `ended`, and returns it. Retried entries end one by one. If they are
+   * consecutive in the log, their outcomes are joined, so that one read of the store serves all their
+   * receipts.
+   */
   private takeJoined(): Ended {
     let joined = this.ended.get(this.at) as Ended;
     for (let next: Ended | undefined = joined; ; ) {
@@ -160,7 +183,11 @@ export class AppendResponse implements UnitListener {
     return text;
   }
 
-  /** The outcome names only the last entry. Each other one has its client's id, or a generated one. */
+  /**
+   * Returns a problem line for each entry whose wait ended before its write concern was met. The outcome has
+   * only the id of the last entry. The other ids are the client's, or are generated again from the reign and
+   * the seq.
+   */
   private unresolvedLines(at: number, count: number, outcome: OutcomeOf<'unresolved'>): string {
     const reign = parseGeneratedId(outcome.id)?.reign ?? '';
     return Array.from({ length: count }, (_, line) => {
@@ -171,6 +198,7 @@ export class AppendResponse implements UnitListener {
   }
 }
 
+/** Returns whether the outcome acknowledges single entries that an earlier attempt had already stored. */
 function isRepeat(ended: Ended): ended is Ended & { readonly outcome: OutcomeOf<'acknowledged'> } {
   return ended.response === undefined && ended.outcome.outcome === 'acknowledged' && ended.outcome.repeated;
 }

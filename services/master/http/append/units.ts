@@ -1,6 +1,10 @@
 /**
- * Collects the units of a request, whatever its framing, and numbers them from 0. Valid ones go into runs
- * for the master; the others have their problem already.
+ * Collects the units of an append request, and numbers them from 0. A unit is a single entry or an atomic
+ * bulk append.
+ *
+ * A unit that is refused here gets its problem at once, and never reaches the core. The valid units are
+ * grouped into *runs*, which the master submits to the core. A run is one bulk append, or consecutive single
+ * entries with the same parameters.
  */
 
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
@@ -13,7 +17,10 @@ import { contentLength, messageBytesMaxOf, type NewEntry } from '#protocol/entry
 import { type BulkLines, isLarger } from './bulk-request';
 import type { RequestHead } from './request-head';
 
-/** These limits keep a run small, because one outcome answers it and one availability check admits it. */
+/**
+ * These limits keep a run of single entries small, because one availability check admits the whole run, and
+ * one outcome answers it.
+ */
 const RUN_ENTRIES_MAX = 1_024;
 const RUN_LENGTH_MAX = 256 * 1024;
 
@@ -25,13 +32,16 @@ const AFTER_BAD_LINE: Problem = {
 
 export class Units {
   count = 0;
+  /** The problem of each refused unit, by unit number. */
   readonly problems = new Map<number, Problem>();
-  /** The client's id of each single entry that has one. */
+  /**
+   * The id that the client gave each single entry, by unit number. The array has holes for the other units.
+   */
   readonly ids: string[] = [];
-  /** Of each bulk append: the line of each entry, from 1. */
+  /** The line numbers (from 1) of the entries of each bulk append, by unit number. */
   readonly lines = new Map<number, readonly number[]>();
   private readonly runs: UnitRun[] = [];
-  /** The last run, while it takes further entries. `length` is in UTF-16 units. */
+  /** The last run, or null if it can take no further entries. `length` is its size in UTF-16 code units. */
   private open: { readonly params: UnitParams; readonly entries: NewEntry[]; length: number } | null = null;
 
   constructor(
@@ -74,20 +84,27 @@ export class Units {
     this.lines.set(this.count++, bulk.lines);
   }
 
+  /** Adds a unit that is refused with this problem. */
   refuse(problem: Problem): void {
     this.open = null;
     this.problems.set(this.count++, problem);
   }
 
-  /** Hands the runs over. Afterwards no message is kept here. */
+  /**
+   * Returns the runs and forgets them. This object lives as long as the client waits, so it must not keep the
+   * messages.
+   */
   takeRuns(): readonly UnitRun[] {
     const runs = this.runs.splice(0);
     this.open = null;
+    // The core never sees a refused line, but has to know of it to keep a fail-stop producer's requests in
+    // order.
     if (this.requestHead.order === undefined || this.problems.size === 0) return runs;
     const order = { ...this.requestHead.order, hasInvalidLine: true } as const;
     return runs.map((run) => ({ ...run, order }));
   }
 
+  /** Whether the request is fail-stop and has a refused line, so that all later lines must be refused too. */
   private get isStopped(): boolean {
     return this.requestHead.order?.isFailStop === true && this.problems.size > 0;
   }
@@ -100,6 +117,7 @@ export class Units {
   }
 }
 
+/** Returns whether two single entries with these parameters may be in the same run. */
 function canShare(one: UnitParams, other: UnitParams): boolean {
   const isUnconditional = one.expectedSeq === null && other.expectedSeq === null;
   return isUnconditional && one.writeConcern === other.writeConcern && one.timeoutMs === other.timeoutMs;

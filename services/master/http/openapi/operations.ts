@@ -1,6 +1,6 @@
 /**
- * Describes every route of a master for `GET /openapi.json` and `GET /docs`. A test compares this table with
- * the router, and the responses of the other tests with it.
+ * Describes every route of a master, for `GET /openapi.json` and `GET /docs`. A test compares this table with
+ * the router, and the responses that other tests receive are checked against it.
  */
 import { z } from 'zod';
 import { COMMON_OPERATIONS } from '#http/openapi/common-operations';
@@ -29,7 +29,7 @@ const TRIMMED = z.strictObject({
   purged: z.literal(true).exactOptional().describe('With `purge`: every member has removed the bytes.'),
 });
 
-/** The routes of the master of the log with this name. */
+/** Returns the descriptions of all routes. `logName` appears in the schema of `POST /members/force`. */
 export function masterOperations(logName: string): Operations {
   return {
     ...COMMON_OPERATIONS,

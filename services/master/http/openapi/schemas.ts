@@ -1,4 +1,7 @@
-/** The schemas of a master's responses. They describe; nothing is parsed by them. */
+/**
+ * Describes the master's responses for the OpenAPI document. The master does not validate its responses with
+ * them.
+ */
 import { z } from 'zod';
 import { ACKS, WHOLE } from '#http/openapi/schemas';
 import type { WhatIf } from '#master/core/members/what-if';
