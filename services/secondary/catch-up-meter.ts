@@ -1,18 +1,18 @@
 /**
- * How fast a secondary catches up, from samples of its position over the last seconds. Pure: time
- * is an argument, in milliseconds.
+ * Measures how fast a secondary catches up, from samples of its position over the last seconds. It reads no
+ * clock: the caller passes the time, in milliseconds.
  */
 
 export interface CatchUp {
-  /** Entries still to be applied. */
+  /** The number of entries that the node still lacks. */
   readonly remaining: number;
-  /** Entries a second; null before there are two samples. */
+  /** The entries stored per second, or null until there are two samples. */
   readonly perSecond: number | null;
-  /** null while the pace is unknown or nothing moves. */
+  /** The estimated time to catch up, or null while the rate is unknown or 0. */
   readonly secondsLeft: number | null;
 }
 
-/** Long enough to even out batches, short enough to follow a change of pace. */
+/** The window is long enough to even out batches, and short enough to follow a change of the rate. */
 const WINDOW_MS = 5_000;
 const SAMPLE_MS = 200;
 
@@ -31,7 +31,7 @@ export class CatchUpMeter {
     while ((this.samples[0]?.at ?? now) < now - WINDOW_MS) this.samples.shift();
   }
 
-  /** @param remaining entries between the applied one and the head */
+  /** Returns the progress of a node that is `remaining` entries behind the master's head. */
   read(remaining: number): CatchUp {
     const first = this.samples[0];
     const last = this.samples.at(-1);

@@ -1,17 +1,23 @@
-/** How a secondary's catching up is shown: in its log every few seconds, and in /health. */
+/**
+ * Reports the progress of a secondary that is catching up, both in `/health` and periodically in the process
+ * log.
+ */
 
 import type { Logger } from 'pino';
 import { logEvent } from '#process/logger';
 import { type CatchUp, CatchUpMeter } from './catch-up-meter';
 import type { SecondaryStatus, SecondaryView } from './core/view';
 
-/** How often a node that catches up says so in its log, in milliseconds. */
+/** The interval between two progress lines in the process log. */
 const PROGRESS_MS = 2_000;
 
-/** Behind by more than this a node counts as catching up, however ready it has been. */
+/** A node that is more than this many entries behind counts as catching up, even if it is ready. */
 const LAG_MANY = 1_000;
 
-/** In the others a node gets no entries, and waits for an operator or for the broker. */
+/**
+ * The statuses in which a node can catch up. In the others it gets no entries, and waits for an operator or
+ * for the broker.
+ */
 const CATCHES_UP: ReadonlySet<SecondaryStatus> = new Set(['ok', 'catching-up', 'joining']);
 
 export class CatchUpReport {
@@ -23,14 +29,14 @@ export class CatchUpReport {
     private readonly logger: Logger,
   ) {}
 
-  /** Null: the node does not catch up. */
+  /** Returns the progress, or null if the node is not catching up. */
   read(): CatchUp | null {
     const { head, applied, ready, status } = this.view;
     const lag = head - applied;
     return lag > 0 && CATCHES_UP.has(status) && (!ready || lag > LAG_MANY) ? this.meter.read(lag) : null;
   }
 
-  /** Called at each tick; `now` in milliseconds. */
+  /** Samples the position, and logs the progress if a line is due. `now` is in milliseconds. */
   tick(now: number): void {
     const { applied, head } = this.view;
     this.meter.sample(now, applied);

@@ -1,6 +1,6 @@
 /**
- * Puts a secondary together: machine, reader, broker, driver and injected faults. It has a file of
- * its own, beside main.ts, so that tests put together what the process does.
+ * Assembles a secondary from its state machine (core/), reader, broker adapter, driver and fault injector.
+ * This is separate from the entry point of the process, so that tests can assemble the same node.
  */
 
 import { grantsFingerprint } from '#http/grants/fingerprint';
@@ -38,12 +38,17 @@ export type SecondaryNode = SecondaryPort &
   MeasuredNode & {
     /** This node's eligibility to succeed the master, or null if the node must not lead now. */
     eligibility(): Eligibility | null;
-    /** Asks the voters for pre-votes; `eligibility` shows the result. */
+    /**
+     * Asks the voters for pre-votes. `onAnswer` is called for each reply, and `eligibility` shows the result.
+     */
     askForPreVotes(onAnswer: () => void): void;
+    /**
+     * Reports whether a probe has found the master's reply queue gone, which shortens the election timeout.
+     */
     recordProbe(probe: QueueProbe, isGone: boolean): void;
   };
 
-/** Creates a node that is not started. */
+/** Creates a secondary, but does not start it. */
 export function createSecondary(context: NodeContext<SecondarySettings>): SecondaryNode {
   const { settings, logger } = context;
   const machine = createMachine(context);
@@ -65,7 +70,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
       up: () => driver.dispatch({ type: 'up' }),
       down: () => driver.becomeDown(),
       blockedChanged: (reason) => driver.dispatch({ type: 'blocked', blocked: reason !== null }),
-      // Asked for when they are shown.
+      // These two need no event, because the broker's status is read whenever it is shown.
       troubleChanged: () => undefined,
       messageLimitChanged: () => undefined,
       control: (message, replyTo) => {
@@ -93,7 +98,8 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     lines: settings.logsReplication ? new SecondaryLines(view, new ReplicationLog(logger)) : null,
   });
 
-  // The exercise injects a delay to show the lag, so an orchestrator must leave that node alone.
+  // A lagging node fails `/readyz`, unless the lag is injected. The tutorial's exercise injects a delay to
+  // show the lag, and an orchestrator must leave that node alone.
   const isUnfit = () => lag.isLagging && injector.settings.delayMs === 0 && injector.inHand === 0;
   const health = () => {
     const { shortage, losses } = context.store;
@@ -145,6 +151,10 @@ function createMachine({ settings, store }: NodeContext<SecondarySettings>): Sec
   return new SecondaryMachine(secondaryParts(machineSettings, { outline, lastPart, hardState, checksum, baseIndex }));
 }
 
+/**
+ * Creates the reader behind the HTTP read routes. Its `head` is this node's last entry, and `logHead` the
+ * master's.
+ */
 function createReader(view: SecondaryView, lag: LagWatch, context: NodeContext<SecondarySettings>): StoreReader {
   const { store, restart } = context;
   const position = () => {

@@ -1,8 +1,7 @@
-/** Says what each variable of a secondary does, for docs/reference/configuration.md. */
+/** Describes each environment variable of a secondary, for docs/reference/configuration.md. */
 import { NODE_TEXTS, type SettingTexts } from '#process/config/texts';
 import type { SECONDARY_FIELDS } from './config';
 
-/** A text for every variable. */
 export const SECONDARY_TEXTS: SettingTexts<typeof SECONDARY_FIELDS> = {
   ...NODE_TEXTS,
   DELAY_MS: { does: 'Artificial delay before storing a batch. For demonstrations.', unit: 'ms' },

@@ -1,4 +1,4 @@
-/** A secondary's settings: its environment variables, their defaults and limits. */
+/** Reads a secondary's settings from its environment variables, and defines their defaults and limits. */
 import {
   DURATION_MS_MAX,
   NODE_RELATIONS,
@@ -12,13 +12,13 @@ import { type Environment, readSettings, type SettingFields } from '#process/set
 import { type FaultSettings, NO_FAULTS } from './faults/settings';
 
 export interface SecondarySettings extends NodeSettings {
-  /** The faults that it starts with; these need no `faultInjection`. */
+  /** The injected faults with which the node starts. They apply even if `faultInjection` is false. */
   readonly faults: FaultSettings;
-  /** May /faults be seen and changed over HTTP? */
+  /** Whether `GET /faults` and `PUT /faults` are served. */
   readonly faultInjection: boolean;
 }
 
-/** The variables; config-texts.ts says what they do. */
+/** The environment variables. config-texts.ts describes them. */
 export const SECONDARY_FIELDS = {
   ...nodeFields({ httpPort: 8001 }),
   DELAY_MS: wholeNumberField({ unit: 'ms', min: 0, max: DURATION_MS_MAX, fallback: 0 }),
@@ -26,12 +26,12 @@ export const SECONDARY_FIELDS = {
   FAULT_INJECTION: flagField(false),
 } satisfies SettingFields;
 
-/** The values of the variables. Throws a `ConfigError` that names every fault. */
+/** Returns the value of each variable. Throws a `ConfigError` that names every invalid setting. */
 export function secondaryValues(environment: Environment = process.env) {
   return withNodeDefaults(readSettings(environment, SECONDARY_FIELDS, NODE_RELATIONS));
 }
 
-/** Reads a secondary's settings. Throws a `ConfigError` that names every fault. */
+/** Reads a secondary's settings. Throws a `ConfigError` that names every invalid setting. */
 export function readSecondarySettings(environment: Environment = process.env): SecondarySettings {
   const values = secondaryValues(environment);
   return Object.freeze({

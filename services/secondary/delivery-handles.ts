@@ -1,6 +1,7 @@
 /**
- * The broker's deliveries that the machine has in hand, by the tags under which it knows them; and
- * those that wait to be given back.
+ * Tracks the broker's unsettled deliveries for the driver. The state machine does no I/O, so it knows a
+ * delivery only by a number, its *tag*. This class maps each tag to the handle that settles or requeues the
+ * delivery.
  */
 import type { DeliveryHandle } from '#node/consumer/queue-consumer';
 
@@ -16,6 +17,7 @@ export class DeliveryHandles {
     },
   ) {}
 
+  /** Registers a delivery, and returns its tag. */
   add(handle: DeliveryHandle): number {
     this.tags += 1;
     this.handles.set(this.tags, handle);
@@ -37,12 +39,14 @@ export class DeliveryHandles {
     this.requeues.add(timer);
   }
 
-  /** Forgets what is in hand: its channel has gone, or goes. */
+  /**
+   * Forgets all tags, because their channel is closed or closing. The broker delivers those messages again.
+   */
   clear(): void {
     this.handles.clear();
   }
 
-  /** Gives nothing back any more; the broker takes it when the channel ends. */
+  /** Cancels the pending requeues. The broker takes those deliveries back when the channel closes. */
   stop(): void {
     for (const timer of this.requeues) clearTimeout(timer);
     this.requeues.clear();

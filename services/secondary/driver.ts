@@ -1,6 +1,9 @@
 /**
- * Performs the effects of a secondary's machine, and reports to it how they ended. It decides
- * nothing about the log. It adds a clock, random numbers, the store, the broker and injected faults.
+ * Connects a secondary's state machine (core/) to the outside world. The driver turns messages and ticks into
+ * events, performs the effects that the machine returns, and reports how they ended.
+ *
+ * The driver decides nothing about the log. It supplies the clock, random numbers, the store, the broker and
+ * the injected faults. The parts that it shares with the master are in services/node/driver.ts.
  */
 
 import type { DeliveryHandle } from '#node/consumer/queue-consumer';
@@ -34,9 +37,8 @@ interface SecondaryDriverParts extends DriverParts<SecondaryEvent, SecondaryEffe
 
 type Effect<Kind extends SecondaryEffect['do']> = Extract<SecondaryEffect, { do: Kind }>;
 
-/** Each handler of the broker adapter and the HTTP adapter hands the machine one event. */
 export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect, SecondaryDriverParts> {
-  /** Entries of each batch that has come, in the queue or as the answer to a fetch. */
+  /** The distribution of entries per batch, over the batches from the queue and the answers to fetches. */
   readonly batches = new Distribution(BATCH_ENTRIES);
   private readonly fetches: FetchServer;
   private readonly handles: DeliveryHandles;
@@ -48,7 +50,10 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     if (parts.injector.settings.paused) this.dispatch({ type: 'pause', paused: true });
   }
 
-  /** Says that it leaves, frees the node id, waits for the writes under way, closes the log. */
+  /**
+   * Tells the master that this node leaves, and closes the broker adapter. Then waits for the pending writes,
+   * and closes the store.
+   */
   override async stop(): Promise<void> {
     this.handles.stop();
     this.parts.injector.clear();
@@ -56,20 +61,26 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     await super.stop();
   }
 
-  /** From the control queue. Answers to fetches are batches, and suffer the faults of batches. */
+  /**
+   * Handles a control message or the answer to a fetch. Such an answer is a batch, so the injected faults
+   * apply to it.
+   */
   receiveControl(message: WireMessage, replyTo: string | null): void {
     if (this.takeBesideCore(message, replyTo)) return undefined;
     const hand = (fail: boolean) => this.dispatch({ type: 'wire', message, replyTo, fail });
     if (message.type !== 'entries') return hand(false);
     this.batches.observe(entriesIn(message.records));
     const { injector, machine, lines } = this.parts;
-    // The header alone lets a starting node consume its queue. Queued entries would otherwise wait for two delays.
+    // A starting node consumes its queue only after a fetch has shown that its log matches the master's. A
+    // copy without records shows that too, so it skips the injected delay. Otherwise a queued entry would
+    // wait for the delay of this answer, and then for its own.
     if (injector.settings.delayMs > 0 && !machine.view.isSynced && hasEntries(message))
       this.dispatch({ type: 'wire', message: { ...message, records: [] }, replyTo, fail: false });
     const injected = lines?.arrive(message, 'fetched');
     injector.take({ hasEntries: hasEntries(message), hand, lose: () => undefined, injected });
   }
 
+  /** Handles a delivery from this node's entries queue. */
   receiveDelivery(message: WireMessage, handle: DeliveryHandle): void {
     if (message.type === 'entries') this.batches.observe(entriesIn(message.records));
     const tag = this.handles.add(handle);
@@ -78,7 +89,10 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     this.parts.injector.take({ hasEntries: hasEntries(message), hand, lose: () => this.handles.settle(tag), injected });
   }
 
-  /** The broker brings again what was not settled. */
+  /**
+   * Handles the end of the broker session. Unsettled deliveries are forgotten, because the broker redelivers
+   * them.
+   */
   becomeDown(): void {
     this.parts.injector.clear();
     this.handles.clear();
@@ -105,7 +119,6 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     return isFollowing && log !== null ? { log, epoch, lastSeq } : null;
   }
 
-  /** A master with a fixed role hears no broadcast, also while it is a candidate. */
   protected override repairingRole(): RepairingRole {
     const { settings, machine, broker } = this.parts;
     const { view } = machine;
@@ -118,6 +131,8 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
         isSuspect: view.status === 'differs' || view.status === 'foreign',
       }),
       ask(node, message) {
+        // A master with a fixed role receives no broadcasts, even while it is a candidate. So the master is
+        // asked directly. If no master is known, the request also goes to the queue of the lock.
         const leader = view.leaderAt(performance.now())?.node;
         if (leader === node) return void broker.sendTo(view.masterQueue, message);
         broker.broadcast(message);
@@ -180,7 +195,10 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     }
   }
 
-  /** A disk that refuses the write has answered, and its time counts. */
+  /**
+   * Performs the write by which the machine times the disk. A refused write counts too, because the disk has
+   * answered.
+   */
   private async probeDisk(bytes: number): Promise<void> {
     try {
       await this.parts.store.probe(bytes);
@@ -192,7 +210,8 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
 
   private async lookUpChecksum(index: number): Promise<void> {
     const checksum = await this.untilSpace(() => this.parts.store.checksumAt(index)).catch(nullIfTrimmed);
-    // The search goes on after what was dropped meanwhile.
+    // If the record was trimmed meanwhile, no event is needed: the machine continues its search after the
+    // trimmed part.
     if (checksum !== null) this.dispatch({ type: 'checksum', index, checksum });
   }
 

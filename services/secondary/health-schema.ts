@@ -1,4 +1,7 @@
-/** Defines the body of `GET /health` at a secondary. Positions are seqs; 0 is "nothing yet". */
+/**
+ * Defines the body of a secondary's `GET /health`. Positions are seqs, and 0 means that there is no entry
+ * yet.
+ */
 import { z } from 'zod';
 import { type Described, LOG_FORMAT, SHORTAGE, WHOLE } from '#http/openapi/schemas';
 import { GRANTS_HEALTH, SECONDARY_STATUS, STORE_HEALTH, WIRE_COUNTERS } from '#node/health-fields';

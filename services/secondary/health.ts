@@ -1,6 +1,4 @@
-/**
- * Builds a secondary's answers to /health and /readyz from its view. It decides nothing.
- */
+/** Builds a secondary's responses to `/health` and `/readyz` from the view of its state machine. */
 import type { Readiness } from '#http/probe-routes';
 import { VERSION } from '#process/version';
 import { logIdOf } from '#protocol/identity';
@@ -10,7 +8,6 @@ import type { CatchUp } from './catch-up-meter';
 import type { SecondaryView } from './core/view';
 import type { SecondaryHealth } from './health-schema';
 
-/** What the answers are built from. */
 interface HealthParts {
   readonly node: string;
   readonly view: SecondaryView;
@@ -18,19 +15,19 @@ interface HealthParts {
     SecondaryBrokerStatus,
     'blocked' | 'consuming' | 'redelivered' | 'dropped' | 'malformed' | 'trouble'
   >;
-  /** What is wrong with the broker's settings or with GRANTS_FILE, as sentences. */
+  /** Sentences that describe problems with the broker or with GRANTS_FILE. */
   readonly warnings: readonly string[];
-  /** Null: the node does not catch up. */
+  /** The progress, or null if the node is not catching up. */
   readonly catchUp: CatchUp | null;
   /** The disk's shortage, or null while the disk has space. */
   readonly shortage: Shortage | null;
-  /** As `LogStore.losses`. */
+  /** Sentences that describe the data which corruption has destroyed and no repair has restored yet. */
   readonly losses?: readonly string[];
-  /** Milliseconds of the core's clock. */
+  /** The time on the core's monotonic clock, in milliseconds. */
   readonly now: number;
 }
 
-/** The body of `GET /health`. */
+/** Returns the body of `GET /health`. */
 export function secondaryHealth({
   node,
   view,
@@ -70,8 +67,8 @@ export function secondaryHealth({
 }
 
 /**
- * The answer to `GET /readyz`, with the reason when the node is not ready.
- * @param trouble why the broker gives this node no session; null: it does
+ * Returns the answer to `GET /readyz`, with the reason if the node is not ready.
+ * @param trouble the reason why this node has no session with the broker, or null if there is no such trouble
  */
 export function secondaryReadiness(view: SecondaryView, trouble: string | null, isLagging = false): Readiness {
   if (view.ready && isLagging)

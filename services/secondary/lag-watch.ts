@@ -1,12 +1,17 @@
 /**
- * Notices a secondary that is alive but not current: it has lacked a committed entry for three seconds,
- * and is no nearer to the commit than it was then. It stays lagging until it lacks no entry of that age,
- * so a lag that fluctuates does not flap. Pure: time is an argument, in milliseconds.
+ * Detects a secondary that is alive but does not keep up. Such a node fails `/readyz`, and marks its reads as
+ * stale.
+ *
+ * A node starts *lagging* when it has lacked a committed entry for `LAGGING_AFTER_MS`, and is no closer to
+ * the commit than it was then. It stays lagging until it lacks no entry of that age, so that a fluctuating
+ * lag does not make the state flap. The class reads no clock: the caller passes the time, in milliseconds.
  */
 
 const LAGGING_AFTER_MS = 3_000;
 
-/** Indexes, except `head` and `applied`, which are seqs. */
+/**
+ * The positions of the master and of this node. `head` and `applied` are seqs, and the other two are indexes.
+ */
 interface Positions {
   readonly masterCommitIndex: number;
   readonly durableIndex: number;
@@ -21,7 +26,10 @@ interface Sample {
 }
 
 export class LagWatch {
-  /** The first is the newest one of at least `LAGGING_AFTER_MS` ago, once there is one. */
+  /**
+   * The samples since the node fell behind, oldest first. Of those that are at least `LAGGING_AFTER_MS` old,
+   * only the newest is kept.
+   */
   private readonly samples: Sample[] = [];
   private lagging = false;
 
@@ -35,6 +43,7 @@ export class LagWatch {
     const { samples } = this;
     const { masterCommitIndex: commitIndex, durableIndex, head, applied } = this.view;
     const lag = commitIndex - durableIndex;
+    // A node that lacks only control records has every entry, and is not behind.
     if (lag <= 0 || head <= applied) samples.length = 0;
     else samples.push({ at: now, commitIndex, lag });
     while ((samples[1]?.at ?? now) <= now - LAGGING_AFTER_MS) samples.shift();

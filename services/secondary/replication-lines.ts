@@ -1,4 +1,7 @@
-/** Derives a secondary's `replication.*` lines from its arrivals and from the steps of its core. */
+/**
+ * Writes the `replication.*` lines of a secondary's process log (LOG_REPLICATION=true). It derives them from
+ * the arriving batches, and by comparing the core's state before and after each step.
+ */
 import type { StepObserver } from '#node/driver';
 import { type ReplicationLog, type Seqs, seqsOf } from '#node/replication-log';
 import type { WireMessage } from '#protocol/wire/messages';
@@ -16,11 +19,17 @@ const INJECTED = {
 } as const;
 
 export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEffect> {
-  /** As of the last step: the seqs that were durable and appended, and the count of duplicates. */
+  /**
+   * The state after the previous step: the last durable seq, the last appended seq, and the count of
+   * duplicates.
+   */
   private before: { readonly applied: number; readonly lastSeq: number; readonly duplicates: number };
-  /** First seq of the gap that was logged last; 0: none. */
+  /** The first seq of the gap that was logged last, or 0 if none was. */
   private gapAt = 0;
-  /** Batches whose injected failure takes effect, and is logged, once they are stored. */
+  /**
+   * The batches that were chosen for an injected failure. It takes effect, and is logged, once they are
+   * stored.
+   */
   private failing: Seqs[] = [];
 
   constructor(
@@ -30,7 +39,10 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
     this.before = this.position;
   }
 
-  /** A message has come from the broker. @returns the listener for faults that are injected into it */
+  /**
+   * Logs the arrival of a batch, and returns a listener that logs the faults injected into it. Returns
+   * undefined for a message without entries.
+   */
   arrive(message: WireMessage, how: 'queued' | 'fetched' | 'redelivered'): FaultyDelivery['injected'] {
     const seqs = message.type === 'entries' ? seqsOf(message.records) : null;
     if (seqs === null) return undefined;
@@ -71,7 +83,10 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
     return { applied, lastSeq: outline.lastSeq, duplicates: counters.duplicates };
   }
 
-  /** An announced head alone shows no gap before it is fetched: its batch is usually on its way. */
+  /**
+   * Returns the seqs that are missing after the end of the log, or null if there is no gap. An announced head
+   * counts only once the node fetches, because until then the batch is usually on its way.
+   */
   private gap(isFetching: boolean): Seqs | null {
     const { outline, bufferedRanges, head, isSynced } = this.view;
     const first = outline.lastSeq + 1;

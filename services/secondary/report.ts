@@ -1,6 +1,6 @@
 /**
- * Builds what a secondary says of itself in `GET /state`. It is called some ten times a second while
- * somebody watches, and never otherwise. It decides nothing.
+ * Builds a secondary's own part of `GET /state`, which the console shows. The report is built on demand,
+ * about ten times a second while a console is open.
  */
 import type { SecondaryReport } from '#node/state/report';
 import { StillClock } from '#node/state/still-clock';
@@ -10,10 +10,10 @@ import type { SecondaryHealth } from './health-schema';
 
 interface ReporterParts {
   readonly view: SecondaryView;
-  /** URL of this node's HTTP adapter. */
+  /** Returns the URL of this node's HTTP server. */
   readonly httpUrl: () => string;
   readonly health: () => SecondaryHealth;
-  /** Null: they cannot be changed. */
+  /** Returns the injected faults, or null if they cannot be changed over HTTP. */
   readonly faults: () => FaultSettings | null;
 }
 
@@ -30,7 +30,7 @@ export class SecondaryReporter {
       atMs: this.clock.timeOf(now),
       role: 'secondary',
       httpUrl: httpUrl(),
-      // `trouble` names a full disk.
+      // The report has no status for a full or damaged disk. A full disk is named in `trouble`.
       status: health.status === 'full' || health.status === 'degraded' ? 'ok' : health.status,
       log: health.log,
       epoch: health.epoch,
@@ -50,7 +50,10 @@ export class SecondaryReporter {
   }
 }
 
-/** The nodes of the newest configuration. A log that one master leads names it among the voters. */
+/**
+ * Returns the nodes of the newest configuration. With fixed roles, the configuration names the master only
+ * among its voters, so the voters are added.
+ */
 function nodesOf({ outline }: SecondaryView): readonly string[] {
   const { members: configuration } = outline.newestConfiguration();
   if (configuration === null) return [];

@@ -1,6 +1,7 @@
 /**
- * Traces what a secondary applies: which requests appended the entries that come, and when they are
- * durable here. Entries that the master no longer knows the request of are not traced.
+ * Records an `apply` span for the entries that a secondary stores. The headers of each batch name the
+ * requests that appended its entries, and the span ends when those entries are durable here. An entry is not
+ * traced if the master no longer knows its request.
  */
 import { SpanKind } from '@opentelemetry/api';
 import type { Logger } from 'pino';
@@ -21,7 +22,10 @@ export class SecondaryTracing implements StepObserver<SecondaryEvent, SecondaryE
     this.stores = new StoredGroups({ ...options, requests: this.requests, ...spans });
   }
 
-  /** Null, once and for all: neither an SDK nor the log at debug level wants to know. */
+  /**
+   * Returns null if no OpenTelemetry SDK is registered and debug logging is off. This is decided once, when
+   * the secondary is created.
+   */
   static create(logger: Logger, exchange: string): SecondaryTracing | null {
     const tracer = registeredTracer();
     return tracer === null && !logger.isLevelEnabled('debug')
@@ -29,7 +33,10 @@ export class SecondaryTracing implements StepObserver<SecondaryEvent, SecondaryE
       : new SecondaryTracing({ tracer, logger }, exchange);
   }
 
-  /** A batch with these headers is delivered next. */
+  /**
+   * Notes the requests that the AMQP headers of a batch name. It is called just before the batch is
+   * delivered.
+   */
   arrive(headers: unknown): void {
     for (const request of requestsIn(headers)) this.requests.add(request);
   }

@@ -1,10 +1,16 @@
 /**
- * A secondary's side of the broker: the control connection (services/node/control), and a connection
- * that only consumes its backlog and fetched records. A backlog whose broker is lost can stall that one for seconds; the
- * node then votes and fetches all the same. It also never publishes, so the broker reads its
- * settlements during an alarm.
+ * Connects a secondary to RabbitMQ. By default it uses two connections:
  *
- * The master alone declares members' queues; a secondary finds its queue or reports that it is missing.
+ * - The control connection (services/node/control) carries announcements, acks, votes and fetch requests.
+ * - The backlog connection only consumes: this node's entries queue (its *backlog*), and the answers to
+ *   fetches.
+ *
+ * If the broker that hosts the entries queue is lost, the backlog connection can stall for seconds. The node
+ * can still vote and fetch meanwhile. That connection also never publishes, so a broker alarm does not block
+ * it, and the broker still reads its settlements.
+ *
+ * Only the master declares the members' entries queues. A secondary finds its queue, or reports it as
+ * missing.
  */
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import { AmqpLink } from '#amqp/link';
@@ -17,30 +23,31 @@ import { ControlLink, type ControlOptions } from '#node/control/control-link';
 import { type Broadcast, type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
 import type { SecondaryTracing } from '../tracing';
 
-/** `ControlOptions`, and what a secondary needs. */
 export interface SecondaryBrokerOptions extends ControlOptions {
-  /** The control connection of the process. Left out: this role has its own. */
+  /**
+   * The control connection that the process shares among its roles. Without it, this adapter opens its own.
+   */
   readonly control?: ControlLink | undefined;
-  /** Unsettled deliveries at a time. Default 64. */
+  /** The most deliveries that may be unsettled at a time. The default is `PREFETCH`. */
   readonly prefetch?: number;
-  /** Reads the headers of a batch. Left out or null: nobody traces the entries. */
+  /** Receives the headers of each batch. It is null or absent if tracing is off. */
   readonly tracing?: Pick<SecondaryTracing, 'arrive'> | null;
 }
 
 /**
- * The exclusive queue is the control queue of this node id. A callback that throws leaves its
- * delivery unsettled.
+ * The callbacks of the adapter. For a secondary, the exclusive queue that `AdapterEvents` mentions is the
+ * control queue of its node id. If a callback throws, its delivery stays unsettled.
  */
 export interface SecondaryBrokerEvents extends AdapterEvents {
-  /** The control queue is bound and consumed. No message comes before this. */
+  /** The control queue is bound and consumed. No message arrives before this call. */
   up(): void;
-  /** From the control exchange, or straight to this node: an answer to its fetch. */
+  /** A message has arrived outside the entries queue: a control message, or the answer to a fetch. */
   control(message: WireMessage, replyTo: string | null): void;
-  /** From this node's backlog; to be settled or requeued. */
+  /** A message has arrived in the entries queue. The receiver must settle or requeue it. */
   delivery(message: WireMessage, handle: DeliveryHandle): void;
   /**
-   * This node has no queue: it is not a member (yet), or the queue was deleted. Consumption is off
-   * until `consumeEntries` is called again.
+   * This node has no entries queue: it is not a member (yet), or the queue was deleted. The adapter stops
+   * consuming until `consumeEntries` is called again.
    */
   entriesMissing(): void;
 }
@@ -48,7 +55,7 @@ export interface SecondaryBrokerEvents extends AdapterEvents {
 export interface SecondaryBrokerStatus extends AdapterStatus {
   /** The entries queue is being consumed. */
   readonly consuming: boolean;
-  /** Since the start: deliveries that the broker marked as delivered before. */
+  /** The number of deliveries since the start that the broker marked as redelivered. */
   readonly redelivered: number;
 }
 
@@ -97,17 +104,21 @@ export class SecondaryBroker {
     );
   }
 
-  /** Starts to connect. It tries again until `close`. */
+  /** Starts to connect, and keeps reconnecting until `close` is called. */
   start(): void {
     this.control.attach({ ...this.events, message: (message, delivery) => this.takeControl(message, delivery) });
     this.backlog.start();
   }
 
-  /** Sends the buffered messages, and frees the node id unless the process keeps it. No callback follows. */
+  /**
+   * Stops the adapter, after which no callback is called. If the control connection is the adapter's own,
+   * this also sends the buffered messages and closes it, which frees the node id.
+   */
   async close(): Promise<void> {
     this.isClosed = true;
     const stopped = this.entries.stop();
-    // The next role needs no reconnection, even with one connection.
+    // `leave` keeps a borrowed connection open, so the next role need not reconnect even if there is only one
+    // connection.
     await this.control.detach(this.backlog, async () => void (await Promise.all([stopped, this.backlog.leave()])));
     if (this.options.control === undefined) await this.control.close();
   }
@@ -118,7 +129,9 @@ export class SecondaryBroker {
     return { ...status, malformed: status.malformed + this.malformed, consuming: entries.consuming, redelivered };
   }
 
-  /** Things that keep the broker from its work although the session lives, for people. */
+  /**
+   * Sentences for the operator about anything that hinders this node at the broker although it is connected.
+   */
   get warnings(): readonly string[] {
     const { trouble } = this.backlog.status();
     const fetching = trouble === null ? [] : [`this node cannot consume its queue, and fetches instead: ${trouble}`];
@@ -126,60 +139,67 @@ export class SecondaryBroker {
   }
 
   /**
-   * False: dropped, and repeated by the protocol.
-   * @param queue null: the one under the lock's name
+   * Sends a message to one queue. Returns false if the message was dropped, in which case the protocol
+   * repeats it.
+   * @param queue the name of the queue, or null for the master's lock queue
    */
   sendTo(queue: string | null, message: WireMessage): boolean {
-    // The master would take any message after the leave for a sign of life, such as the ack of a write that ends late.
+    // This node has told the master that it leaves. The master would take any later message for a sign of
+    // life, such as the ack of a write that ends late.
     if (this.isClosed) return false;
     const to = queue ?? this.options.topology.repliesQueue;
     return this.control.sendTo(to, withAnswerQueue(message, this.answers.name));
   }
 
-  /** To every node that is connected. False: dropped, and repeated by the protocol. */
+  /**
+   * Sends a message to every connected node. Returns false if it was dropped, in which case the protocol
+   * repeats it.
+   */
   broadcast(message: Broadcast): boolean {
     return this.control.broadcast(withAnswerQueue(message, this.answers.name));
   }
 
   /**
-   * Consumes this node's backlog, from now on and in every later session, until `stopEntries` or
-   * `entriesMissing`. Calling it again while it runs changes nothing.
+   * Consumes the entries queue, in this session and all later ones, until `stopEntries` is called or
+   * `entriesMissing` is reported. A repeated call changes nothing.
    */
   consumeEntries(): void {
     this.entries.start();
   }
 
   /**
-   * Consumes nothing any more; what was not settled goes back to the queue. Resolves when the
-   * broker agreed, a second at most.
+   * Stops consuming the entries queue, to which the unsettled deliveries return. Resolves when the broker has
+   * closed the channel, or after a second at most.
    */
   stopEntries(): Promise<void> {
     return this.entries.stop();
   }
 
   /**
-   * Tells the broker that a delivery is done with. Nothing happens when its channel has gone, or
-   * the second time.
+   * Acknowledges a delivery to the broker. Does nothing if its channel is closed or it is already settled.
    */
   settle(handle: DeliveryHandle): void {
     handle.settle();
   }
 
   /**
-   * Gives a delivery back. The broker hands it out again at once, so a caller that fails again and
-   * again spins unless it waits before this call (capped exponential backoff). Nothing happens when
-   * its channel has gone, or after it was settled.
+   * Returns a delivery to the queue. The broker redelivers it at once, so a caller that keeps failing must
+   * back off before this call, or it would spin. Does nothing if the channel is closed or the delivery is
+   * already settled.
    */
   requeue(handle: DeliveryHandle): void {
     handle.requeue();
   }
 
-  /** As `ControlLink.withdraw`. */
+  /**
+   * Sends the buffered messages, ends the session, and reconnects only after a backoff. That leaves the node
+   * id to another process for a while.
+   */
   withdraw(): Promise<void> {
     return this.control.withdraw();
   }
 
-  /** As `ControlLink.forgetWithdrawals`. */
+  /** Resets the backoff of `withdraw`. */
   forgetWithdrawals(): void {
     this.control.forgetWithdrawals();
   }

@@ -1,31 +1,44 @@
 /**
- * The faults that a secondary was told to have, between the broker's hands and its machine. They
- * hit every batch, those that were fetched too; what is not a batch passes untouched, so the node
- * still beats and votes.
+ * Injects the configured faults into the batches on their way from the broker to a secondary's state machine.
+ * The faults apply to every batch, including the answers to fetches. Control messages bypass the injector, so
+ * the node still sends heartbeats and votes.
  *
- *     batch ─▶ lost (dropRate) | held back behind the next ones (reorderRate) | delayed (delayMs) ─▶ handed over, once or twice
+ * A batch passes these stages in order:
+ *
+ * 1. It may be lost (`dropRate`).
+ * 2. It may be held back, so that later batches overtake it (`reorderRate`).
+ * 3. It is delayed (`delayMs`).
+ * 4. It is handed to the machine once or twice (`duplicateRate`), and may be marked to fail there
+ *    (`failRate`).
  */
 import type { WireMessage } from '#protocol/wire/messages';
 import type { FaultChange, FaultSettings } from './settings';
 
+/** A batch, with the callbacks through which the injector decides its fate. */
 export interface FaultyDelivery {
   readonly hasEntries: boolean;
-  /** Gives it to the machine. `fail`: an internal error shall follow the append, before the ack. */
+  /**
+   * Passes the batch to the machine. With `fail`, the machine simulates an error after the append, before the
+   * ack.
+   */
   readonly hand: (fail: boolean) => void;
-  /** It is lost: whoever sent it need not keep it. */
+  /** Drops the batch. A delivery from the queue is settled, so that the broker does not redeliver it. */
   readonly lose: () => void;
-  /** Learns of each fault before it takes effect. */
+  /** Called for each injected fault, before it takes effect. */
   readonly injected?: ((fault: InjectedFault, facts?: object) => void) | undefined;
 }
 
-/** False for a batch of control records, and for the empty answer to a probe. */
+/**
+ * Returns whether the message has a client's entry. A batch of control records has none, nor has the empty
+ * answer to a probe.
+ */
 export function hasEntries(message: WireMessage): boolean {
   return message.type === 'entries' && message.records.some(({ control }) => control === null);
 }
 
 type InjectedFault = 'delay' | 'failure' | 'loss' | 'duplicate' | 'reorder';
 
-/** Calls `run` once after `ms`, unless what it returns is called before. */
+/** Calls `run` once after `ms`, and returns a function that cancels the call. */
 export type Timer = (ms: number, run: () => void) => () => void;
 
 const processTimer: Timer = (ms, run) => {
@@ -33,12 +46,13 @@ const processTimer: Timer = (ms, run) => {
   return () => clearTimeout(timer);
 };
 
-/** How many later batches overtake one that is held back, at most. */
+/** The most batches that can overtake a batch that is held back. */
 const OVERTAKEN_BY_MAX = 3;
-/** One that nothing overtakes is handed over after this long, in milliseconds. */
+/** A batch is held back for at most this long, in case too few batches arrive to overtake it. */
 const HELD_MS_MAX = 100;
 
 interface HeldDelivery extends FaultyDelivery {
+  /** The number of batches that have yet to overtake this one. */
   overtakenBy: number;
   readonly cancel: () => void;
 }
@@ -51,9 +65,9 @@ export class FaultInjector {
 
   constructor(
     faults: FaultSettings,
-    /** In [0, 1). */
+    /** Returns a random number in [0, 1). */
     private readonly random: () => number,
-    /** Left out: the clock of this process. */
+    /** The default uses `setTimeout`. */
     private readonly timer = processTimer,
   ) {
     this.faults = faults;
@@ -63,12 +77,12 @@ export class FaultInjector {
     return this.faults;
   }
 
-  /** Batches that are here and not yet handed over. */
+  /** The number of batches that are being held back or delayed. */
   get inHand(): number {
     return this.held.length + this.delayed.size;
   }
 
-  /** Changes what is named, keeps the rest. */
+  /** Changes the settings that `change` defines, and keeps the others. */
   change(change: FaultChange): void {
     const named = Object.entries(change).filter(([, value]) => value !== undefined);
     this.faults = Object.freeze({ ...this.faults, ...Object.fromEntries(named) });
@@ -81,7 +95,10 @@ export class FaultInjector {
     this.overtake();
   }
 
-  /** Forgets what is here: its channel has gone, and the broker will bring it again. */
+  /**
+   * Discards the held and delayed batches, when the node disconnects, pauses or stops. The broker redelivers
+   * those from the queue once their channel is closed.
+   */
   clear(): void {
     for (const { cancel } of this.held) cancel();
     for (const cancel of this.delayed.values()) cancel();
@@ -109,7 +126,10 @@ export class FaultInjector {
     this.delay(held);
   }
 
-  /** A batch without entries waits only for the delayed batches before it, so that an append is delayed once. */
+  /**
+   * Hands the batch over after `delayMs`. A batch without entries waits only for the delayed batches before
+   * it. With a delay of its own, it could make the next append wait twice.
+   */
   private delay(batch: FaultyDelivery): void {
     const { delayMs } = this.faults;
     if (delayMs === 0 || (!batch.hasEntries && this.delayed.size === 0)) return this.hand(batch);
@@ -134,6 +154,7 @@ export class FaultInjector {
     for (let time = 0; time < times; time += 1) batch.hand(this.strikes(batch, 'failure', this.faults.failRate));
   }
 
+  /** Decides at random whether a fault hits this batch, and reports the fault if it does. */
   private strikes({ injected }: FaultyDelivery, fault: InjectedFault, rate: number): boolean {
     const strikes = rate > 0 && this.random() < rate;
     if (strikes) injected?.(fault);

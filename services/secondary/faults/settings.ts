@@ -1,22 +1,22 @@
 /**
- * The faults that a secondary can be told to have: their form and their limits. What each of them
- * does is not decided here.
+ * Defines the faults that can be injected into a secondary, and their limits. Each rate is a probability from
+ * 0 to 1. injector.ts applies the faults, except for `paused`, which the state machine handles.
  */
 import { z } from 'zod';
 import { DURATION_MS_MAX } from '#process/node-settings';
 
 export interface FaultSettings {
-  /** Wait before appending. */
+  /** The delay before a batch is appended. */
   readonly delayMs: number;
-  /** How often an internal error follows the append, before the ack; 0…1 like every rate. */
+  /** The probability of an internal error after the append of a batch, before its ack. */
   readonly failRate: number;
-  /** How often a batch is lost on arrival. */
+  /** The probability that a batch is lost on arrival. */
   readonly dropRate: number;
-  /** How often a batch is taken twice. */
+  /** The probability that a batch is delivered twice. */
   readonly duplicateRate: number;
-  /** How often a batch is held back behind the next ones. */
+  /** The probability that later batches overtake a batch. */
   readonly reorderRate: number;
-  /** Consumes nothing, still beats. */
+  /** If true, the node consumes no entries, but still sends heartbeats. */
   readonly paused: boolean;
 }
 
@@ -33,7 +33,7 @@ const DELAY_RULE = `must be a whole number from 0 to ${DURATION_MS_MAX}`;
 const RATE_RULE = 'must be a number from 0 to 1';
 const rate = z.number({ error: RATE_RULE }).min(0, RATE_RULE).max(1, RATE_RULE).optional();
 
-/** What a PUT may say: some of the settings, and nothing else. */
+/** The body of `PUT /faults`, which may have any subset of the settings. */
 export const faultChangeSchema = z.strictObject(
   {
     delayMs: z
@@ -51,5 +51,5 @@ export const faultChangeSchema = z.strictObject(
   { error: 'must be a JSON object' },
 );
 
-/** The settings to change; what is left out stays. */
+/** The settings to change. An absent or undefined setting keeps its value. */
 export type FaultChange = { readonly [Name in keyof FaultSettings]?: FaultSettings[Name] | undefined };

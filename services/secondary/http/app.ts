@@ -1,4 +1,7 @@
-/** A secondary's HTTP adapter: it is read from, and says how it is; what is the master's it sends there. */
+/**
+ * Builds a secondary's HTTP application. It serves reads and the node's status, and redirects or forwards the
+ * requests that only the master can serve.
+ */
 import Router from '@koa/router';
 import type Koa from 'koa';
 import type { Context } from 'koa';
@@ -25,7 +28,7 @@ interface SecondaryAppOptions {
   readonly logger: Logger;
   /** Aborts when the server stops: `HttpServer.stopping`. */
   readonly stopping: AbortSignal;
-  /** Without a metrics page, this adapter is not measured. */
+  /** Without a metrics page, requests are not counted and `/metrics` is not served. */
   readonly metrics?: MetricsPage | undefined;
   readonly settings: {
     readonly faultInjection: boolean;
@@ -39,6 +42,7 @@ export function createSecondaryApp({ secondary, logger, stopping, metrics, setti
   const { http, faultInjection } = settings;
   const router = new Router();
   const { stalledMs } = { ...CLIENT_LIMITS, ...http.limits };
+  // Only the master can serve a linearizable read.
   const linearize = async (ctx: Context) => masterOrNone(secondary.masterUrl(), ctx);
   const { backups, reader } = secondary;
   const reads = addReadingRoutes(router, { role: 'secondary', reader, stopping, linearize, ...http.limits });
@@ -59,6 +63,7 @@ export function createSecondaryApp({ secondary, logger, stopping, metrics, setti
   return createHttpApp({ logger, router, stopping, http, forward, onResponse: (ctx) => metrics?.requests.count(ctx) });
 }
 
+/** Loads the OpenAPI description on first use, because building its schemas would slow down the start. */
 function operationsOfSecondary(): Operations {
   const { SECONDARY_OPERATIONS } = require('./operations') as typeof import('./operations');
   return SECONDARY_OPERATIONS;

@@ -1,6 +1,6 @@
 /**
- * `GET /faults` and `PUT /faults`: which faults a secondary has, and changing them. A wrong PUT
- * changes nothing.
+ * Serves `GET /faults` and `PUT /faults`, which show and change the faults injected into a secondary. An
+ * invalid PUT changes nothing.
  */
 import type Router from '@koa/router';
 import type { BodyBounds } from '#http/body/raw';

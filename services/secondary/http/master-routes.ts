@@ -1,7 +1,7 @@
 /**
- * Sends clients to the master with what only the master can do: 307 with the same path there, so that
- * a client that follows redirects can use any node. While no master is heard: 503, to be tried again.
- * Nothing was done in either case.
+ * Answers the requests that only the master can serve. A secondary redirects them to the same path at the
+ * master (307), so a client that follows redirects can use any node. While it hears no master, it answers 503
+ * and the client should retry. In both cases the request has had no effect.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
@@ -14,7 +14,7 @@ import { sendRefusal } from '#http/refusal';
 import { MASTER_ROUTES } from '#node/peers/master-only';
 import type { SecondaryPort } from './ports';
 
-/** Seconds after which a client may ask again: an election takes about one. */
+/** The `Retry-After` while no master is heard, in seconds. An election takes about that long. */
 const RETRY_AFTER_S = 1;
 
 const PATH_PARAMS = {
@@ -44,7 +44,6 @@ export const REDIRECTED_OPERATIONS: Operations = Object.fromEntries(
   ),
 );
 
-/** Adds the routes to `router`. */
 export function addMasterRoutes(router: Router, secondary: Pick<SecondaryPort, 'masterUrl'>): void {
   const redirect = readsQuery((ctx: Context) => sendElsewhere(ctx, secondary.masterUrl()));
   for (const path of MASTER_ROUTES.get) router.get(path, redirect);
@@ -58,8 +57,8 @@ function sendElsewhere(ctx: Context, master: string | null): Promise<void> {
 }
 
 /**
- * The problem for a request that only the master can serve.
- * @param master its URL; null: none is heard
+ * Returns the problem for a request that only the master can serve: a redirect, or 503.
+ * @param master the master's URL, or null if no master is heard
  */
 export function masterOrNone(master: string | null, request: Pick<Context, 'url' | 'req'>): Problem {
   if (master === null) {

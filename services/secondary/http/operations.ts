@@ -1,6 +1,6 @@
 /**
- * Describes every route of a secondary for `GET /openapi.json` and `GET /docs`. A test compares this table
- * with the router, and the responses of the other tests with it.
+ * Describes every route of a secondary, for `GET /openapi.json` and `GET /docs`. A test compares this table
+ * with the router, and the responses that other tests receive are checked against it.
  */
 import { z } from 'zod';
 import { COMMON_OPERATIONS } from '#http/openapi/common-operations';

@@ -1,6 +1,6 @@
 /**
- * What the HTTP adapter asks of the secondary behind it. `compose.ts` answers; the tests of the adapter hand
- * in their own.
+ * Defines the port through which the HTTP routes use their secondary. `compose.ts` implements it, and the
+ * tests of the routes have their own implementation.
  */
 import type { LogReader } from '#http/reading/log-reader';
 import type { SecondaryReport } from '#node/state/report';
@@ -9,22 +9,26 @@ import type { FaultChange, FaultSettings } from '../faults/settings';
 import type { SecondaryHealth } from '../health-schema';
 
 export interface SecondaryPort {
-  /** Id of this node. */
+  /** The id of this node. */
   readonly node: string;
   readonly reader: LogReader;
   readonly backups: BackupSource;
   health(): SecondaryHealth;
-  /** What `GET /state` shows. */
+  /** Returns this node's part of `GET /state`. */
   report(): SecondaryReport;
   /**
-   * Ready since it reached the head first announced after connecting. The sentence says why not.
+   * Returns whether the node passes `/readyz`, or else a sentence that says why not. A node becomes ready
+   * when it has reached the first head that the master announced after it connected, and is a voter or a
+   * learner. It is not ready while it is lagging (lag-watch.ts).
    */
   readiness(): { readonly ready: true } | { readonly ready: false; readonly reason: string };
-  /** The HTTP address of the master that was heard lately; null: none was. */
+  /** Returns the master's HTTP address, or null if no master was heard recently. */
   masterUrl(): string | null;
-  /** That master, by its last announcement. */
+  /**
+   * Returns the master's id and address from its last announcement, or null if no master was heard recently.
+   */
   leader(): { readonly node: string; readonly httpUrl: string } | null;
   faults(): FaultSettings;
-  /** Changes what is named, keeps the rest; at once. */
+  /** Changes the settings that `change` defines, and keeps the others. The change takes effect at once. */
   setFaults(change: FaultChange): void;
 }

@@ -1,18 +1,19 @@
-/** Reads a secondary's metrics off its state. It decides nothing, and nothing is kept for it. */
+/** Derives a secondary's Prometheus metrics from its current state whenever they are scraped. */
 import type { RoleReadings } from '#node/metrics/catalogue';
 import type { Distribution } from '#process/distribution';
 import type { SecondaryBrokerStatus } from '../broker/secondary-broker';
 import type { SecondaryView } from '../core/view';
 
-/** What the readings are taken from. */
 interface SecondaryParts {
   readonly view: SecondaryView;
   readonly broker: Pick<SecondaryBrokerStatus, 'blocked' | 'redelivered' | 'dropped' | 'malformed'>;
-  /** Entries of each batch that has come. */
+  /** The distribution of entries per received batch. */
   readonly batches: Distribution;
 }
 
-/** The metrics at this moment. What only a master knows has no series. */
+/**
+ * Returns the current values. A metric that only a master can measure is 0, or has no series (`[]` or null).
+ */
 export function secondaryReadings({ view, broker, batches }: SecondaryParts): RoleReadings {
   const { firstVisible: first, applied, head, commit, counters, epoch, isConnected, outline } = view;
   return {
@@ -51,7 +52,8 @@ export function secondaryReadings({ view, broker, batches }: SecondaryParts): Ro
     rlog_master_changes_total: view.masterChanges,
     rlog_is_master: 0,
     rlog_hears_master: Number(view.leaderAt(performance.now()) !== null),
-    // A promotable node goes on from here when it stands for election.
+    // A secondary never stands for election. A promotable node counts on from these values in its role as a
+    // master.
     rlog_elections_total: [
       { labels: { outcome: 'won' }, value: 0 },
       { labels: { outcome: 'lost' }, value: 0 },
