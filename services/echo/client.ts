@@ -1,7 +1,7 @@
 /**
- * The echo client's process: sends its arguments as one message, prints the answer. It logs to
- * stderr, so that stdout is the answer and nothing else. Exit code 0 for an answer, 69 when the
- * server cannot be reached or refuses.
+ * Runs the echo client, which sends its arguments as one message and prints the answer. It logs to stderr, so
+ * that stdout has only the answer. It exits with 0 after an answer, and with 69 if the server cannot be
+ * reached or refuses the message.
  */
 
 import { type ProcessHandle, runProcess } from '#process/lifecycle';

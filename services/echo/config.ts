@@ -1,4 +1,4 @@
-/** The settings of the echo server and of its client. */
+/** Reads the settings of the echo server and of its client from environment variables. */
 import { LOG_LEVELS, type LogLevel } from '#process/node-settings';
 import { hostField, webUrlField, wholeNumberField, wordField } from '#process/setting-fields';
 import { type Environment, readSettings } from '#process/settings';
@@ -8,17 +8,17 @@ const PORT = 8080;
 interface EchoServerSettings {
   readonly logLevel: LogLevel;
   readonly host: string;
-  /** 0: any free one. */
+  /** The port to listen on, or 0 for any free port. */
   readonly port: number;
 }
 
 interface EchoClientSettings {
   readonly logLevel: LogLevel;
-  /** Address of the server, without a slash at its end. */
+  /** The URL of the server, without a trailing slash. */
   readonly url: string;
 }
 
-/** Reads the server's settings. Throws a `ConfigError` that names every fault. */
+/** Reads the server's settings. Throws a `ConfigError` that names every invalid setting. */
 export function readEchoServerSettings(environment: Environment = process.env): EchoServerSettings {
   const values = readSettings(environment, {
     LOG_LEVEL: wordField(LOG_LEVELS, 'info'),
@@ -28,7 +28,7 @@ export function readEchoServerSettings(environment: Environment = process.env): 
   return Object.freeze({ logLevel: values.LOG_LEVEL, host: values.HTTP_HOST, port: values.HTTP_PORT });
 }
 
-/** Reads the client's settings. Throws a `ConfigError` that names every fault. */
+/** Reads the client's settings. Throws a `ConfigError` that names every invalid setting. */
 export function readEchoClientSettings(environment: Environment = process.env): EchoClientSettings {
   const values = readSettings(environment, {
     LOG_LEVEL: wordField(LOG_LEVELS, 'info'),

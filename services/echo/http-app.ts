@@ -1,6 +1,6 @@
 /**
- * The echo: `POST /echo` answers with the message that it got. The smallest service on the stack
- * that the log's nodes use.
+ * Serves `POST /echo`, which responds with the message that it received. This is step 0 of docs/tutorial.md:
+ * the smallest service on the HTTP stack that the log's nodes use.
  */
 
 import Router from '@koa/router';
@@ -24,7 +24,10 @@ const bodySchema = z.strictObject(
   { error: 'the body must be a JSON object' },
 );
 
-/** Keeps long and compressed bodies from koa-bodyparser: shared/http/body/small-json.ts says why. */
+/**
+ * Parses long, chunked and compressed bodies itself, so that koa-bodyparser skips them. That library does not
+ * limit nesting, and a corrupt compressed body could crash the process (shared/http/body/small-json.ts).
+ */
 async function parseLong(ctx: Koa.Context, next: Koa.Next): Promise<void> {
   if (!isShortAndPlain(ctx.req)) {
     const raw = await readRawBody(ctx.req, { bytesMax: BODY_BYTES_MAX });

@@ -1,4 +1,4 @@
-/** One request of the echo client, and the log of it. */
+/** Sends the echo client's request, and logs the request and its response. */
 
 import type { Logger } from 'pino';
 import { z } from 'zod';
@@ -9,7 +9,7 @@ const ANSWER_MS_MAX = 10_000;
 
 const answerSchema = z.object({ message: z.string() });
 
-/** No answer, or not an echo; `message` says what to do. */
+/** The server did not answer, refused the message, or is not an echo server. */
 export class EchoError extends Error {
   readonly exitCode = EXIT.unavailable;
 
@@ -25,7 +25,7 @@ interface EchoRequest {
   readonly logger: Logger;
 }
 
-/** Sends a message and gives back what the server echoed. Throws an `EchoError`. */
+/** Sends a message, and returns the text that the server echoed. Throws an `EchoError` if that fails. */
 export async function sendEcho({ url, message, logger }: EchoRequest): Promise<string> {
   const startedAt = performance.now();
   logEvent(logger, 'info', 'echo.request', { url, bytes: Buffer.byteLength(message) });

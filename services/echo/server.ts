@@ -1,4 +1,4 @@
-/** The echo server's process. */
+/** Runs the echo server (http-app.ts) as a process. */
 
 import { HttpServer } from '#http/server';
 import { type ProcessHandle, type RunningService, runProcess } from '#process/lifecycle';

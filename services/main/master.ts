@@ -1,4 +1,4 @@
-/** The master's process. With PROMOTABLE=true it is the process of a node that may also follow. */
+/** Starts a master process. With PROMOTABLE=true, it starts a node that can also act as a secondary. */
 
 import { masterValues } from '#master/config';
 import { MASTER } from '#master/role';

@@ -1,4 +1,4 @@
-/** A secondary's process. With PROMOTABLE=true it is the process of a node that may also lead. */
+/** Starts a secondary process. With PROMOTABLE=true, it starts a node that can also be elected master. */
 
 import { openNode } from '#node/opening';
 import { printsConfig } from '#process/config/shown';
