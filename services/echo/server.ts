@@ -8,10 +8,10 @@ import { createEchoApp } from './http-app';
 
 void runProcess(startEchoServer);
 
-async function startEchoServer(process: ProcessHandle): Promise<RunningService> {
+async function startEchoServer(handle: ProcessHandle): Promise<RunningService> {
   const settings = readEchoServerSettings();
   const logger = createLogger({ level: settings.logLevel, node: 'echo', role: 'echo-server' });
-  process.useLogger(logger);
+  handle.useLogger(logger);
   const server = new HttpServer(logger);
   const app = createEchoApp({ logger, stopping: server.stopping });
   const { url } = await server.listen(app, settings);

@@ -100,7 +100,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
 
   // A lagging node fails `/readyz`, unless the lag is injected. The tutorial's exercise injects a delay to
   // show the lag, and an orchestrator must leave that node alone.
-  const isUnfit = () => lag.isLagging && injector.settings.delayMs === 0 && injector.inHand === 0;
+  const reportsLagging = () => lag.isLagging && injector.settings.delayMs === 0 && injector.inHand === 0;
   const health = () => {
     const { shortage, losses } = context.store;
     const warnings = [...broker.warnings, ...(settings.http.grants?.warnings ?? [])];
@@ -114,7 +114,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
       losses,
     });
     const grants = grantsFingerprint(settings.http);
-    return { ...body, ...scrubOf(context.store), grants, ...(isUnfit() && { lagging: true as const }) };
+    return { ...body, ...scrubOf(context.store), grants, ...(reportsLagging() && { lagging: true as const }) };
   };
   const faults = () => (settings.faultInjection ? injector.settings : null);
   const facts = new NodeFacts(settings, context.store);
@@ -128,7 +128,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     stop: () => driver.stop(),
     health,
     report: () => ({ ...reporter.read(), ...facts.read(view.outline.format) }),
-    readiness: () => secondaryReadiness(view, broker.status().trouble, isUnfit()),
+    readiness: () => secondaryReadiness(view, broker.status().trouble, reportsLagging()),
     readings: async () => secondaryReadings({ view, broker: broker.status(), batches: driver.batches }),
     masterUrl: () => view.leaderAt(performance.now())?.httpUrl ?? null,
     leader: () => view.leaderAt(performance.now()),

@@ -38,15 +38,19 @@ export function secondaryHealth({
   losses = [],
   now,
 }: HealthParts): SecondaryHealth {
-  const { firstVisible: first, applied, head, epoch, status, identity, foreignMaster: met, differsAt } = view;
+  const { firstVisible: first, applied, head, epoch, status, identity, foreignMaster, differsAt } = view;
   const { blocked, consuming, redelivered, dropped, malformed, trouble } = broker;
   const foreign =
-    met === null ? {} : { foreign: { master: met.node, log: met.log === null ? null : logIdOf(met.log) } };
+    foreignMaster === null
+      ? {}
+      : {
+          foreign: { master: foreignMaster.node, log: foreignMaster.log === null ? null : logIdOf(foreignMaster.log) },
+        };
   return {
     node,
     role: 'secondary',
     version: VERSION,
-    status: status !== 'ok' ? status : shortage !== null ? 'full' : losses.length > 0 ? 'degraded' : 'ok',
+    status: status === 'ok' ? storeStatus(shortage, losses) : status,
     log: identity === null ? null : logIdOf(identity),
     ...foreign,
     format: view.outline.format,
@@ -66,6 +70,11 @@ export function secondaryHealth({
   };
 }
 
+function storeStatus(shortage: Shortage | null, losses: readonly string[]): 'full' | 'degraded' | 'ok' {
+  if (shortage !== null) return 'full';
+  return losses.length > 0 ? 'degraded' : 'ok';
+}
+
 /**
  * Returns the answer to `GET /readyz`, with the reason if the node is not ready.
  * @param trouble the reason why this node has no session with the broker, or null if there is no such trouble
@@ -78,10 +87,10 @@ export function secondaryReadiness(view: SecondaryView, trouble: string | null, 
   return { ready: false, reason: trouble === null ? reason : `${reason}; no connection to the broker (${trouble})` };
 }
 
-function whyNotReady({ status, foreignMaster: met, identity, applied, awaitsPromotion }: SecondaryView): string {
+function whyNotReady({ status, foreignMaster, identity, applied, awaitsPromotion }: SecondaryView): string {
   if (status === 'removed') return 'removed: an operator has removed this node from the log';
   if (status === 'catching-up' && awaitsPromotion)
     return `${status}: this node is not yet a voter of a committed configuration`;
-  if (met === null) return `${status}: this node has not caught up with the master yet`;
-  return `foreign: this node holds the log ${identity ?? 'of another master'}, ${applied === 0 ? 'and no entry of it' : `up to ${applied}`}; ${met.node} has the log ${met.log ?? '(none)'}`;
+  if (foreignMaster === null) return `${status}: this node has not caught up with the master yet`;
+  return `foreign: this node holds the log ${identity ?? 'of another master'}, ${applied === 0 ? 'and no entry of it' : `up to ${applied}`}; ${foreignMaster.node} has the log ${foreignMaster.log ?? '(none)'}`;
 }

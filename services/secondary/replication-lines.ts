@@ -91,7 +91,8 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
     const { outline, bufferedRanges, head, isSynced } = this.view;
     const first = outline.lastSeq + 1;
     const [early] = bufferedRanges;
-    const seq = early === undefined ? (isFetching ? head : 0) : early.from - 1;
+    const fetchedHead = isFetching ? head : 0;
+    const seq = early === undefined ? fetchedHead : early.from - 1;
     return isSynced && seq >= first ? { first, seq } : null;
   }
 }

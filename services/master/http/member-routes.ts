@@ -176,7 +176,7 @@ function sendForced(ctx: Context, plan: ForcePlan, log: string): void {
   } else {
     const { state, detail, from } = plan;
     const headers = { 'Retry-After': String(FORCE_RETRY_AFTER_S) };
-    const said = `${detail} Nothing is forced yet: retry.`;
-    sendProblem(ctx, { kind: PROBLEM_KINDS.notYet, detail: said, members: { state, from }, headers });
+    const advice = `${detail} Nothing is forced yet: retry.`;
+    sendProblem(ctx, { kind: PROBLEM_KINDS.notYet, detail: advice, members: { state, from }, headers });
   }
 }

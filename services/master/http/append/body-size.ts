@@ -45,8 +45,8 @@ export async function readLines(
   const { bodyBytesMax } = options;
   const { 'content-encoding': encoding, 'content-length': length } = request.headers;
   const fits = encoding === undefined && Number(length) <= bodyBytesMax;
-  const forPosition = requestHead.framing === 'bulk' && !fits ? POSITION_BYTES_MAX : 0;
-  const overdraftBytes = requestHead.isImport ? importBytesMax(options) - bodyBytesMax : forPosition;
+  const positionAllowance = requestHead.framing === 'bulk' && !fits ? POSITION_BYTES_MAX : 0;
+  const overdraftBytes = requestHead.isImport ? importBytesMax(options) - bodyBytesMax : positionAllowance;
   const bytesMax = bodyBytesMax + overdraftBytes;
   const body = await readRawBody(request, { ...boundsOf(options), bytesMax, overdraftBytes });
   // Except for an import, the problem names the configured limit and not the limit with the allowance.
@@ -76,8 +76,8 @@ function importBytesMax({ bodyBytesMax, messageBytesMax, hasGrants }: AppendOpti
  */
 export function* hasMoreContent(entries: readonly NewEntry[], bytesMax: number): Sliced<boolean> {
   if (entries.length === 1) return false;
-  const free = entries.findLast(hasPosition);
-  let bytes = free === undefined ? 0 : -Math.min(contentBytes(free), POSITION_BYTES_MAX);
+  const positionEntry = entries.findLast(hasPosition);
+  let bytes = positionEntry === undefined ? 0 : -Math.min(contentBytes(positionEntry), POSITION_BYTES_MAX);
   for (let start = 0; start < entries.length && bytes <= bytesMax; ) {
     yield;
     const end = sliceEnd(entries, start);

@@ -4,7 +4,7 @@ import type { BulkBody, BulkLines, LineFault } from './bulk-request';
 import { FAULTS_EXPLAINED_MAX } from './lines';
 
 /** The most faults or line numbers that the `detail` text of a problem lists. */
-const FAULTS_SAID_MAX = 10;
+const FAULTS_IN_DETAIL_MAX = 10;
 
 /**
  * Returns the lines of a valid bulk append, or else the problem that refuses it.
@@ -17,7 +17,7 @@ export function orProblem(parsed: BulkBody, faults: readonly RequestFault[], byt
   if ('entries' in parsed) return parsed;
   if ('tooMany' in parsed) return tooManyLines(parsed.tooMany);
   const { largeLines: lines } = parsed;
-  const detail = `${saidLines(lines)}: larger than ${bytesMax} bytes in UTF-8, the message size limit`;
+  const detail = `${describeLines(lines)}: larger than ${bytesMax} bytes in UTF-8, the message size limit`;
   return { kind: PROBLEM_KINDS.tooLarge, detail, members: { lines, bytesMax } };
 }
 
@@ -28,16 +28,16 @@ export function tooManyLines(linesMax: number): Problem {
 
 function badLines(faults: readonly (LineFault | RequestFault)[]): Problem {
   const lines = [...new Set(faults.flatMap((fault) => ('line' in fault ? [fault.line] : [])))];
-  const { detail, ...problem } = invalidRequest(faults.slice(0, FAULTS_SAID_MAX));
-  const more = faults.length - FAULTS_SAID_MAX;
+  const { detail, ...problem } = invalidRequest(faults.slice(0, FAULTS_IN_DETAIL_MAX));
+  const more = faults.length - FAULTS_IN_DETAIL_MAX;
   const errors = faults.slice(0, FAULTS_EXPLAINED_MAX);
-  const said = more > 0 ? `${detail}; and ${more} more` : detail;
-  return { ...problem, detail: said, members: lines.length === 0 ? { errors } : { errors, lines } };
+  const summary = more > 0 ? `${detail}; and ${more} more` : detail;
+  return { ...problem, detail: summary, members: lines.length === 0 ? { errors } : { errors, lines } };
 }
 
 /** Lists line numbers in words, as in "line 3" or "lines 3, 5 and 9 more". */
-function saidLines(lines: readonly number[]): string {
-  const shown = lines.slice(0, FAULTS_SAID_MAX).join(', ');
-  const more = lines.length - FAULTS_SAID_MAX;
+function describeLines(lines: readonly number[]): string {
+  const shown = lines.slice(0, FAULTS_IN_DETAIL_MAX).join(', ');
+  const more = lines.length - FAULTS_IN_DETAIL_MAX;
   return `${lines.length === 1 ? 'line' : 'lines'} ${shown}${more > 0 ? ` and ${more} more` : ''}`;
 }

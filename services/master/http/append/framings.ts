@@ -99,7 +99,7 @@ class UnitLines {
    * The entries and faults that `units` does not count. It counts a bulk append as one unit with at most one
    * problem, but the limits of the request apply to all entries and all faults.
    */
-  private readonly further = { entries: 0, faults: 0 };
+  private readonly uncounted = { entries: 0, faults: 0 };
 
   constructor(
     private readonly units: Units,
@@ -108,14 +108,14 @@ class UnitLines {
 
   /** Adds a line. Returns false if the body has too many entries, valid or not. */
   read(parsed: ParsedLine): boolean {
-    const { units, further } = this;
-    const explainedMax = FAULTS_EXPLAINED_MAX - units.problems.size - further.faults;
+    const { units, uncounted } = this;
+    const explainedMax = FAULTS_EXPLAINED_MAX - units.problems.size - uncounted.faults;
     if ('fault' in parsed) units.refuse(explainedMax > 0 ? invalid(`the line ${parsed.fault}`) : UNEXPLAINED);
     else if (typeof parsed.value === 'string') this.readEntry({ message: parsed.value }, explainedMax);
     else if (units.requestHead.framing === 'lines' && 'entries' in parsed.value)
       this.readBulk(parsed.value, explainedMax);
     else this.readEntry(parsed.value, explainedMax);
-    return units.count + further.entries <= BULK_LINES_MAX;
+    return units.count + uncounted.entries <= BULK_LINES_MAX;
   }
 
   private readEntry(line: object, explainedMax: number): void {
@@ -130,19 +130,19 @@ class UnitLines {
    * Adds a line that holds a bulk append. Its entries are validated like the lines of a request of their own.
    */
   private readBulk(line: BodyParams & { readonly entries: unknown }, explainedMax: number): void {
-    const { units, further, messageBytesMax } = this;
+    const { units, uncounted, messageBytesMax } = this;
     const { entries: values } = line;
     if (!Array.isArray(values)) return units.refuse(invalid('must be an array', 'entries'));
-    further.entries += Math.max(0, values.length - 1);
-    if (values.length > UNIT_LINE_ENTRIES_MAX + (values.some(namesPosition) ? 1 : 0))
-      return units.refuse(LINE_TOO_LARGE);
+    uncounted.entries += Math.max(0, values.length - 1);
+    const entriesMax = UNIT_LINE_ENTRIES_MAX + (values.some(namesPosition) ? 1 : 0);
+    if (values.length > entriesMax) return units.refuse(LINE_TOO_LARGE);
     const faults = paramFaults(line);
     const params = paramsOf(line, units.requestHead, faults);
     const unknown = Object.keys(line).filter((name) => !BULK_NAMES.includes(name));
     if (explainedMax > 0) faults.push(...unknownNames(unknown, BULK_NAMES));
     else if (unknown.length > 0) faults.push({ path: '', message: 'a name is not known' });
     const parsed = readBulkValues(values, messageBytesMax, explainedMax);
-    further.faults += Math.max(0, faults.length + ('faults' in parsed ? parsed.faults.length : 0) - 1);
+    uncounted.faults += Math.max(0, faults.length + ('faults' in parsed ? parsed.faults.length : 0) - 1);
     const bulk = orProblem(parsed, faults, messageBytesMax);
     if ('kind' in bulk) units.refuse(bulk);
     else if (sliceEnd(bulk.entries, 0) < bulk.entries.length) units.refuse(LINE_TOO_LARGE);

@@ -74,19 +74,20 @@ export function readRequestHead(ctx: Context, { defaultWriteConcern, master }: A
 
 type ReadQuery = Pick<RequestHead, 'framing' | 'query' | 'faults'>;
 
-let last: (ReadQuery & { readonly url: string; readonly hasLines: boolean }) | null = null;
+let lastQuery: (ReadQuery & { readonly url: string; readonly hasLines: boolean }) | null = null;
 
 /**
  * Parses the query, and caches the last result. A producer sends the same query each time, and parsing it
  * costs more than parsing a line of the body.
  */
 function queryOf(ctx: Context, hasLines: boolean): ReadQuery {
-  if (last?.url === ctx.url && last.hasLines === hasLines) return last;
+  if (lastQuery?.url === ctx.url && lastQuery.hasLines === hasLines) return lastQuery;
   const read = hasLines ? parseBulkQuery(ctx.query) : parseQuery(APPEND_QUERY, ctx.query);
   const framing = hasLines ? (FRAMINGS.get(String(ctx.query.atomic).toLowerCase()) ?? 'bulk') : 'single';
-  const [query, faults] = 'faults' in read ? [null, read.faults] : [read.data, []];
-  last = { url: ctx.url, hasLines, framing, query, faults };
-  return last;
+  const query = 'faults' in read ? null : read.data;
+  const faults = 'faults' in read ? read.faults : [];
+  lastQuery = { url: ctx.url, hasLines, framing, query, faults };
+  return lastQuery;
 }
 
 /** Returns whether the content type declares NDJSON in UTF-8. */
@@ -95,6 +96,6 @@ function isNdjson(ctx: Context): boolean {
   if (contentType === 'application/json') return false;
   if (contentType === 'application/x-ndjson') return true;
   const [mediaType = '', ...parameters] = contentType.toLowerCase().split(';');
-  const isForeign = parameters.some((parameter) => /^\s*charset\s*=\s*(?!"?utf-?8"?\s*$)/.test(parameter));
-  return mediaType.trim() === 'application/x-ndjson' && !isForeign;
+  const hasOtherCharset = parameters.some((parameter) => /^\s*charset\s*=\s*(?!"?utf-?8"?\s*$)/.test(parameter));
+  return mediaType.trim() === 'application/x-ndjson' && !hasOtherCharset;
 }

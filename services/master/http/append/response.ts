@@ -167,7 +167,8 @@ export class AppendResponse implements UnitListener {
       this.at += next.count;
       next = this.ended.get(this.at);
       if (next === undefined || joined.count >= JOINED_LINES_MAX || !isRepeat(joined) || !isRepeat(next)) return joined;
-      const [{ seq, w, acks }, later] = [joined.outcome, next.outcome];
+      const { seq, w, acks } = joined.outcome;
+      const later = next.outcome;
       if (later.first !== seq + 1 || later.w !== w || later.acks.join() !== acks.join()) return joined;
       joined = { count: joined.count + next.count, outcome: { ...joined.outcome, seq: later.seq } };
     }

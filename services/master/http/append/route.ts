@@ -54,16 +54,17 @@ export function addAppendRoute(router: Router, options: AppendOptions): void {
 async function answerAppend(ctx: Context, options: AppendOptions): Promise<void> {
   try {
     const requestHead = readRequestHead(ctx, options);
-    const response = await readAndSubmit(ctx, requestHead, options);
+    const submitted = await readAndSubmit(ctx, requestHead, options);
     // A refused request appends nothing, but if it has an id, an earlier attempt may have stored its entry.
     // The refusal of a parsed unit can already say so in `stored`. For any other problem, `sendRefusal` fills
     // it in.
-    if ('kind' in response && response.members?.stored !== undefined) return sendProblem(ctx, response);
-    if ('kind' in response) return await sendRefusal(ctx, response);
-    await response.send(ctx);
+    if ('kind' in submitted && submitted.members?.stored !== undefined) return sendProblem(ctx, submitted);
+    if ('kind' in submitted) return await sendRefusal(ctx, submitted);
+    await submitted.send(ctx);
     // A fail-stop producer (order-header.ts) gets a resume token, with which its next request can detect that
     // the log was replaced.
-    if (requestHead.framing !== 'single' && requestHead.order?.isFailStop === true) setHeadToken(ctx, options.master);
+    const needsToken = requestHead.framing !== 'single' && requestHead.order?.isFailStop === true;
+    if (needsToken) setHeadToken(ctx, options.master);
   } catch (cause) {
     throw new ProblemError(cause instanceof StorageError ? storeFailed(cause) : appendFailed(ctx), { cause });
   } finally {
@@ -85,14 +86,15 @@ async function readAndSubmit(ctx: Context, requestHead: RequestHead, options: Ap
   if ('problem' in body) return body.problem;
   // The scheduler runs tasks that share a key one after the other. That keeps the requests of one producer in
   // order, and also the requests that are pipelined on one connection.
-  const keys = [requestHead.order?.producer, req.socket];
-  return new Promise((resolve, reject) =>
-    options.master.scheduler.run(appendTask({ ctx, requestHead, body: body.bytes, resolve, reject }, options), ...keys),
-  );
+  const orderKeys = [requestHead.order?.producer, req.socket];
+  return new Promise((resolve, reject) => {
+    const task = appendTask({ ctx, requestHead, body: body.bytes, resolve, reject }, options);
+    options.master.scheduler.run(task, ...orderKeys);
+  });
 }
 
 /** A request whose body has arrived but is not parsed yet. */
-interface ReadRequest {
+interface ReceivedRequest {
   readonly ctx: Context;
   readonly requestHead: RequestHead;
   readonly body: Buffer;
@@ -108,7 +110,7 @@ interface ReadRequest {
  * Parses the body into units, and submits them to the master. The task is a generator: wherever it yields,
  * the scheduler can let the event loop do other work.
  */
-function* appendTask({ ctx, requestHead, body, resolve, reject }: ReadRequest, options: AppendOptions): Task {
+function* appendTask({ ctx, requestHead, body, resolve, reject }: ReceivedRequest, options: AppendOptions): Task {
   const { master, budget } = options;
   try {
     // Parsing counts against the work that the scheduler allows in one turn of the event loop.
@@ -135,12 +137,12 @@ function* appendTask({ ctx, requestHead, body, resolve, reject }: ReadRequest, o
  * outcome.
  */
 function storeFailed({ code, message }: StorageError): Problem {
-  if (code === 'closed') return ROLE_ENDED;
-  return { ...ROLE_ENDED, kind: PROBLEM_KINDS.storage, detail: `${message}; retry with the same id` };
+  if (code === 'closed') return STORE_CLOSED;
+  return { ...STORE_CLOSED, kind: PROBLEM_KINDS.storage, detail: `${message}; retry with the same id` };
 }
 
 /** The problem for a store that a shutdown or a change of role closed before the receipt was read. */
-const ROLE_ENDED: Problem = {
+const STORE_CLOSED: Problem = {
   kind: PROBLEM_KINDS.shuttingDown,
   detail: 'this master stopped before it could answer; retry with the same id',
   members: { stored: 'unknown' },
