@@ -9,15 +9,15 @@
  * 2. Parse the body into units (framings.ts).
  * 3. Submit the units to the master, whose core assigns the seqs and replicates the entries.
  * 4. Wait for the outcome of each unit, and send it to the client (response.ts). A successful append ends
- *    when `w` nodes hold its entries.
+ *    when its write concern is met: `w` nodes hold its entries.
  *
  * Steps 2 and 3 run as a task of the master's scheduler (requests/scheduler.ts), so that large requests
  * cannot block the event loop for long. Errors reach the client as *problems*, the JSON bodies of RFC 9457.
  * Their field `stored` says whether the entry is in the log: true, false or "unknown".
  *
- * Step 4 must not keep the body in memory: hundreds of clients may wait for an hour, each with a message of 1
- * MiB. An async function keeps its variables alive while it waits. So only `readAndSubmit` and `appendTask`
- * hold the body, and neither waits for an outcome.
+ * Step 4 must not keep the body in memory, because hundreds of clients may wait for an hour, each with a
+ * message of 1 MiB. An async function keeps its variables alive while it waits. So only `readAndSubmit` and
+ * `appendTask` hold the body, and neither waits for an outcome.
  */
 import { finished, Readable } from 'node:stream';
 import type Router from '@koa/router';
@@ -68,8 +68,8 @@ async function answerAppend(ctx: Context, options: AppendOptions): Promise<void>
   } catch (cause) {
     throw new ProblemError(cause instanceof StorageError ? storeFailed(cause) : appendFailed(ctx), { cause });
   } finally {
-    // A large body has marked the master as busy (busy-period.ts). A streamed response begins long before the
-    // last lines are appended, so its request stays in progress until the stream ends.
+    // If the body was large, it has marked the master as busy (busy-period.ts). A streamed response can begin
+    // long before the last lines are appended, so its request stays in progress until the stream ends.
     if (ctx.body instanceof Readable) finished(ctx.body, () => options.busy.leave(ctx.req));
     else options.busy.leave(ctx.req);
   }
