@@ -1,10 +1,16 @@
-/** Calls a consumer's handler until it succeeds, as often as `retry` allows. */
+/**
+ * Calls a consumer's handler until it succeeds, with exponential backoff and as often as `retry` allows.
+ *
+ * To *park* an entry is to give up on it: handling.ts then commits what `retry.park` returns in place of the
+ * handler's output.
+ */
 import { pause } from '../transport/retries';
 import type { Batch, Signals } from './consumer-run';
 import type { FailureWarnings } from './failure-warnings';
 import { watched } from './handler-watch';
 import type { RunOptions } from './run-options';
 
+/** The options of the consumer that govern the attempts. `RetryOptions` in handling.ts describes `retry`. */
 export interface Attempting extends RunOptions {
   readonly name: string;
   readonly retry?:
@@ -18,21 +24,32 @@ export interface Attempting extends RunOptions {
 }
 
 export interface AttemptParts extends Pick<Signals, 'closed' | 'activity'> {
-  /** Aborts the handler. It is then neither retried nor parked, and its result is discarded. */
+  /** Aborts the handler's call. The call is then neither retried nor parked, and its result is discarded. */
   readonly aborted: AbortSignal;
   readonly warnings: FailureWarnings;
-  /** Whether a stop has come. The failure of another call closes the run too, but lets this one be parked. */
+  /**
+   * Returns whether the consumer is stopping, in which case nothing is parked. `closed` cannot tell that,
+   * because it also aborts when a concurrent call fails, and this call may then still be parked.
+   */
   readonly isStopping: () => boolean;
 }
 
-/** `toPark`: the error with which the entries have to be halved or parked. */
+/**
+ * The outcome of all attempts:
+ *
+ * - `output`: the handler has returned this value.
+ * - `toPark`: the handler has thrown this error, and the caller must halve the batch or park its entries.
+ * - `abandoned`: the consumer has begun to shut down, so the handler was not retried.
+ */
 export type Attempted<Output> = { readonly output: Output } | { readonly toPark: unknown } | 'abandoned';
 
+/** The `sequel` in the warning about a failure that happens while the consumer shuts down. */
 export const IS_ENDING = 'made no further attempt';
 
 /**
- * With `park`, a failing batch is halved at once, so that the attempts are spent on the entries that fail.
- * Without it, this rejects with the error of the last attempt.
+ * Calls `handle` until it succeeds or the attempts are used up. Without `park`, it rejects with the error of
+ * the last attempt. With `park`, a divisible batch is returned for halving at its first failure, so that the
+ * attempts are spent only on the entries that fail.
  */
 export async function attempted<Output>(
   handle: (signal: AbortSignal) => Output,

@@ -1,14 +1,24 @@
-/** Collects the next batch while the handler is busy. One task puts, and one takes. */
+/**
+ * Collects the steps (see steps.ts) of the next batch while the handler is busy. `ConsumerRun` has one task
+ * that calls `put` and one that calls `take`, so each side has at most one waiter.
+ */
 import { pause } from '../transport/retries';
 import type { Step } from './steps';
 
-/** UTF-16 units of the messages of a batch, so that large entries make small batches. */
+/**
+ * The limit on the total length of a batch's messages, in UTF-16 code units. Large entries thus make small
+ * batches.
+ */
 const LENGTH_MAX = 4 * 2 ** 20;
 
 export class BatchBuffer {
-  /** Either every step has entries, or there is one step. */
+  /**
+   * The buffered steps. A step without entries is merged into its neighbour, so it can only be here alone.
+   */
   private readonly steps: Step[] = [];
+  /** The number of buffered entries. */
   private count = 0;
+  /** The total length of the buffered messages. */
   private length = 0;
   private isNudged = false;
   private readonly wakers = { put: (): void => undefined, take: (): void => undefined };
@@ -23,7 +33,10 @@ export class BatchBuffer {
     });
   }
 
-  /** Waits for room. An empty buffer takes a unit of any size. */
+  /**
+   * Adds a step, after waiting for `take` if the step does not fit. An empty buffer accepts a step of any
+   * size, because an atomic append must not be divided.
+   */
   async put(step: Step): Promise<void> {
     const { entries } = step;
     const length = entries.reduce((sum, { message }) => sum + message.length, 0);
@@ -36,10 +49,13 @@ export class BatchBuffer {
     this.wakers.take();
   }
 
-  /** Waits for a step or a nudge, after which the batch may be empty. Null once closed. */
+  /**
+   * Waits for a step or a nudge, and removes all buffered steps. After a nudge the result may be empty.
+   * Returns null once `closed` has aborted.
+   */
   async take(): Promise<readonly Step[] | null> {
     if (this.steps.length === 0 && !this.isNudged) await this.woken('take');
-    // Lets the entries that arrived together join the batch.
+    // Yield to the event loop, so that entries that arrived together end up in the same batch.
     if (this.count < this.countMax) await pause(0);
     if (this.closed.aborted) return null;
     this.isNudged = false;
@@ -63,7 +79,7 @@ export class BatchBuffer {
   }
 }
 
-/** At most one of the two has entries. */
+/** Merges two consecutive steps, of which at most one has entries. */
 function joined(earlier: Step, later: Step): Step {
   const entries = later.entries.length > 0 ? later.entries : earlier.entries;
   return { ...later, entries, lastInput: Math.max(earlier.lastInput, later.lastInput) };

@@ -1,7 +1,9 @@
 /**
- * Keeps a consumer's position in the stream of its name. Every write expects the version of this
- * instance's previous one, so any entry of another instance fences it. The ids of its entries begin
- * with a random prefix, by which it recognises them.
+ * Stores a consumer's position in the stream that has the consumer's name.
+ *
+ * Every write has an `expectedVersion`: the version of this instance's previous write. Any entry that another
+ * instance appends to the stream therefore fences this instance, which can commit nothing more. An instance
+ * recognises its own entries by a random prefix in their ids.
  */
 import { randomName } from '../append/appender';
 import type { BulkLine } from '../append/check-lines';
@@ -14,26 +16,32 @@ import { warn } from './run-options';
 import { inspect, readEntry, type StartOptions, type Stored, startOf } from './start';
 import { explained, otherHistory, type Step } from './steps';
 
-/** Of the ids of the position entries that instances write. */
+/** The prefix that the ids of all instances' position entries share. */
 export const INSTANCE_ID_PREFIX = 'p_';
+/** `acquire` appends an unconditional fence entry each time it has met this many conflicts. */
 const CONFLICTS_BEFORE_FENCE = 3;
 
-/** The entry with which an instance has taken over. */
+/** The position entry with which an instance has taken over. */
 export interface Acquired {
   readonly seq: number;
-  /** Names that entry and its log, as in `holds`. */
+  /** The entry's resume token, or else its position. Either is a valid value of the parameter `holds`. */
   readonly anchor: string;
-  /** As in `Source`. */
+  /**
+   * The instance starts at the oldest retained entry, so a trim just before its first read is not an error.
+   */
   readonly isOldest: boolean;
 }
 
 export class Checkpoint {
   /** The committed position; null until `acquire` has finished. */
   position: number | null = null;
+  /** The version of the consumer's stream that the next write expects. */
   private version = 0;
   private writes = 0;
   private readonly prefix = `${INSTANCE_ID_PREFIX}${randomName()}_`;
-  /** Names the input, for later instances and for the lag metric. */
+  /**
+   * The message of each position entry. It describes the input, for later instances and for the lag metric.
+   */
   private readonly message: string;
 
   constructor(
@@ -50,7 +58,10 @@ export class Checkpoint {
     return inspect({ log, name, input, options }, signal);
   }
 
-  /** Fences earlier instances by committing the stored position. */
+  /**
+   * Takes over from earlier instances: it commits the position at which this instance starts, which fences
+   * them.
+   */
   async acquire(signal: AbortSignal): Promise<Acquired> {
     const { log, name, input, options, message } = this;
     for (let attempt = 1; ; attempt += 1) {
@@ -73,15 +84,20 @@ export class Checkpoint {
         }
         if (!(error instanceof ConflictError) || attempt === ATTEMPTS) throw explained(name, error);
       }
+      // A busy instance may commit between every read and write of this loop, so an unconditional entry stops
+      // it. A stream without a position gets no such entry, because it would then look like an ordinary
+      // stream.
       if (attempt % CONFLICTS_BEFORE_FENCE !== 0 || info.position === null) await backOff(attempt, signal);
       else await log.appendMany([{ stream: name, type: FENCE_TYPE, message }], this.durably(signal));
     }
   }
 
   /**
-   * Commits output and position as one unit, provided that the log still holds the step. After a force
-   * or a restore the version may match although that seq is another entry.
-   * @returns null, or the conflict after which the batch has to be handled again
+   * Commits the output and the position after `step` in one atomic append. The append also requires that the
+   * log still holds the step's token: after a force or a restore, the version may match although the step's
+   * seq belongs to another entry.
+   * @returns null on success, or the conflict after which the batch has to be handled again
+   * @throws ConsumerError if this instance was fenced, or the log has another history
    */
   async commit(output: readonly BulkLine[], step: Step, signal: AbortSignal): Promise<ConflictError | null> {
     try {
@@ -93,13 +109,17 @@ export class Checkpoint {
     }
   }
 
-  /** Rejects as soon as another instance writes, so that an idle one stops too. Resolves on abort. */
+  /**
+   * Follows the consumer's stream, and rejects as soon as another instance writes to it. An idle instance
+   * would otherwise not notice that it was fenced. Resolves when the signal aborts.
+   */
   async watch({ seq, anchor }: Acquired, signal: AbortSignal): Promise<void> {
     const { log, name } = this;
     try {
       for await (const event of log.tail({ stream: name, after: seq, signal }, { anchor })) {
         if (event.type === 'entry' && !event.entry.id.startsWith(this.prefix)) throw this.fenced();
-        // If a fence was among trimmed entries, the next commit fails.
+        // A trim is harmless here. If it has removed another instance's entry, the next commit still
+        // conflicts.
         if (event.type === 'reset' && event.reason !== 'trimmed') throw otherHistory(name);
       }
     } catch (error) {
@@ -108,8 +128,8 @@ export class Checkpoint {
   }
 
   /**
-   * Whether the stored position is below the one that this instance has committed. Rejects if the
-   * log has lost that.
+   * Returns whether the consumer was rewound: the stored position is below the position that this instance
+   * has committed. Rejects if the log has lost this instance's last write.
    */
   async isRewound(call: CallOptions): Promise<boolean> {
     const { log, name, version, position } = this;
@@ -123,7 +143,10 @@ export class Checkpoint {
     return { w: 'majority', signal, timeoutMs: this.log.requestTimeoutMs, skipsPauses: true };
   }
 
-  /** The appender resends the same ids while the outcome is unknown. */
+  /**
+   * Appends the output and a position entry atomically, and returns where the position entry was stored.
+   * While the outcome is unknown, the appender retries with the same ids.
+   */
   private async write(
     output: readonly BulkLine[],
     position: number,
@@ -140,8 +163,11 @@ export class Checkpoint {
   }
 
   /**
-   * A conflict is judged against uncommitted entries, and a failover may replace them with an earlier
-   * attempt of this batch. Only the committed stream says who has won.
+   * Returns whether this instance's write of `position` is committed in spite of a conflict, and throws if
+   * the instance was fenced.
+   *
+   * The master also reports conflicts with uncommitted entries, and a failover may replace those entries with
+   * an earlier attempt of this very batch. Only the committed stream shows which write has won.
    */
   private async hasCommitted(position: number, signal: AbortSignal): Promise<boolean> {
     const { log, name } = this;

@@ -1,10 +1,14 @@
 /**
- * Calls a consumer's handler once for each step (`concurrency`), and keeps the outputs until they are
- * committed. Halving a batch therefore repeats no call. That also finds the finished start of a batch that a
- * stop or a failure has cut short.
+ * Implements the option `concurrency`: calls a consumer's handler once for each step of a batch, several at a
+ * time. A step is one entry or one atomic append (see steps.ts).
  *
- * After a failure, the running calls have half of `stopTimeoutMs` until they are aborted. The other half is for
- * the commit. An aborted call may have returned early, so its result is discarded.
+ * The outputs are cached until they are committed, so halving a batch repeats no call. When a stop or a
+ * failure leaves a batch unfinished, halving is also how the run finds the finished steps at its start, and
+ * commits them.
+ *
+ * After a failure, the running calls get half of `stopTimeoutMs`, and are then aborted. The other half is
+ * left for the commit. An aborted call may have returned before its work was done, so its result is
+ * discarded.
  */
 import type { BulkLine } from '../append/check-lines';
 import { TIMER_MS_MAX } from '../transport/retries';
@@ -17,13 +21,16 @@ import { inStreamOrder, streamsOf } from './stream-order';
 export type Produced = readonly BulkLine[] | Handled;
 
 export class ConcurrentCalls {
-  /** A call has failed or was abandoned, so no other starts. */
+  /** A call has failed, or was abandoned or aborted. No further call starts. */
   private isHalted = false;
-  /** In the order of completion, which keeps that of each stream. */
+  /** The outputs of the finished calls, in order of completion. Within a stream, that is also seq order. */
   private readonly outputs = new Map<Step, readonly BulkLine[]>();
-  /** Highest seq whose call has started. A stop finishes those before it, so that a restart repeats none. */
+  /**
+   * The highest seq whose call has started. A stop still runs the steps below it, so that the position can
+   * cover every finished call and a restart repeats none.
+   */
   private started = 0;
-  /** When the stop came. */
+  /** The `performance.now()` at which `closed` aborted, or infinity before that. */
   private closedAt = Number.POSITIVE_INFINITY;
   private readonly failures: unknown[] = [];
   private readonly running = new Set<Promise<void>>();
@@ -59,12 +66,17 @@ export class ConcurrentCalls {
   }
 
   /**
-   * The outputs in seq order. Rejects with the first failure once the steps before it are handled.
-   * @param isRetry the output has conflicted, so the handler has to decide again
+   * Runs the calls of the batch that have no cached output, and returns all its outputs in seq order.
+   *
+   * If a step remains unfinished, a divisible batch returns `halve`, so that the steps before it can be
+   * committed. An unfinished batch of one step rejects with the first failure, or returns `abandoned` if no
+   * call has failed.
+   * @param isRetry the output has met a version conflict, so the handler has to decide again
    */
   async outputFor({ steps, isDivisible }: Batch, isRetry: boolean): Promise<Produced> {
     const { outputs, failures } = this;
     const first = steps[0] as Step;
+    // The steps before this batch are done, so their outputs are no longer needed.
     for (const step of outputs.keys()) if (step.seq < first.seq) outputs.delete(step);
     if (isRetry && !isDivisible) this.discardFrom(first);
     const isOpen = (step: Step): boolean => step.entries.length > 0 && !outputs.has(step);
@@ -78,8 +90,10 @@ export class ConcurrentCalls {
     return 'abandoned';
   }
 
+  /** Runs the call of one step, unless it is too late for that. Resolves when the call ends or is aborted. */
   private async run(step: Step): Promise<void> {
-    // The other half is for the running calls and the commit.
+    // After a stop, calls start only in the first half of `stopTimeoutMs`. The other half is left for the
+    // running calls and the commit.
     const isLate = performance.now() - this.closedAt >= this.limits.stopTimeoutMs / 2;
     if (this.isHalted || isLate || (this.closed.aborted && step.seq > this.started)) return;
     this.started = Math.max(this.started, step.seq);
@@ -116,7 +130,10 @@ export class ConcurrentCalls {
     this.onFailure(error, step, isFirst);
   }
 
-  /** The later steps of its streams are handled again too, so that each stream's last call is its newest. */
+  /**
+   * Discards the output of `first`, and of every later step that depends on it through a shared stream. Those
+   * steps are handled again too, so that the last call for each stream is that of its newest entry.
+   */
   private discardFrom(first: Step): void {
     const streams = streamsOf(first);
     for (const step of this.outputs.keys()) {

@@ -1,14 +1,18 @@
 /**
- * Hands steps to a sink in batches, from one start to a stop or a failure.
+ * Runs the main loop of a consumer or a subscription: reads steps (see steps.ts), and passes them in batches
+ * to a `Sink`, which calls the user's handler. A *run* lasts from one start to a stop or a failure:
  *
- *     starting   has its source → running
- *     running    `stop`, or the failure of one of several calls → closing; any other failure → closing, and
- *                the current batch is abandoned
+ *     starting   the sink is ready → running
+ *     running    `stop`, or the failure of one of several concurrent calls → closing
+ *                any other failure → closing, and the current batch is abandoned
  *     closing    the batch is finished and the position saved, or `stopTimeoutMs` has passed → ended
  *
- * One task reads ahead by a batch, and one handles batches. A position that no output carries is saved
- * about once a second, for `caughtUp` and at the end. It is saved only if input has passed, or
- * consumers would answer each other's positions indefinitely.
+ * One task (`fill`) reads one batch ahead, while another (`drain`) handles batches.
+ *
+ * Usually the sink stores the position together with a batch's output. Otherwise the run saves the position
+ * about once a second, when `caughtUp` waits for it, and at the end. It does so only after it has passed an
+ * ordinary entry. Positions are entries too, so two consumers would otherwise answer each other's positions
+ * forever.
  */
 import { ConsumerError } from '../errors';
 import type { StreamLog } from '../streams/stream-log';
@@ -20,19 +24,24 @@ import type { RunOptions } from './run-options';
 import type { Activity } from './status';
 import { type Source, type Step, stepsOf } from './steps';
 
+/** The state of a run that its sink can observe and change. */
 export interface Signals {
   /** Aborts at a stop or a failure. */
   readonly closed: AbortSignal;
-  /** Its reason is the first failure. */
+  /** Aborts when the current batch must be abandoned. Its `reason` is the run's first failure. */
   readonly failed: AbortSignal;
-  /** Closes like a stop, after which the run fails with this error. */
+  /** Closes the run as a stop does, and then fails it with this error. */
   failAfterBatch(error: unknown): void;
   readonly activity: Activity;
 }
 
 /**
- * `saved`: the position is stored as well. `halve`: the batch has to be handled in two parts.
- * `abandoned`: it was not handled, because of a stop.
+ * The outcome of a batch:
+ *
+ * - `saved`: the batch was handled, and the position after it is stored.
+ * - `unsaved`: the batch was handled, and the run has yet to save the position.
+ * - `halve`: the run must pass the batch again, in two halves.
+ * - `abandoned`: the batch was not handled, because the run is closing.
  */
 export type Handled = 'saved' | 'unsaved' | 'halve' | 'abandoned';
 
@@ -41,30 +50,39 @@ export interface Batch {
   readonly entries: Step['entries'];
   readonly steps: readonly Step[];
   readonly last: Step;
+  /** The batch has several steps, so it can be halved. */
   readonly isDivisible: boolean;
 }
 
+/** The part of a run that differs between a consumer and a subscription. */
 export interface Sink {
+  /** The input to read, and the position after which to begin. */
   readonly source: Source;
   handle(batch: Batch): Promise<Handled>;
-  /** A position is stored only in place of the one that this run knows, so it can follow a failed batch. */
+  /**
+   * `save` succeeds only if the stored position is still the last one that this run knows. It is then safe to
+   * save after a failed batch, which may have stored a later position.
+   */
   readonly isFenced: boolean;
   /** Stores the position after this step. */
   save(step: Step): Promise<void>;
-  /** Resolves when the calls that a failed batch has left behind have returned. */
+  /** Resolves when the handler calls that are still running after a failed batch have returned. */
   settle?(): Promise<void>;
-  /** Runs beside the batches until `closed` aborts. Its failure is that of the run. */
+  /** Runs alongside the batches until `closed` aborts. If it rejects, the run fails. */
   watch?(): Promise<void>;
 }
 
-/** An output stream for each entry still fits the 1,000 streams of a unit. */
+/**
+ * The default of `batchSize`. If the handler writes to a separate stream for each entry, the output still
+ * stays within the 1,000 streams that an atomic append may have.
+ */
 const BATCH_SIZE = 500;
 /**
  * A position without output is saved once in this interval, because each save is a write. It is saved sooner
  * if a caller waits for it, or if the run closes.
  */
 const SAVE_INTERVAL_MS = 1_000;
-/** What Docker allows between SIGTERM and SIGKILL. */
+/** The default of `stopTimeoutMs`: the time that Docker allows between SIGTERM and SIGKILL. */
 export const STOP_TIMEOUT_MS = 10_000;
 
 export class ConsumerRun {
@@ -75,8 +93,9 @@ export class ConsumerRun {
   private firstFailure: unknown;
   /** The last step that was handled; null before the first. */
   private last: Step | null = null;
-  /** Up to this seq, a restart repeats nothing. */
+  /** The stored position. A restart would continue after this seq. */
   private saved = 0;
+  /** The run has passed an ordinary entry above `saved`, so the position needs saving. */
   private isUnsaved = false;
   private savedAt = performance.now();
   private saveTimer: ReturnType<typeof setTimeout> | undefined;
@@ -91,7 +110,10 @@ export class ConsumerRun {
     for (const { signal } of [this.closer, this.failer]) job.tracker.outages.observe(signal);
   }
 
-  /** Resolves after a stop; rejects with the first failure. */
+  /**
+   * Performs the run with the sink that `start` creates. Resolves after a stop, or rejects with the first
+   * failure.
+   */
   async perform(start: (signals: Signals) => Promise<Sink>): Promise<void> {
     const { job, closer, failer } = this;
     const { name, stopTimeoutMs = STOP_TIMEOUT_MS } = this.options;
@@ -162,8 +184,8 @@ export class ConsumerRun {
       try {
         await this.process(steps, sink);
       } catch (error) {
-        // The batches before this one need not be repeated. But the failed one may have stored a later
-        // position.
+        // Save the position before the failed batch, so that a restart does not repeat earlier batches. The
+        // failed batch may have stored a later position, which only a conditional save cannot overwrite.
         this.recordFailure(error);
         if (sink.isFenced) await this.save(sink).catch(() => undefined);
         await sink.settle?.();
@@ -174,7 +196,10 @@ export class ConsumerRun {
     await this.save(sink);
   }
 
-  /** Resolves with false if a part was abandoned. */
+  /**
+   * Passes the steps to the sink as one batch, or in halves if it asks. Returns false if a part was
+   * abandoned.
+   */
   private async process(steps: readonly Step[], sink: Sink): Promise<boolean> {
     const last = steps.at(-1);
     if (last === undefined) return true;
@@ -218,6 +243,7 @@ export class ConsumerRun {
 }
 
 /**
+ * Returns the error for a batch that has outlasted `stopTimeoutMs`.
  * @param outage why the log is unavailable, if it is. A consumer then cannot commit its batch, whatever its
  * options. A subscription does not need the log to finish a batch.
  */

@@ -1,9 +1,15 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /**
- * Runs a handler over committed entries, and commits its output together with the new position.
+ * Implements `consume()`: runs a handler over committed entries, and commits its output together with the new
+ * position.
+ *
+ * An instance is either active or a standby:
  *
  *     standby   no other instance holds the lease → active
- *     active    `stop` or a failure → ended; fenced, if it began as a standby → standby
+ *     active    `stop` or a failure → ended
+ *               fenced by another instance, with the option `standby` → standby
+ *
+ * Each period as the active instance is a *turn*, which has its own `Checkpoint` and `ConsumerRun`.
  */
 import { ConsumerError } from '../errors';
 import { checkCounts, checked, checkFunctions, type Names } from '../options';
@@ -24,20 +30,32 @@ import type { StartOptions } from './start';
 import type { ConsumerStatus } from './status';
 import { explained } from './steps';
 
+/** The options of `consume()`. */
 export interface ConsumeOptions<Retry = RetryOptions> extends StartOptions {
-  /** How often to handle a batch whose output conflicts; 25 when left out. */
+  /**
+   * How many times a batch is handled if the `expectedVersion` of its output conflicts. The default is 25.
+   * Errors that the handler throws are counted by `retry.attempts` instead.
+   */
   readonly attempts?: number | undefined;
   /**
-   * Calls the handler with one entry or one atomic append, up to this many at once, and in order within each
-   * stream. Left out: with one batch at a time.
+   * Runs up to this many calls of the handler at once. Each call gets one entry or one atomic append, and the
+   * calls for one stream run in order. A call cannot read the output of earlier calls in its batch. By
+   * default, the handler gets one whole batch at a time.
    */
   readonly concurrency?: number | undefined;
-  /** Waits while another instance lives, instead of fencing it. */
+  /**
+   * If true, this instance waits while another instance with the same name is alive, and takes over when that
+   * instance dies. By default it takes over at once, and the other instance is fenced: it can store nothing
+   * more.
+   */
   readonly standby?: boolean | undefined;
-  /** Runs a failing handler again. Left out: its first error ends the consumer. */
+  /**
+   * Retries a handler that throws, with exponential backoff. By default, the first error ends the consumer.
+   */
   readonly retry?: Retry | undefined;
 }
 
+/** The arguments of `consume()` after the name: a handler, optionally preceded by options. */
 export type ConsumeArguments<Handle, Retry = RetryOptions> =
   [handler: Handle] | [options: ConsumeOptions<Retry>, handler: Handle];
 
@@ -50,18 +68,22 @@ const CONSUME: Names<ConsumeOptions> = {
   retry: true,
 };
 
+/** A running consumer, as `consume()` returns it. Await `done` to learn of its failure. */
 export class Consumer {
-  /** Resolves after `stop`; rejects with the failure that ended the consumer. */
+  /**
+   * Resolves when the consumer has stopped. Rejects with the error that ended it: the handler's error, the
+   * error of a request, or a `ConsumerError`. Starting the consumer again is always safe.
+   */
   readonly done: Promise<void>;
   private readonly input: Input;
   private readonly job: Job;
   private readonly warnings = new FailureWarnings((text) => warn(this.name, this.options, text));
-  /** A new one for each turn as the active instance. */
+  /** The checkpoint of the current or next turn. Each turn gets a new one. */
   private checkpoint: Checkpoint;
-  /** When the first batch of that turn began, and at which position. */
+  /** The time and the position at which the current turn began its first batch; undefined before that. */
   private firstBatch: { readonly at: number; readonly position: number | null } | undefined;
 
-  /** @throws TypeError */
+  /** @throws TypeError if the name, an option or the handler is invalid */
   constructor(
     private readonly log: StreamLog,
     private readonly lease: Lease,
@@ -91,27 +113,31 @@ export class Consumer {
     this.done = this.job.done;
   }
 
-  /** The committed position: the last seq that was processed. Null while starting, and for a standby. */
+  /**
+   * The committed position: the last seq that was processed. It is null during the start and in a standby.
+   */
   get position(): number | null {
     return this.checkpoint.position;
   }
 
-  /** What it is doing, for health probes. Reading it sends no request. */
+  /** The consumer's current state, for health probes. Reading it sends no request. */
   get status(): ConsumerStatus {
     return this.job.tracker.status;
   }
 
   /**
-   * Resolves once all input that was committed before this call is processed, and that position is
-   * committed; for a standby, by any instance. Rejects if the consumer ends first.
+   * Resolves once all input that was committed before this call is processed, and the position after it is
+   * committed. In a standby, it follows the progress of the active instance. Rejects if the consumer ends
+   * first. A handler must not await it.
    */
   caughtUp(options: CallOptions = {}): Promise<void> {
     return this.job.caughtUp(options);
   }
 
   /**
-   * Lets the current batch finish and commit, within `stopTimeoutMs`. With `concurrency`, it ends at the last
-   * call that has started. Returns `done`, which a handler must not await.
+   * Stops the consumer, and returns `done`. The current batch gets `stopTimeoutMs` to finish and commit. With
+   * `concurrency`, the batch is handled only up to the last entry whose call has started. A handler must not
+   * await the result.
    */
   stop(): Promise<void> {
     return this.job.stop();
@@ -135,7 +161,9 @@ export class Consumer {
         const isFenced = error instanceof ConsumerError && error.consumer === this.name && error.reason === 'fenced';
         if (!isFenced || options.standby !== true) throw error;
       }
-      // Handlers that block for longer than a lease would fence each other for ever. So one gives way.
+      // Two instances whose handlers block the event loop for longer than a lease would fence each other
+      // forever. So an instance that was repeatedly fenced before it committed a batch gives way: it waits
+      // for twice the time that it spent on that batch.
       const { firstBatch, checkpoint } = this;
       const wastedMs = firstBatch?.position === checkpoint.position ? performance.now() - firstBatch.at : 0;
       fruitlessTurns = wastedMs > 0 ? fruitlessTurns + 1 : 0;
@@ -147,7 +175,11 @@ export class Consumer {
     }
   }
 
-  /** Resolves with false after a stop. Wrong options fail here, before a working instance is fenced. */
+  /**
+   * Checks the options against the log, and takes the lease or, as a standby, waits for it. The check comes
+   * first, so that an instance with wrong options fails before it fences a working one. Returns false after a
+   * stop.
+   */
   private async mayStart(): Promise<boolean> {
     const { log, job, input, checkpoint, lease } = this;
     const waiting = { log, job, input, checkpoint };
@@ -160,7 +192,10 @@ export class Consumer {
     return !job.stopping.aborted;
   }
 
-  /** An instance that is about to learn of a rewind has not caught up. */
+  /**
+   * Discards the known progress if the consumer was rewound. Otherwise `caughtUp` could resolve in an
+   * instance that has not noticed the rewind yet.
+   */
   private async verify(call: CallOptions): Promise<void> {
     const { checkpoint } = this;
     if ((await checkpoint.isRewound(call)) && checkpoint === this.checkpoint) this.job.reach(-1);

@@ -1,4 +1,7 @@
-/** Warns of the failures of a handler that `done` does not report, at a bounded rate. */
+/**
+ * Emits rate-limited warnings about the failures of a handler that `done` does not report, such as retried
+ * ones.
+ */
 import type { Entry } from '../answers';
 
 /**
@@ -15,7 +18,10 @@ export interface Failure {
   readonly sequel: string;
 }
 
-/** The first failure is reported at once. Those within the interval become one warning at its end. */
+/**
+ * `record` reports the first failure at once. Further failures within the interval become one warning at its
+ * end.
+ */
 export class FailureWarnings {
   private warnedAt = Number.NEGATIVE_INFINITY;
   private unreported: { readonly latest: Failure; readonly count: number } | null = null;
@@ -29,13 +35,19 @@ export class FailureWarnings {
     if (dueInMs <= 0) this.flush();
   }
 
-  /** For a failure that `park` gets, or that a more precise one is likely to follow. */
+  /**
+   * Records a failure without warning at once; the warning follows within `ms`. This suits a failure that
+   * `park` is told about anyway, or that is likely to be followed by a more precise one.
+   */
   defer(failure: Failure, ms: number = WARNING_INTERVAL_MS): void {
     this.unreported = { latest: failure, count: (this.unreported?.count ?? 0) + 1 };
     this.timer ??= setTimeout(() => this.flushQuietly(), Math.max(0, ms));
   }
 
-  /** An error of `onWarning` must neither be uncaught in a timer, nor replace the error that ends the consumer. */
+  /**
+   * Emits the pending warning, and ignores an error of `onWarning`. That error must neither be uncaught in a
+   * timer, nor replace the error that ends the consumer.
+   */
   flushQuietly(): void {
     try {
       this.flush();
@@ -59,7 +71,10 @@ export class FailureWarnings {
   }
 }
 
-/** An error may quote an entry, whose control characters must not reach a terminal. */
+/**
+ * Returns an error's text as one line of limited length. Control characters are replaced, because the text
+ * may quote an entry and be printed to a terminal.
+ */
 function lineOf(error: unknown): string {
   const { message } = Object(error) as { readonly message?: unknown };
   const text = typeof message === 'string' && message !== '' ? message : textOf(error);

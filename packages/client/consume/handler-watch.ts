@@ -10,18 +10,24 @@ import { type RunOptions, warn } from './run-options';
  */
 const SLOW_HANDLER_WARNING_MS = 60_000;
 
-/** One call of a handler: its consumer, the seq of its first entry, and the signal of a failure. */
+/** One call of a handler. */
 interface HandlerCall {
+  /** The consumer's name, or '' for a subscription. */
   readonly name: string;
+  /** The seq of the first entry that the handler gets. */
   readonly seq: number | undefined;
+  /** Aborts the handler's own signal. */
   readonly failed: AbortSignal;
-  /** If it throws, its consumer fails, so the work that it has left running is aborted. */
+  /**
+   * An error of this call is not retried or parked. The handler's signal then aborts too, to cancel any work
+   * that the handler has left running.
+   */
   readonly isLast?: boolean;
 }
 
 /**
- * Runs a handler. Rejects after `handlerTimeoutMs`, and aborts the handler's signal then. Each call has its own
- * signal, because a shared one would keep every listener, and the entries in its closure.
+ * Runs one call of a handler. After `handlerTimeoutMs`, it rejects and aborts the handler's signal. Each call
+ * has its own signal, because a shared signal would retain every listener, and the entries in its closure.
  */
 export async function watched<Result>(
   handle: (signal: AbortSignal) => Result,

@@ -1,6 +1,10 @@
 /**
- * Runs a consumer's handler on a batch, with its retries, and commits the output together with the
- * position.
+ * Runs a consumer's handler on a batch, with its retries, and commits the output together with the position.
+ *
+ * If the log refuses the output as invalid or too large, the batch is halved until the entry or atomic append
+ * at fault is found. With `retry.park`, a batch is also halved if the handler throws or the output conflicts.
+ * The input at fault is then *parked*: what `park` returns is committed in place of its output, and the
+ * consumer continues.
  */
 import type { Entry } from '../answers';
 import { randomName } from '../append/appender';
@@ -22,31 +26,45 @@ import { digestOf, isWholeLog } from './input';
 import { type RunOptions, warn } from './run-options';
 import type { Step } from './steps';
 
-/** What a handler returns. A list of nothing, as from `Promise.all` over effects, is no output. */
+/**
+ * The result of a handler: a list of entries to append, or nothing. The entries take no `id`. Members that
+ * are `undefined` are ignored, so a handler may return `Promise.all` of calls that return nothing.
+ */
 // biome-ignore lint/suspicious/noConfusingVoidType: the results of effects
 export type HandlerOutput<Line> = Output<WithoutId<Line> | CheckLine | void>;
 
 /**
- * Gets one or more entries and returns the entries to append, if any. It may get an entry again, but
- * only one run's output is stored. `signal` is this call's own, and aborts if the consumer fails or is fenced
- * meanwhile.
+ * A consumer's handler. It gets one or more committed entries in log order, and returns the entries to
+ * append, if any. It may get an entry more than once, but the output for that entry is stored only once.
+ *
+ * Each call gets its own `signal`. The signal aborts if the consumer fails or is fenced during the call, or
+ * if the call exceeds `handlerTimeoutMs`.
  */
 export type Handler<Read = Entry, Line = NewEntry> = (
   entries: readonly Read[],
   context: { readonly signal: AbortSignal },
 ) => HandlerOutput<Line>;
 
+/** How a consumer retries a handler that throws or exceeds `handlerTimeoutMs`. */
 export interface RetryOptions<Read = Entry, Line = NewEntry> {
-  /** How often the handler may fail on the same entries; 5 when left out. `Infinity` never gives up. */
+  /**
+   * How many times the handler is tried on the same entries, including the first call. The default is 5, and
+   * `Infinity` never gives up.
+   */
   readonly attempts?: number | undefined;
-  /** The pause after the first failure, in ms, which then doubles; 100 when left out. */
+  /**
+   * The backoff after the first failure, in milliseconds. It doubles with each further failure, and jitter
+   * shortens each pause by up to a quarter. The default is 100.
+   */
   readonly minMs?: number | undefined;
-  /** The longest pause, in ms; 10,000 when left out. */
+  /** The longest backoff, in milliseconds. The default is 10,000. */
   readonly maxMs?: number | undefined;
   /**
-   * Gets an entry, or those of one atomic append, after their last attempt, and the handler's error, or
-   * the log's refusal of their output. What it returns is committed instead. Left out: the consumer
-   * ends with the error.
+   * Sets aside an entry that keeps failing, so that the consumer can continue. It is called with that entry,
+   * or the entries of its atomic append, after the last attempt. `error` is the handler's error, or the log's
+   * refusal of the output. The entries that it returns are committed in place of the output.
+   *
+   * If `park` throws, the consumer ends. Without `park`, the consumer ends with the last attempt's error.
    */
   readonly park?: ((entries: readonly Read[], error: unknown) => HandlerOutput<Line | NewEntry>) | undefined;
 }
@@ -69,7 +87,11 @@ export function checkRetry(retry: RetryOptions): void {
   if (park !== undefined) checkFunctions({ park });
 }
 
-/** @throws TypeError unless a callback returned entries, or nothing */
+/**
+ * Returns the lines in the result of a handler or of `park`, without null and undefined members.
+ * @param callback the callback's name, for the error message
+ * @throws TypeError unless the callback returned a list of entries, or nothing
+ */
 export function outputOf<Line>(
   output: Awaited<HandlerOutput<Line>>,
   callback: string,
@@ -83,9 +105,15 @@ export function outputOf<Line>(
 }
 
 export class Handling {
-  /** Null: the handler gets whole batches. */
+  /**
+   * The handler calls under `concurrency`. Without that option it is null, and the handler gets whole
+   * batches.
+   */
   private readonly calls: ConcurrentCalls | null;
-  /** The steps for which `calls` holds what `park` has returned. */
+  /**
+   * The steps whose cached output in `calls` came from `park`. If the log refuses it, they are not parked
+   * again.
+   */
   private readonly parkedSteps = new WeakSet<Step>();
 
   constructor(
@@ -109,12 +137,16 @@ export class Handling {
     await this.calls?.settle();
   }
 
-  /** A batch whose output the log refuses is halved, until the entry is found that causes it. */
+  /**
+   * Runs the handler on a batch and commits the output. If there is no usable output, it asks the run to
+   * halve the batch. A batch that cannot be divided is parked, or ends the consumer if there is no `park`.
+   */
   async handle(batch: Batch): Promise<Handled> {
     const { entries, isDivisible, last } = batch;
     const { name, retry, attempts = ATTEMPTS } = this.options;
     const parks = retry?.park !== undefined;
-    // Separate calls can conflict with each other, and then succeed only in separate commits.
+    // The outputs of concurrent calls can conflict with each other, and then succeed only in separate
+    // commits. With `park`, halving finds the entry whose output conflicts.
     const halvesAtConflict = isDivisible && (parks || this.calls !== null);
     const produce = (isRetry: boolean): Promise<Produced> =>
       this.calls?.outputFor(batch, isRetry) ?? this.outputFor(batch, this.signals.failed);
@@ -141,7 +173,11 @@ export class Handling {
     await this.commit(step, async () => [], this.options.attempts ?? ATTEMPTS);
   }
 
-  /** Produces the output again after each conflict. @throws Unfit */
+  /**
+   * Commits what `produce` returns, with the position after `step`. After each version conflict it backs off
+   * and calls `produce` again.
+   * @throws Unfit if the log refuses the output, or the output still conflicts after `attempts` attempts
+   */
   private async commit(
     step: Step,
     produce: (isRetry: boolean) => Promise<Produced>,
@@ -167,7 +203,10 @@ export class Handling {
     }
   }
 
-  /** One call under `concurrency`. It is parked before the next call of its stream starts. */
+  /**
+   * Runs one call under `concurrency`. If the call fails, its entries are parked right here, before the next
+   * call for the same stream starts.
+   */
   private async outputOrParked(step: Step, aborted: AbortSignal): Promise<Produced> {
     const { name, retry } = this.options;
     const { entries } = step;
@@ -184,7 +223,10 @@ export class Handling {
     }
   }
 
-  /** @throws Unfit, or the handler's error */
+  /**
+   * Runs the handler with its retries, and returns its lines.
+   * @throws Unfit, or the handler's error if there is no `park`
+   */
   private async outputFor(batch: Pick<Batch, 'entries' | 'isDivisible'>, aborted: AbortSignal): Promise<Produced> {
     const { options, warnings } = this;
     const { handler } = options;
@@ -198,8 +240,12 @@ export class Handling {
   }
 
   /**
-   * What `park` returns may be input too, and fail again, so its ids name the consumers that have parked
-   * the entry. One that selects its input may mean that as a retry, if it changes the entry each time.
+   * Calls `park`, and returns its lines with ids that list the consumers that have parked the entry so far.
+   *
+   * The list prevents a loop: a parked entry may be input too, and fail again. A consumer of the whole log
+   * skips an entry that it has parked before. A consumer with a stream or a filter may read its parked
+   * entries on purpose, to retry them. It parks such an entry again if `park` changes it, until the list has
+   * `PARKERS_MAX` members.
    */
   private async parked(entries: readonly Entry[], error: unknown): Promise<Produced> {
     const { name, retry } = this.options;
@@ -227,16 +273,19 @@ export class Handling {
   }
 }
 
-/** So many fit into an id. */
+/** The number of consumer digests that fit into the id of a parked entry. */
 const PARKERS_MAX = 10;
 
-/** The entries of a batch have no output that the log takes, and no retry changes that. */
+/**
+ * Signals within this file that a batch has no usable output, so it must be halved, be parked or end the
+ * consumer. The `cause` is the handler's error, or the reason why the output is invalid or was refused.
+ */
 class Unfit extends Error {
   constructor(cause: unknown) {
     super((Object(cause) as Partial<Error>).message, { cause });
   }
 
-  /** The cause, with the input that has led to it. */
+  /** Returns the error for the user: the cause, with a `subject` that names the input that has led to it. */
   explained(name: string, subject: string): unknown {
     const { cause, message } = this;
     if (cause instanceof RefusedError && cause.status === 413) {
@@ -251,12 +300,16 @@ class Unfit extends Error {
   }
 }
 
+/**
+ * Returns a text by which to compare entries. It ignores their ids and the header that names their writer.
+ */
 function contentOf(lines: readonly Partial<NewEntry>[]): string {
   return JSON.stringify(
     lines.map(({ stream, type, message, headers }) => [stream, type, message, withWriter(headers, null) ?? {}]),
   );
 }
 
+/** Returns whether a commit has failed because the handler's output is invalid or too large. */
 function isAboutOutput(error: unknown): boolean {
   if (!(error instanceof RefusedError)) return error instanceof TypeError;
   return error.status === 413 || (error.kind === 'invalid-request' && error.problem.detail !== WITHOUT_CHECKS);

@@ -1,38 +1,49 @@
 /**
- * Says which entries a consumer or a subscription reads. A position means "all of this input up to
- * here", so it is stored with its input, and is refused for an input that has more entries.
+ * Describes the *input* of a consumer or a subscription: the entries that it reads.
+ *
+ * A position means "all of this input up to here is processed". It says nothing about other entries, so it is
+ * stored with its input. A reader with a wider input may use it only with `allowWiderInput`.
  */
 import type { Entry } from '../answers';
 import { filterQuery } from '../read/filter';
 import { checkStreamName } from '../read/stream-info';
 
-/** An entry has to match every member. Without any, the input is the whole log. */
+/**
+ * The entries that a consumer or a subscription reads. An entry must match every option that is given. By
+ * default, the input is the whole log, without the position and fence entries of consumers.
+ */
 export interface Input {
   /** Only the entries of this stream. */
   readonly stream?: string | undefined;
-  /** Only the entries of streams whose name begins with this, or with one of these; at most 32. */
+  /** Only the entries of streams whose name begins with this prefix, or with any of up to 32 prefixes. */
   readonly prefix?: string | readonly string[] | undefined;
-  /** Only the entries that have one of these types. */
+  /** Only the entries that have one of these types. The list may have up to 32 types. */
   readonly types?: readonly string[] | undefined;
 }
 
-/** An input as position entries and `GET /consumers` name it. */
+/** An input in the form in which position entries store it and `GET /consumers` reports it. */
 export interface StoredInput extends Input {
-  /** With `prefixes`, the first of them. */
+  /** The only prefix, or the first of `prefixes`. */
   readonly prefix?: string | undefined;
-  /** Only if there are several. */
+  /** All prefixes. The field is present only if there are several. */
   readonly prefixes?: readonly string[] | undefined;
 }
 
-/** The type of an unconditional entry that fences an instance which commits too often to be overtaken. */
+/**
+ * The type of a fence entry. A new instance appends one unconditionally if the old instance commits so often
+ * that the new instance's conditional writes keep conflicting.
+ */
 export const FENCE_TYPE = 'rlog.fence';
 
-/** False for the bookkeeping of consumers, which no handler gets. */
+/** Returns false for *bookkeeping*: the position and fence entries of consumers, which no handler gets. */
 export function isInput({ position, type }: Entry): boolean {
   return position === undefined && type !== FENCE_TYPE;
 }
 
-/** The input among other options, in a form in which equal inputs have equal JSON. @throws TypeError */
+/**
+ * Extracts the input from a set of options, and normalises it so that equal inputs have equal JSON.
+ * @throws TypeError if the stream's name or a filter is invalid
+ */
 export function inputIn({ stream, prefix, types }: Input): Input {
   if (stream !== undefined) checkStreamName(stream);
   const { prefix: given = [] } = filterQuery({ prefix, types });
@@ -41,15 +52,16 @@ export function inputIn({ stream, prefix, types }: Input): Input {
 }
 
 /**
- * Release 0.7.0 takes an array in `prefix` for the whole log, and would skip entries. With the first prefix
- * there, it sees a narrower input instead.
+ * Returns the stored form of an input. Several prefixes are not stored as an array in `prefix`, because
+ * release 0.7.0 would take that for the whole log, and skip entries. With the first prefix there, it sees a
+ * narrower input instead.
  */
 export function storedForm({ stream, prefix, types }: Input): StoredInput {
   const all = prefixesIn(prefix);
   return { stream, prefix: all[0], prefixes: all.length > 1 ? all : undefined, types };
 }
 
-/** The message of a position entry. */
+/** Returns the message of a position entry for this input. */
 export function inputJson(input: Input): string {
   return JSON.stringify(storedForm(input));
 }
@@ -62,14 +74,16 @@ export function isWholeLog({ stream, prefix, types }: Input): boolean {
   return stream === undefined && prefix === undefined && types === undefined;
 }
 
-/** Whether only the index selects the entries. Their tail then reports no progress. */
+/**
+ * Returns whether the input is one stream without a filter. The tail of such an input has no progress events.
+ */
 export function isPlainStream(input: Input): input is { readonly stream: string } {
   return input.stream !== undefined && input.prefix === undefined && input.types === undefined;
 }
 
 /**
- * The input that a position entry names. Consumers in other languages may write any text, which
- * excludes nothing.
+ * Parses the input from the message of a position entry. A consumer in another language may write any text
+ * there. Such a text counts as the whole log, so its position is accepted for every input.
  */
 export function inputOfMessage(message: string): Input {
   try {
@@ -80,7 +94,7 @@ export function inputOfMessage(message: string): Input {
   }
 }
 
-/** Whether every entry of `narrow` is one of `wide`. */
+/** Returns whether every entry of the input `narrow` also belongs to the input `wide`. */
 export function covers(wide: Input, narrow: Input): boolean {
   const { stream, prefix, types } = wide;
   const isCovered = (name: string): boolean => prefixesIn(prefix).some((each) => name.startsWith(each));
@@ -95,8 +109,8 @@ export function covers(wide: Input, narrow: Input): boolean {
 }
 
 /**
- * The message of a position entry after which a consumer starts at the oldest entry that is retained by
- * then.
+ * Returns the message of the position entry that rewinds a consumer to the oldest entry. The consumer then
+ * begins with whichever entry is the oldest when it next starts.
  */
 export function withOldestStart(input: Input): string {
   return JSON.stringify({ ...storedForm(input), startAt: 'oldest' });
@@ -106,7 +120,7 @@ export function hasOldestStart(message: string): boolean {
   return message === withOldestStart(inputOfMessage(message));
 }
 
-/** A short name of an input or a consumer, for tokens and ids: FNV-1a of its JSON. */
+/** Returns a short hash of an input or a consumer's name, for use in tokens and ids: FNV-1a of its JSON. */
 export function digestOf(input: Input | string): string {
   let hash = 0x811c9dc5;
   const json = typeof input === 'string' ? JSON.stringify(input) : inputJson(input);

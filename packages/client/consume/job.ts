@@ -1,4 +1,9 @@
-/** What the owner of a consumer or a subscription sees of it: its end, its status, and how far it has got. */
+/**
+ * Implements what `Consumer` and `Subscription` have in common: `done`, `stop()`, `status` and `caughtUp()`.
+ *
+ * A job lasts as long as its consumer or subscription. A standby consumer can have several runs
+ * (consumer-run.ts) within one job.
+ */
 import { AbortedError, ConsumerError, subjectOf } from '../errors';
 import { checked, type Names } from '../options';
 import type { StreamLog } from '../streams/stream-log';
@@ -10,16 +15,17 @@ import { explained, otherHistory } from './steps';
 
 export interface JobParts {
   readonly log: StreamLog;
-  /** Of the consumer; '' for a subscription. */
+  /** The consumer's name, or '' for a subscription. */
   readonly name: string;
   readonly input: Input;
   readonly signal: AbortSignal | undefined;
-  /** Resolves after a stop. */
+  /** Does the job's work. It resolves after a stop, and rejects after a failure. */
   readonly work: (job: Job) => Promise<void>;
-  /** Rejects if the log has lost what the job has written. */
+  /** An additional check in each `caughtUp` call. It rejects if the log has lost what the job has written. */
   readonly verify?: (call: CallOptions) => Promise<void>;
 }
 
+/** A pending `caughtUp` call. `seq` is the seq that it waits for, or infinity while that is still unknown. */
 interface Waiter {
   seq: number;
   resolve: () => void;
@@ -30,14 +36,17 @@ const CAUGHT_UP: Names<CallOptions> = { signal: true, timeoutMs: true };
 export class Job {
   readonly done: Promise<void>;
   readonly tracker: StatusTracker = new StatusTracker();
-  /** Resume token of the last step that was read; undefined before the first. */
+  /**
+   * The latest resume token that the job knows, usually that of the last step read. Requests pass it to
+   * detect a log with another history. It is undefined until a token is known.
+   */
   token: string | undefined;
-  /** Called when somebody begins to wait. */
+  /** Called when a `caughtUp` call begins to wait, so that the run can save its position early. */
   onWaiter: () => void = () => undefined;
   private readonly stopper = new AbortController();
-  /** All input up to this seq is processed, and a restart would continue behind it; −1: unknown. */
+  /** All input up to this seq is processed, and a restart would continue after it. It is -1 while unknown. */
   private reached = -1;
-  /** `caughtUp` has found another history before the work did. */
+  /** The error with which `done` rejects if `caughtUp` has found another history before the work did. */
   private failure: ConsumerError | null = null;
   private readonly waiters = new Set<Waiter>();
 
@@ -46,7 +55,7 @@ export class Job {
     this.tracker.outages.observe(this.stopping);
     if (signal?.aborted) this.stopper.abort();
     const unwatch = signal && whenAborted(signal, () => this.stopper.abort());
-    // The work starts once its owner is constructed.
+    // The work starts in a microtask, because the owner's constructor has not finished yet.
     this.done = Promise.resolve(this)
       .then(work)
       .then(() => {
@@ -64,7 +73,7 @@ export class Job {
       });
   }
 
-  /** Aborts at a stop, and at the end. */
+  /** A signal that aborts when the job is told to stop, or has ended. */
   get stopping(): AbortSignal {
     return this.stopper.signal;
   }
@@ -74,11 +83,15 @@ export class Job {
     return this.done;
   }
 
-  /** Whether reaching `seq` would end a wait. */
+  /** Returns whether a `caughtUp` call would resolve if the job reached `seq`. */
   isAwaited(seq: number): boolean {
     return [...this.waiters].some((waiter) => waiter.seq <= seq);
   }
 
+  /**
+   * Records the job's progress, and resolves the `caughtUp` calls that it satisfies. -1 makes it unknown
+   * again.
+   */
   reach(seq: number): void {
     this.reached = seq;
     for (const waiter of this.waiters) if (waiter.seq <= seq && this.waiters.delete(waiter)) waiter.resolve();
@@ -102,6 +115,8 @@ export class Job {
       if (this.reached >= waiter.seq) return;
       this.onWaiter();
       await (this.stopping.aborted ? undefined : woken);
+      // `reach` removes a waiter that it wakes. If the waiter is still there, the job is ending, and its last
+      // batch may yet reach the seq.
       if (this.waiters.has(waiter)) await this.done;
       if (this.waiters.has(waiter) && this.reached < waiter.seq)
         throw new AbortedError(`${subjectOf(name)} was stopped before it caught up`, false);
@@ -119,8 +134,9 @@ export class Job {
   }
 
   /**
-   * A seq at or after the last committed entry of the input, in the log that the job has read.
-   * The result is infinite once the signal aborts or the job ends.
+   * Returns the seq that `caughtUp` must wait for: a seq at or after the last committed entry of the input.
+   * If the log has another history than the job has read, this stops the job with that failure. The result is
+   * then infinity, as it is after the signal has aborted.
    */
   private async inputEnd(signal: AbortSignal): Promise<number> {
     const { log, name, input, verify } = this.parts;
@@ -128,7 +144,8 @@ export class Job {
     const call = { signal };
     const options = { ...call, linearizable: true };
     try {
-      // A stream's tail is silent about later entries of other streams.
+      // The tail of a stream reports nothing about later entries of other streams, so the job can only wait
+      // for the stream's own last seq.
       const info = isPlainStream(input) ? await log.streamInfo(input.stream, options) : null;
       const empty = log.range({ ...options, from: Number.MAX_SAFE_INTEGER }, this.token);
       await Promise.all([empty.batches().next(), verify?.(call)]);

@@ -1,7 +1,8 @@
 /**
- * Tells standbys that an instance of a consumer is alive. The master keeps the lease in memory, so
- * neither the holder nor a standby writes to the log for it. It is advisory: an instance that has lost
- * it goes on until it is fenced.
+ * Claims and renews the lease by which standbys know that the active instance of a consumer is alive.
+ *
+ * The master keeps leases in memory, so neither the holder nor a standby writes to the log for them. A lease
+ * is only advisory: an instance that has lost it continues until it is fenced (see checkpoint.ts).
  */
 import { randomName } from '../append/appender';
 import { isRefusal, RefusedError, RlogError } from '../errors';
@@ -9,13 +10,13 @@ import type { Nodes } from '../transport/nodes';
 import { pause } from '../transport/retries';
 
 /**
- * The holder renews its lease at this interval. A lease lasts 3.5 s, so it survives two missed renewals.
- * `take` has the same time as its timeout.
+ * The holder renews its lease at this interval. A lease lasts 3.5 s, so it survives two missed renewals. The
+ * interval is also the timeout of `take`.
  */
 const RENEW_INTERVAL_MS = 1_000;
 /**
- * A standby claims the lease at this interval. A lease lasts 3.5 s, so a standby has taken over 4 s after the
- * holder's death. The release of a lease has the same time as its timeout.
+ * A standby claims the lease at this interval. A lease lasts 3.5 s, so a standby gets it within 4 s of the
+ * holder's death. The interval is also the timeout of the request that releases a lease.
  */
 export const CLAIM_INTERVAL_MS = 500;
 /**
@@ -36,8 +37,9 @@ export class Lease {
   }
 
   /**
-   * Resolves with true if no other instance is alive.
-   * @param hasNeverRun no instance can have held the lease at an earlier master
+   * Asks for the lease, and resolves with true if it is granted because no other instance holds it.
+   * @param hasNeverRun no instance can have held the lease at an earlier master, so a new master need not
+   * wait for a renewal before it grants the lease
    * @throws RlogError
    */
   async claim(hasNeverRun: boolean, signal: AbortSignal): Promise<boolean> {
@@ -49,12 +51,14 @@ export class Lease {
     }
   }
 
-  /** Takes the lease from any holder. Never rejects: a consumer works without it. */
+  /**
+   * Takes the lease from any holder. A failed request is ignored, because a consumer works without the lease.
+   */
   async take(signal: AbortSignal): Promise<void> {
     await this.ask('take', signal, RENEW_INTERVAL_MS).catch(ignoreRlogError);
   }
 
-  /** Renews the lease until the signal aborts, then releases it. Never rejects. */
+  /** Renews the lease until the signal aborts, and then releases it. Failed requests are ignored. */
   async keep(signal: AbortSignal): Promise<void> {
     let waitMs = RENEW_INTERVAL_MS;
     for (await pause(waitMs, signal); !signal.aborted; await pause(waitMs, signal)) {

@@ -1,30 +1,47 @@
-/** The options that consumers and subscriptions share. */
+/** Declares and validates the options that consumers and subscriptions share. */
 import { subjectOf } from '../errors';
 import { checkCounts, checkFunctions, type Names } from '../options';
 import { isValidDate, shown } from '../read/start';
 import { TIMER_MS_MAX } from '../transport/retries';
 import type { Input } from './input';
 
+/** The options that `consume()` and `subscribe()` share. */
 export interface RunOptions extends Input {
   /**
-   * Where to begin if there is no stored position or `after`. A `Date` means the first entry whose `ts` is
-   * not earlier. Left out: at seq 1, which must not be trimmed.
+   * Where to begin if the consumer has no stored position, or the subscription has no `after`:
+   *
+   * - `'oldest'`: at the oldest retained entry.
+   * - `'now'`: after the last committed entry.
+   * - A `Date`: at the first entry whose `ts` is not earlier. A future date means now.
+   *
+   * The default is seq 1, which fails with the reason `trimmed` if the first entries of the input were
+   * trimmed.
    */
   readonly startAt?: 'oldest' | 'now' | Date | undefined;
-  /** Continues from the position of a narrower input. Added input below it is skipped, with a warning. */
+  /**
+   * Keeps the position after you add a type or a prefix, or shorten a prefix. The added entries up to the
+   * position are skipped, with a warning. By default, such a start fails with the reason `other-input`. A
+   * subscription with this option accepts the token of any other input, not only of a narrower one.
+   */
   readonly allowWiderInput?: boolean | undefined;
-  /** Most entries in a batch, unless one atomic append has more; 500 when left out. */
+  /**
+   * The maximum number of entries in a batch. The default is 500. A batch also ends at about 4 MiB. An atomic
+   * append is never divided, so it may exceed both limits.
+   */
   readonly batchSize?: number | undefined;
   /**
-   * A handler that takes longer counts as failed, in ms. Left out: there is only a warning, after a
-   * minute.
+   * The time limit for one call of the handler, in milliseconds. A call that takes longer counts as failed,
+   * and its `signal` aborts. By default there is no limit, but a warning after a minute.
    */
   readonly handlerTimeoutMs?: number | undefined;
-  /** How long the current batch may take after a stop or a failure, in ms; 10,000 when left out. */
+  /**
+   * How long the current batch may take after a stop or a failure, in milliseconds. The default is 10,000. If
+   * a stop takes longer, `done` rejects with the reason `stop-timeout`, and the batch may be handled again.
+   */
   readonly stopTimeoutMs?: number | undefined;
-  /** Gets each warning as a sentence; `console.warn` when left out. */
+  /** Receives each warning as a sentence. The default is `console.warn`. */
   readonly onWarning?: ((warning: string) => void) | undefined;
-  /** Acts like `stop()`. */
+  /** Aborting this signal has the same effect as `stop()`. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -52,7 +69,7 @@ export function checkRunOptions(options: RunOptions): void {
     throw new TypeError(`allowWiderInput must be true or false, not ${String(allowWiderInput)}`);
 }
 
-/** @param name of the consumer; '' for a subscription */
+/** Emits a warning. `name` is the consumer's name, or '' for a subscription. */
 export function warn(name: string, { onWarning = console.warn }: RunOptions, text: string): void {
   onWarning(`${subjectOf(name)} ${text}`);
 }

@@ -1,4 +1,7 @@
-/** Lets a consumer wait for its turn as the active instance, in the log in which it began. */
+/**
+ * Lets a standby consumer wait until it gets the lease. Meanwhile it checks that the log keeps its history,
+ * so that the standby does not take over in a log that was replaced or restored.
+ */
 import { isRefusal, RlogError, TimeoutError } from '../errors';
 import type { StreamLog } from '../streams/stream-log';
 import { isRetriable, pause } from '../transport/retries';
@@ -9,8 +12,8 @@ import { CLAIM_INTERVAL_MS, type Lease } from './lease';
 import type { Stored } from './start';
 
 /**
- * A standby reads the stored position at this interval, so it notices a restore that drops a position older
- * than this.
+ * A standby reads the stored position at this interval, and remembers its resume token. It thus notices a
+ * restore that discards a position which was stored longer ago than this.
  */
 const OBSERVE_INTERVAL_MS = 5_000;
 
@@ -25,14 +28,18 @@ export interface Waiting {
 export async function observe({ log, job, input, checkpoint }: Waiting): Promise<Stored> {
   const { stopping: signal, token } = job;
   const stored = await checkpoint.inspect(signal);
-  // With this limit it is no lookup, so a grant has to cover the whole input.
+  // A read with `from` and a limit of 1 is a lookup, for which a node checks only the entry found. With a
+  // limit of 2, the node checks that the grant covers the whole input.
   const nothing = { ...input, from: Number.MAX_SAFE_INTEGER, limit: 2, linearizable: true, signal };
   await log.range(nothing, token).batches().next();
   job.token = stored.token ?? token;
   return stored;
 }
 
-/** Resolves once it has the lease. Like an idle active instance, it outlasts an outage after its start. */
+/**
+ * Resolves once the standby has the lease, or after a stop. Transient errors are retried without a limit, so
+ * that a standby survives an outage as an idle active instance does.
+ */
 export async function standBy(waiting: Waiting, lease: Lease, { info }: Stored): Promise<void> {
   const { job } = waiting;
   const signal = job.stopping;
@@ -52,7 +59,7 @@ export async function standBy(waiting: Waiting, lease: Lease, { info }: Stored):
   }
 }
 
-/** Answers `caughtUp` from the position of the active instance. A rewind may lower it, so it is not kept. */
+/** Resolves the pending `caughtUp` calls that the stored position of the active instance satisfies. */
 async function answerWaiters({ log, job, input }: Waiting, { position }: Stored): Promise<void> {
   if (!job.isAwaited(Number.MAX_SAFE_INTEGER)) return;
   const signal = job.stopping;
@@ -65,5 +72,6 @@ async function answerWaiters({ log, job, input }: Waiting, { position }: Stored)
     next = position + 1;
   }
   job.reach(next === undefined ? rest.end : next - 1);
+  // A rewind may lower the position, so later calls must not rely on this progress.
   job.reach(-1);
 }

@@ -1,4 +1,4 @@
-/** Reads what the log stores of a consumer, and decides where a new instance starts. */
+/** Reads a consumer's stored position and input from the log, and decides where a new instance starts. */
 import type { Entry, StreamInfo } from '../answers';
 import { ConsumerError, isRefusal, RefusedError } from '../errors';
 import type { Position } from '../position';
@@ -8,10 +8,15 @@ import type { RunOptions } from './run-options';
 import { extentOf, isInputTrimmed, trimmed } from './steps';
 import { tokenAtTime, trimmedAtTime } from './time-start';
 
+/** The search for the newest position entry reads at most this many entries from the end of the stream. */
 const STRAYS_MAX = 1_000;
 
+/** The options of `RunOptions`, and a further one that says where a consumer starts. */
 export interface StartOptions extends RunOptions {
-  /** Skips unprocessed entries below this seq. It never moves the position back. */
+  /**
+   * Skips the unprocessed entries below this seq. It never moves the position back. If `startAt` applies too,
+   * the later start counts.
+   */
   readonly from?: number | undefined;
 }
 
@@ -22,22 +27,31 @@ interface Starting {
   readonly options: StartOptions;
 }
 
-/** What the log says of a consumer. */
+/** The state of a consumer that the log stores. */
 export interface Stored {
   readonly info: StreamInfo;
-  /** The stored position, or what `from` makes of it. */
+  /** The seq after which to continue: the stored position, or `from - 1` if that is higher. */
   readonly position: number;
-  /** Resume token of the last entry of its stream, unless that was trimmed. */
+  /**
+   * The resume token of the last entry in the consumer's stream; undefined if it is empty or that entry was
+   * trimmed.
+   */
   readonly token: string | undefined;
-  /** It was rewound to the oldest entry. */
+  /** The consumer was rewound to the oldest entry. */
   readonly isOldest: boolean;
-  /** The input of the position, as JSON, if this instance's has more entries. */
+  /**
+   * The stored input as JSON, if `allowWiderInput` lets this instance skip added entries; otherwise
+   * undefined.
+   */
   readonly narrower: string | undefined;
-  /** Likewise, if this instance's has fewer. */
+  /** The stored input as JSON, if it has entries that this instance's input lacks; otherwise undefined. */
   readonly wider: string | undefined;
 }
 
-/** @throws ConsumerError if the stream holds no position, or not one of this input */
+/**
+ * Reads the consumer's stream linearizably, and checks the stored input against this instance's input.
+ * @throws ConsumerError if an ordinary stream has the name, or the position is not valid for this input
+ */
 export async function inspect({ log, name, input, options }: Starting, signal: AbortSignal): Promise<Stored> {
   const { from = 1, allowWiderInput = false } = options;
   const info = await log.streamInfo(name, { linearizable: true, signal }).catch((error: unknown) => {
@@ -57,17 +71,22 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   const narrower = position >= from && !isOldest && !covers(stored, input) ? message : undefined;
   if (narrower !== undefined && !(allowWiderInput && covers(input, stored)))
     throw otherInput(name, input, { message, position });
-  // Other text names no input, and neither may a rewind after a trim.
+  // `wider` needs a message that is known to name the stored input. A client in another language may write
+  // any text, and a rewind after a trim may not have known the input.
   const isNamed = entry !== undefined && message === inputJson(stored);
   const wider = isNamed && !covers(input, stored) ? message : undefined;
-  // Nodes of earlier releases cannot tell that a trimmed entry was only this position.
+  // If the position entry directly follows the position, start after that entry. Otherwise a trim of that
+  // entry would look like lost input, because nodes of earlier releases do not say that they trimmed only a
+  // position.
   const isBeforeOwn = isWholeLog(input) && version > 0 && position === seq - 1;
   return { info, token, position: Math.max(isBeforeOwn ? seq : position, from - 1), isOldest, narrower, wider };
 }
 
 /**
- * The error for a position of an input that lacks entries of this one. A rewind to a seq or a time keeps the
- * stored input, and a trim may forbid the rewind to 0. Only the rewind to the oldest entry always helps.
+ * Returns the error for a position whose stored input lacks entries of this instance's input.
+ *
+ * It advises only the rewind to the oldest entry, which always helps. A rewind to a seq or a time keeps the
+ * stored input, and a trim may forbid the rewind to 0.
  */
 function otherInput(
   name: string,
@@ -88,7 +107,7 @@ function otherInput(
 }
 
 /**
- * The position to start from. A new consumer whose input was trimmed fails here, before it stores a
+ * Returns the position to start from. A new consumer whose input was trimmed fails here, before it stores a
  * position, so that `startAt` still applies at its next start.
  */
 export async function startOf(
@@ -101,7 +120,8 @@ export async function startOf(
   if (typeof startAt === 'object') {
     const token = await tokenAtTime(log, { input, time: startAt }, signal);
     if (token !== null) return { position: Math.max(position, Number.parseInt(token, 10)), isOldest: false };
-    // Only a `from` among the retained entries is certain to be later than that time.
+    // Entries from that time on may have been trimmed. That is harmless only if `from` names a retained
+    // entry, which is certain to be the later start.
     if (position < (await extentOf(log, signal)).first - 1) throw trimmedAtTime(name, startAt);
   } else if (startAt !== undefined) {
     const { first, end } = await extentOf(log, signal);
@@ -123,7 +143,7 @@ interface Found {
 
 const NONE: Found = {};
 
-/** A committed entry with its resume token; neither if it was trimmed. */
+/** Reads a committed entry and its resume token. Both are undefined if the entry was trimmed. */
 export async function readEntry(log: StreamLog, minSeq: Position, signal: AbortSignal): Promise<Found> {
   const range = log.range({ from: minSeq.seq, limit: 1, minSeq, linearizable: true, signal });
   try {
@@ -135,8 +155,8 @@ export async function readEntry(log: StreamLog, minSeq: Position, signal: AbortS
 }
 
 /**
- * The newest position entry among the last retained entries of the stream, after others were appended
- * to it.
+ * Returns the newest retained position entry of a stream that ends with other entries, such as fences.
+ * Returns undefined if the last `STRAYS_MAX` entries include none.
  */
 async function lastPositionEntry(
   log: StreamLog,

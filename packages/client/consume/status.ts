@@ -2,21 +2,28 @@
 import { Outages } from '../transport/outages';
 
 /**
- *     starting       reads its position, or no node has answered yet
- *     standby        another instance is active
- *     idle           waits for input, which may be a backlog that has not arrived yet
- *     handling       a batch is with the handler, or being committed
- *     retrying       the handler has failed, and has not succeeded since
- *     disconnected   the log does not answer, or its node receives no entries
- *     stopped        `done` has resolved
- *     failed         `done` has rejected
+ * What a consumer or a subscription is doing. No state means "caught up"; only `caughtUp()` tells that.
+ *
+ * - `starting`: it is finding its position, or no node has answered yet.
+ * - `standby`: another instance is active.
+ * - `idle`: it waits for input, which may be a backlog that has not arrived yet.
+ * - `handling`: the handler or `onProgress` is running, or a batch is being committed.
+ * - `retrying`: the handler has failed on entries that are not handled yet.
+ * - `disconnected`: the log does not answer, or the node receives no entries. This state is reported in place
+ *   of those above.
+ * - `stopped`: `done` has resolved.
+ * - `failed`: `done` has rejected.
  */
 export type ConsumerState =
   'starting' | 'standby' | 'idle' | 'handling' | 'retrying' | 'disconnected' | 'stopped' | 'failed';
 
+/** The `status` of a consumer or a subscription, for health probes. */
 export interface ConsumerStatus {
   readonly state: ConsumerState;
-  /** When this state began. For `handling`, that is the start of the current batch. */
+  /**
+   * The time at which this state began. For `handling`, it is the start of the current batch or `onProgress`
+   * call.
+   */
   readonly since: Date;
   /** The cause of `retrying`, `disconnected` and `failed`; otherwise undefined. */
   readonly error: unknown;
@@ -24,17 +31,24 @@ export interface ConsumerStatus {
 
 type Condition = Pick<ConsumerStatus, 'state'> & {
   readonly error?: unknown;
-  /** When it began, if an outage that has hidden it does not interrupt it. */
+  /**
+   * The `Date.now()` at which the condition began. With it, `since` stays the same when an outage hides the
+   * condition for a while. Without it, `since` is the time of the last change of state.
+   */
   readonly sinceMs?: number;
 };
 
 const IDLE: Condition = { state: 'idle' };
 
-/** The work of one turn as the active instance. A handler can outlive its turn, which then changes no status. */
+/**
+ * Tracks what one run (consumer-run.ts) is doing. Each run has its own `Activity`, because a handler can
+ * outlive its run, and must then no longer change the status.
+ */
 export class Activity {
   private current: Condition = IDLE;
+  /** The condition between two batches. */
   private between: Condition = IDLE;
-  /** By call, the oldest first. */
+  /** The handler calls that are being retried, the oldest first. */
   private readonly retries = new Map<object, Condition>();
 
   constructor(private readonly onChange: () => void) {}
@@ -54,7 +68,7 @@ export class Activity {
     }
   }
 
-  /** It takes no more input, so it is not idle while it winds down. */
+  /** Keeps the state at `handling` after a failure. The run takes no more input, so it must not look idle. */
   recordFailure(): void {
     this.between = this.current = { state: 'handling', sinceMs: this.current.sinceMs ?? Date.now() };
     this.onChange();

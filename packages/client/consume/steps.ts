@@ -1,4 +1,11 @@
-/** Follows the committed input of a consumer or a subscription in steps, so that no batch divides a unit. */
+/**
+ * Tails the committed input of a consumer or a subscription, and groups it into *steps*.
+ *
+ * A step is the smallest part of the log that a reader handles and then resumes after: one entry, the
+ * matching entries of one atomic append (a *unit*), or a range without input. Batches consist of whole steps,
+ * so no batch divides a unit. *Bookkeeping* means the position and fence entries of consumers, which no
+ * handler gets.
+ */
 import type { Entry } from '../answers';
 import { ConsumerError, isRefusal, RlogError } from '../errors';
 import type { RangeRead } from '../read/read';
@@ -8,29 +15,36 @@ import { type Input, isInput, isPlainStream, isWholeLog } from './input';
 
 /** A range of the log, after which a reader can resume. */
 export interface Step {
-  /** The input entries of one atomic append, a single one, or none. */
+  /** The input entries in the range: those of one atomic append, a single entry, or none. */
   readonly entries: readonly Entry[];
-  /** The step ends with this seq, which `token` names. */
+  /** The last seq of the range. `token` is the resume token of that seq. */
   readonly seq: number;
   readonly token: string;
-  /** Highest seq in it that is no bookkeeping, whether it matches or not; 0: none. */
+  /**
+   * The highest seq passed that is not bookkeeping, whether or not it matches the input; 0 if there is none.
+   */
   readonly lastInput: number;
 }
 
+/** The input that a run reads, and where it begins. */
 export interface Source extends TailStart {
-  /** Of the consumer; '' for a subscription. */
+  /** The consumer's name, or '' for a subscription. */
   readonly name: string;
   readonly input: Input;
-  /** A seq or a resume token. */
+  /** The seq or resume token after which to begin. */
   readonly after: string;
-  /** It starts at the oldest entry, so a trim that overtakes its first request is no loss. */
+  /**
+   * The reader wants the oldest retained entry, so a trim that overtakes its first request is not an error.
+   */
   readonly isOldest: boolean;
 }
 
 /**
- * The tail of a part of the log omits the end of a unit if that does not match. The unit is then
- * complete when the tail has passed its end, or when its stream has no later committed entry: a commit
- * never divides a unit.
+ * Yields the steps of the input until the signal aborts.
+ *
+ * A tail with a stream or a filter omits the last entry of a unit if that entry does not match. Such a unit
+ * is known to be complete when the tail has passed its end. It is also complete when the stream has no later
+ * committed entry, because a commit never divides a unit.
  * @throws ConsumerError, or the error of the tail
  */
 export async function* stepsOf(log: StreamLog, source: Source, signal: AbortSignal): AsyncGenerator<Step, void> {
@@ -65,7 +79,10 @@ export async function* stepsOf(log: StreamLog, source: Source, signal: AbortSign
 
 type Advance = (TailEvent & { readonly type: 'entry' }) | TailProgress;
 
-/** A trim of nothing but bookkeeping is progress. Every other reset is a failure. */
+/**
+ * Yields the tail's entries and progress events. A trim counts as progress if it has removed only
+ * bookkeeping, or if `isOldest` excuses it. Every other reset throws a `ConsumerError`.
+ */
 async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): AsyncGenerator<Advance, void> {
   const { name, input, after } = source;
   let seq = Number.parseInt(after, 10);
@@ -73,7 +90,8 @@ async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): A
   const onResume = (): void => {
     mayMiss = false;
   };
-  // Otherwise a position entry that matches would hide the progress over the entries before it.
+  // A filtered tail must leave out bookkeeping. A position entry that matched the filter would hide the
+  // progress over the entries before it.
   const positions = isWholeLog(input) || isPlainStream(input) ? undefined : false;
   try {
     for await (const event of log.tail(
@@ -95,7 +113,10 @@ async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): A
   }
 }
 
-/** The error with which a consumer ends, if the log has refused a position that it held. */
+/**
+ * Turns the log's refusal of a position or token into the `ConsumerError` `other-history`. Other errors are
+ * returned unchanged.
+ */
 export function explained(name: string, error: unknown): unknown {
   return isRefusal(error, 'other-history') || isRefusal(error, 'predecessor-lost') ? otherHistory(name) : error;
 }
@@ -107,7 +128,9 @@ export function otherHistory(name: string): ConsumerError {
   return new ConsumerError(name, 'other-history', detail);
 }
 
-/** Retention keeps trimming, so the advice names no seq. */
+/**
+ * Returns the error for trimmed input. Its advice names no seq, because retention keeps moving the first one.
+ */
 export function trimmed(name: string, hasPosition: boolean): ConsumerError {
   // A subscription ignores `startAt` if it has any `after`, even the seq 0.
   const start = `${name === '' ? 'drop any stored token, omit "after" and ' : ''}start it with { startAt: 'oldest' }`;
@@ -119,20 +142,24 @@ export function trimmed(name: string, hasPosition: boolean): ConsumerError {
   return new ConsumerError(name, 'trimmed', detail);
 }
 
-/** The log as it is now: its first seq, its last committed one, and the token of that. */
+/** Reads the log's first seq, its last committed seq and that seq's resume token, linearizably. */
 export async function extentOf(
   log: StreamLog,
   signal: AbortSignal,
 ): Promise<Pick<RangeRead, 'first' | 'end' | 'token'>> {
-  // Only a filtered read has a token without having an entry.
+  // `positions: false` makes this a filtered read, the only kind that returns a token without returning an
+  // entry.
   const nothing = log.range({ from: Number.MAX_SAFE_INTEGER, positions: false, linearizable: true, signal });
   await nothing.batches().next();
   return nothing;
 }
 
-/** Whether a read's error says that input after the position was trimmed. Bookkeeping is no loss. */
+/**
+ * Returns whether a read's error means that input after `position` was trimmed. Trimmed bookkeeping does not
+ * count. An unrelated error is rethrown.
+ */
 export function isInputTrimmed(error: unknown, { stream }: Input, position: number): boolean {
-  // A lookup by seq has met another team's entry, so that is retained.
+  // The read has found an entry that the grant may not read, so that entry was not trimmed.
   if (stream === undefined && isRefusal(error, 'not-permitted')) return false;
   if (!isRefusal(error, 'trimmed')) throw error;
   const { first, lastInput = Number(first) - 1 } = error.problem;

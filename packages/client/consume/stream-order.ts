@@ -1,21 +1,26 @@
-/** Runs several steps at once, but those of one stream in order. */
+/**
+ * Schedules the steps of a batch under `concurrency`: several run at once, but those of one stream run in
+ * order.
+ */
 import type { Step } from './steps';
 
 interface Task {
   readonly step: Step;
-  /** The next task of each of its streams. */
+  /** The next task in each of the step's streams. */
   readonly successors: Task[];
-  /** Number of unfinished predecessors. */
+  /** The number of unfinished predecessors. */
   blockers: number;
 }
 
-/** Entries without a stream count as one stream. */
+/** Returns the streams of a step's entries. Entries without a stream count as the one stream `undefined`. */
 export function streamsOf({ entries }: Step): Set<string | undefined> {
   return new Set(entries.map(({ stream }) => stream));
 }
 
 /**
- * A step starts once all earlier ones that share a stream with it are done, the lowest seq first.
+ * Runs `work` for each step, at most `concurrency` at a time, and resolves when all are done. A step is ready
+ * once all earlier steps that share a stream with it are done. The ready step with the lowest seq starts
+ * first.
  * @param work must not reject
  */
 export function inStreamOrder(
@@ -23,7 +28,7 @@ export function inStreamOrder(
   concurrency: number,
   work: (step: Step) => Promise<void>,
 ): Promise<void> {
-  // By descending seq.
+  // The ready tasks are sorted by descending seq, so that `pop` returns the lowest.
   const ready = tasksOf(steps)
     .filter(({ blockers }) => blockers === 0)
     .reverse();

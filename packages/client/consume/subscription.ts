@@ -1,9 +1,12 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /**
- * Runs a handler over committed entries, for a projection that keeps its position in its own database.
- * It writes nothing to the log. Its tokens are resume tokens, followed by `@` and a digest of the input
- * unless that is the whole log. The digests of narrower inputs that it has replaced follow after `_`, so that
- * their release can still continue from its tokens.
+ * Implements `subscribe()`: runs a handler over committed entries, for a projection that stores its position
+ * in its own database. A subscription writes nothing to the log.
+ *
+ * The tokens that it hands out have the form `RESUME_TOKEN@DIGEST`. The digest identifies the input (see
+ * input.ts); a subscription of the whole log has no such suffix. After `allowWiderInput`, the digests of the
+ * earlier inputs follow, each after a `_`. The application's previous release can then still continue from
+ * these tokens.
  */
 import type { Entry } from '../answers';
 import { ConsumerError } from '../errors';
@@ -20,40 +23,59 @@ import type { ConsumerStatus } from './status';
 import { extentOf, type Step } from './steps';
 import { tokenAtTime, trimmedAtTime } from './time-start';
 
+/** The options of `subscribe()`. */
 export interface SubscribeOptions extends RunOptions {
-  /** The token of the last batch that was stored, or a seq. Left out or null: as `startAt` says. */
+  /**
+   * Where to resume: after the last token that you have stored, or after a seq. If it is omitted or null,
+   * `startAt` applies.
+   */
   readonly after?: string | number | null | undefined;
   /**
-   * Gets a token to store, about once a second while only entries pass that do not match. Without it,
-   * retention may overtake the token of a rare match. It never runs at the same time as the handler.
+   * Receives a newer token to store, about once a second while the log grows by entries that do not match.
+   * Without it, the stored token of a rare input gets old, and retention may trim the entries after it.
+   *
+   * It is also called at a start with `startAt: 'now'` or a date. It never runs at the same time as the
+   * handler, or after the handler has failed. `previous` has the same meaning as for the handler.
    */
   readonly onProgress?: ((token: string, context: { readonly previous: string | null }) => unknown) | undefined;
 }
 
 /**
- * Gets one or more entries, and stores `token` in one transaction with their effects, provided that the
- * stored token is still `previous`: the one last given to the handler or `onProgress`, and at first `after`
- * or null. `signal` aborts when the subscription has failed.
+ * A subscription's handler. It gets one or more committed entries in log order. To apply each entry exactly
+ * once, store `token` in the same transaction as their effects, and only if the stored token is still
+ * `previous`.
+ *
+ * - `token` marks the place after this batch. Pass it as `after` at the next start.
+ * - `previous` is the token that the handler or `onProgress` got last. At first it is `after`, or null.
+ * - `signal` aborts if the subscription fails during the call, or the call exceeds `handlerTimeoutMs`.
+ *
+ * If the handler throws, the subscription ends with that error.
  */
 export type Subscriber<Read = Entry> = (
   entries: readonly Read[],
   context: { readonly token: string; readonly previous: string | null; readonly signal: AbortSignal },
 ) => unknown;
 
+/** The arguments of `subscribe()`: a handler, optionally preceded by options. */
 export type SubscribeArguments<Handle> = [handler: Handle] | [options: SubscribeOptions, handler: Handle];
 
 const SUBSCRIBE: Names<SubscribeOptions> = { ...RUN, after: true, onProgress: true };
 
+/** The maximum number of input digests in a token. The oldest are dropped. */
 const DIGESTS_MAX = 4;
 
+/** A running subscription, as `subscribe()` returns it. Await `done` to learn of its failure. */
 export class Subscription {
-  /** Resolves after `stop`; rejects with the failure that ended the subscription. */
+  /**
+   * Resolves when the subscription has stopped. Rejects with the error that ended it: the handler's error,
+   * the error of a request, or a `ConsumerError`.
+   */
   readonly done: Promise<void>;
   private readonly input: Input;
   private readonly after: string;
   private readonly job: Job;
 
-  /** @throws TypeError */
+  /** @throws TypeError if an option or the handler is invalid */
   constructor(
     log: StreamLog,
     private readonly options: SubscribeOptions,
@@ -76,22 +98,22 @@ export class Subscription {
     this.done = this.job.done;
   }
 
-  /** What it is doing, for health probes. Reading it sends no request. */
+  /** The subscription's current state, for health probes. Reading it sends no request. */
   get status(): ConsumerStatus {
     return this.job.tracker.status;
   }
 
   /**
-   * Resolves once all input that was committed before this call is handled. Rejects if the
-   * subscription ends first.
+   * Resolves once all input that was committed before this call is handled. Rejects if the subscription ends
+   * first. A handler must not await it.
    */
   caughtUp(options: CallOptions = {}): Promise<void> {
     return this.job.caughtUp(options);
   }
 
   /**
-   * Lets the current batch finish, within `stopTimeoutMs`. Returns `done`, which a handler must not
-   * await.
+   * Stops the subscription, and returns `done`. The current batch gets `stopTimeoutMs` to finish. A handler
+   * must not await the result.
    */
   stop(): Promise<void> {
     return this.job.stop();
@@ -101,7 +123,11 @@ export class Subscription {
     return this.stop();
   }
 
-  /** What ends each token. @throws ConsumerError if `after` is of an input that lacks entries of this one */
+  /**
+   * Checks the digests in `after` against the input, and returns the suffix for this subscription's tokens.
+   * @param point `after` without its suffix
+   * @throws ConsumerError if `after` belongs to another input, unless `allowWiderInput` is set
+   */
   private suffixAfter(point: string): string {
     const { input, options, after } = this;
     const own = digestOf(input);
@@ -119,7 +145,10 @@ export class Subscription {
     return isWholeLog(input) ? '' : `@${digests.slice(digests.indexOf(own)).slice(0, DIGESTS_MAX).join('_')}`;
   }
 
-  /** Null: the start does not depend on the moment of this call. */
+  /**
+   * Resolves `startAt: 'now'` or a date to the token or seq after which to begin. Returns null for any other
+   * start.
+   */
   private async tokenAt(log: StreamLog, startAt: RunOptions['startAt'], signal: AbortSignal): Promise<string | null> {
     if (startAt === undefined || startAt === 'oldest') return null;
     if (startAt === 'now') return extentOf(log, signal).then(({ token, end }) => token ?? String(end));
@@ -140,7 +169,8 @@ export class Subscription {
       previous = token + suffix;
     };
     const found = await this.tokenAt(log, startAt, closed);
-    // Otherwise a restart before the first batch would skip what has arrived meanwhile.
+    // Hand out the start token at once. A restart before the first batch would otherwise resolve `startAt`
+    // again, and skip what has arrived meanwhile.
     if (found !== null) await save({ token: found });
     return {
       source: { name: '', input, after: found ?? point, isOldest: startAt === 'oldest' },

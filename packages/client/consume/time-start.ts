@@ -1,13 +1,15 @@
-/** Resolves the time at which a consumer or a subscription starts. */
+/** Resolves a `Date` in `startAt` to the place at which a consumer or a subscription starts. */
 import { ConsumerError, isRefusal } from '../errors';
 import type { StreamLog } from '../streams/stream-log';
 import type { Input } from './input';
 import { extentOf } from './steps';
 
 /**
- * The resume token before the first entry from this time on; null if input from then on may have been trimmed.
- * A tail names its start without scanning for a match. It is linearizable, because its node must hold the
- * commit that the master has just confirmed.
+ * Returns the resume token just before the first entry from `time` on, or null if input from that time on may
+ * have been trimmed.
+ *
+ * It opens a tail only for its start token, which a node sends without scanning for a match. The result is
+ * linearizable, because that node must hold the commit that the master has just confirmed.
  * @throws RlogError, or the signal's reason
  */
 export async function tokenAtTime(
@@ -34,7 +36,9 @@ export async function tokenAtTime(
   return start ?? '0';
 }
 
-/** @param name of the consumer; '' for a subscription */
+/**
+ * Returns the error for a start time whose entries may have been trimmed. `name` is '' for a subscription.
+ */
 export function trimmedAtTime(name: string, time: Date): ConsumerError {
   const detail = `entries from ${time.toISOString()} on may have been trimmed; to do without them, start it with { startAt: 'oldest' }`;
   return new ConsumerError(name, 'trimmed', detail);

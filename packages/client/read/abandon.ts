@@ -1,10 +1,10 @@
 /**
- * Lets a caller abandon an iterator that is waiting. An async generator queues `return()` behind a
- * pending `next()`, so on a quiet stream it would keep its connection for ever.
+ * Lets a caller end an iterator while it waits for data. An async generator queues `return()` behind a
+ * pending `next()`, so on a quiet stream it would keep its connection open forever.
  */
 import { AbortedError, type RlogError } from '../errors';
 
-/** Returns `items`, whose `return()` and `throw()` now call `interrupt` first. */
+/** Patches `items` so that its `return()` and `throw()` call `interrupt` first, and returns it. */
 export function onAbandon<Item>(
   items: AsyncGenerator<Item, void>,
   interrupt: () => unknown,
@@ -21,7 +21,10 @@ export function onAbandon<Item>(
   return items;
 }
 
-/** Ends the request of an iterator that is abandoned. An `AbortSignal` would slow a short read by a tenth. */
+/**
+ * Interrupts the current request of an iterator when its caller ends the iterator. An `AbortSignal` could do
+ * that too, but would cost a tenth of the client's CPU time for a short read.
+ */
 export class Iteration {
   isAbandoned = false;
   private interrupt: ((error: RlogError) => void) | null = null;
@@ -31,7 +34,7 @@ export class Iteration {
     return onAbandon(open(iteration), () => iteration.abandon());
   }
 
-  /** Replaces the previous request's `interrupt`; null: there is no request now. */
+  /** Registers the function that interrupts the current request, or null if no request is running. */
   watch(interrupt: ((error: RlogError) => void) | null): void {
     this.interrupt = interrupt;
     if (this.isAbandoned) this.abandon();

@@ -2,15 +2,20 @@
 import { isRefusal, outdatedError, RlogError } from '../errors';
 import type { Names } from '../options';
 
-/** An entry must match every member that is given. */
+/**
+ * Selects some of the entries of a read or a tail. An entry must match every option that is given. No index
+ * serves a filter, so the node scans the log.
+ */
 export interface Filter {
-  /** Only entries of streams whose name begins with this text, or with one of these; at most 32. */
+  /** Only the entries of streams whose name begins with this prefix, or with any of up to 32 prefixes. */
   readonly prefix?: string | readonly string[] | undefined;
-  /** Only entries that have one of these types; at most 32. */
+  /** Only the entries that have one of these types. The list may have up to 32 types. */
   readonly types?: readonly string[] | undefined;
-  /** Only entries that have all these headers, with exactly these values; at most 32. */
+  /**
+   * Only the entries that have all these headers, with exactly these values. Up to 32 headers may be given.
+   */
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** `false`: omit the positions and fences that consumers write. */
+  /** If false, the position and fence entries that consumers write are omitted. The default is true. */
   readonly positions?: boolean | undefined;
 }
 
@@ -19,13 +24,19 @@ export type FilterQuery = Readonly<Record<string, readonly string[]>>;
 
 interface FilterRow<Value> {
   readonly parameter: string;
-  /** The parameter's values; none if the option selects every entry. @throws TypeError */
+  /**
+   * Returns the parameter's values, or none if the option selects every entry. Throws a `TypeError` if it is
+   * invalid.
+   */
   readonly valuesOf: (option: Value) => readonly string[];
 }
 
 type FilterOptions = { readonly [Name in keyof Filter]-?: Exclude<Filter[Name], undefined> };
 
-/** An option of `Filter` without a row does not compile. The node checks which characters a value may have. */
+/**
+ * The query parameter of each filter option. The type makes a missing row a compile error. The characters of
+ * the values are checked by the node, not here.
+ */
 const FILTERS: { readonly [Name in keyof FilterOptions]: FilterRow<FilterOptions[Name]> } = {
   prefix: { parameter: 'prefix', valuesOf: prefixValues },
   types: { parameter: 'type', valuesOf: (types) => alternatives('types', types) },
@@ -37,8 +48,9 @@ const FILTER_NAMES = Object.keys(FILTERS) as readonly (keyof Filter)[];
 
 export const FILTER = Object.fromEntries(FILTER_NAMES.map((name) => [name, true])) as Names<Filter>;
 
-/** The nodes' limit for a filter. */
+/** The maximum number of values that a node accepts for one filter. */
 export const VALUES_MAX = 32;
+/** The query parameters that nodes of earlier releases may not know. */
 const NEW_PARAMETERS = [
   ...Object.values(FILTERS).map(({ parameter }) => parameter),
   'fromVersion',
@@ -61,7 +73,10 @@ function valuesOf<Name extends keyof Filter>(name: Name, option: FilterOptions[N
   return FILTERS[name].valuesOf(option);
 }
 
-/** Whether the filter can omit an entry. @throws TypeError */
+/**
+ * Returns whether the filter can omit an entry.
+ * @throws TypeError if the filter is invalid
+ */
 export function isFiltering(filter: Filter): boolean {
   return Object.keys(filterQuery(filter)).length > 0;
 }
@@ -72,7 +87,10 @@ function prefixValues(prefix: string | readonly string[]): readonly string[] {
   throw new TypeError(`prefix must be a non-empty string, or an array of them, not ${JSON.stringify(prefix)}`);
 }
 
-/** An empty array would select nothing, but without its parameter the node sends everything. */
+/**
+ * Validates a list of alternatives, and removes duplicates. An empty list is refused: it should select
+ * nothing, but the query would lack the parameter, and the node would send everything.
+ */
 function alternatives(name: string, given: readonly string[]): readonly string[] {
   if (!(Array.isArray(given) && given.length > 0 && [...given].every(isText)))
     throw new TypeError(`${name} must be an array of one or more non-empty strings, not ${JSON.stringify(given)}`);
@@ -88,7 +106,10 @@ function positionsValues(positions: boolean): readonly string[] {
   return positions ? [] : ['false'];
 }
 
-/** A `Map`, or a value that is undefined by mistake, must not select every entry. */
+/**
+ * Returns the headers as `NAME:VALUE` texts. A `Map` or an undefined value is refused, because such a mistake
+ * must not select every entry.
+ */
 function headerPairs(headers: Readonly<Record<string, string>>): string[] {
   if (Object.prototype.toString.call(headers) !== '[object Object]')
     throw new TypeError('headers must be an object of strings, such as { customer: "c-7" }');
@@ -103,11 +124,15 @@ function isText(value: unknown): value is string {
   return typeof value === 'string' && value !== '';
 }
 
-/** Rethrows. If a node of an earlier release refused a filter or a start, the error says to upgrade it. */
+/**
+ * Rethrows the error. If a node of an earlier release has refused a parameter, the new error advises an
+ * upgrade.
+ */
 export function explainOldNode(error: unknown): never {
   if (!isRefusal(error, 'invalid-request')) throw error;
   const faults = (error.problem.errors ?? []) as readonly { readonly path: string; readonly message: string }[];
-  // A node that knows a parameter says what its value must be, or what it needs.
+  // A node that knows a parameter says what its value must be, or what it needs. Any other message means that
+  // the parameter is unknown.
   const unknown = faults.filter(
     ({ path, message }) => NEW_PARAMETERS.includes(path) && !/^(must|needs|cannot) /.test(message),
   );
@@ -118,7 +143,10 @@ export function explainOldNode(error: unknown): never {
   throw outdatedError(error, `support ${names.join(', ')}`);
 }
 
-/** The error for an answer that does not confirm these parameters: release 0.1.0 ignores unknown ones. */
+/**
+ * Returns the error for a response that does not confirm these parameters. Release 0.1.0 ignores unknown
+ * ones.
+ */
 export function ignoredError(baseUrl: string, names: readonly string[]): RlogError {
   const remedy = 'upgrade it, or let its proxy pass on the headers Rlog-*';
   return new RlogError(`${baseUrl} ignores the parameter ${names.join(', ')}: ${remedy}`, false);

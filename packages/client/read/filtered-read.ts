@@ -1,8 +1,10 @@
 /**
- * Reads the matches of a filter whole, or fails. Their seqs have gaps, so a lost line shows only in
- * the count of an answer. The read therefore asks for bounded pages (`partial=true`) and hands over
- * only complete ones. The first page fixes the end of the read; each later page may come from any
- * node whose log holds what was scanned before.
+ * Reads all entries that match a filter, or fails. `RangeRead` (read.ts) delegates filtered reads to this
+ * file.
+ *
+ * The seqs of the matches have gaps, so a lost line can be detected only by counting a response's entries.
+ * The read therefore asks for bounded pages (`partial=true`), and yields only complete ones. The first page
+ * fixes the end of the read. Each later page may come from any node whose log holds what was scanned before.
  */
 import type { Entry } from '../answers';
 import { cutOffError, RlogError, TimeoutError, UnreachableError } from '../errors';
@@ -12,17 +14,19 @@ import type { RequestSpec } from '../transport/request-spec';
 import type { Iteration } from './abandon';
 import { type Filter, filterQuery, ignoredError } from './filter';
 
-/** What a filtered read shares with a plain one. */
+/** The parts of `RangeRead` that a filtered read uses. */
 export interface PageSource {
   readonly nodes: Nodes;
   /** The request for the first page, without the filter. */
   readonly firstSpec: RequestSpec;
   readonly firstExchange: Exchange;
-  /** Takes the headers of the first page. @returns the last seq that the read covers */
+  /** Records the headers of the first page, and returns the last seq that the read covers. */
   begin(reply: Reply): number;
-  /** The request for the entries from seq `from` on, at a node that shows the seq `highest`. */
+  /**
+   * Returns the request for the entries from seq `from` on. The node waits until it has the seq `highest`.
+   */
   specFrom(from: number, highest: number): RequestSpec;
-  /** Sends a request to a node that holds the token. */
+  /** Returns an exchange that only a node whose log holds the resume token can serve. */
   exchangeHolding(token: string | null): Exchange;
 }
 
@@ -34,7 +38,7 @@ interface Options extends Filter {
   readonly timeoutMs?: number | undefined;
 }
 
-/** The seqs of the log when the first page was read. */
+/** The log's first seq and the last seq that the read covers, as of the first page. */
 interface Window {
   readonly first: number;
   readonly end: number;
@@ -45,16 +49,19 @@ interface Page {
   readonly window: Window;
   /** The seq at which the read continues; 0 when it is complete. */
   readonly next: number;
-  /** Resume token of the highest seq that was scanned so far. */
+  /** The resume token of the highest seq that was scanned so far. */
   readonly token: string | null;
 }
 
 export class FilteredRead {
-  /** The last page that was handed over. */
+  /** The last complete page, or null before the first. */
   private page: Page | null = null;
-  /** Number of entries that the caller still wants. */
+  /** The number of entries that the caller still wants. */
   private left: number;
-  /** Shrinks after an incomplete page, so that a connection which always breaks early makes progress. */
+  /**
+   * The maximum number of entries in the next page. It shrinks after an incomplete page, so that the read
+   * advances even if every connection breaks early. It doubles after each complete page.
+   */
   private pageLimit = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -117,13 +124,18 @@ export class FilteredRead {
       yield { entries: within, window, next: next > window.end ? 0 : next, token };
       return;
     }
-    // After a trim the node's log begins later than the read's. The node decides whether the rest matters.
+    // If a trim has moved the log's start since the first page, a descending scan ends too early without an
+    // error. So the read asks once more, for the original first seq. The node then refuses with `trimmed`,
+    // unless nothing that matters is missing.
     const isTrimmed = first > window.first && this.options.stream === undefined;
     const isShort = isTrimmed && next === 0 && this.page?.next !== window.first;
     yield { entries, window, next: isShort ? window.first : next, token: this.page?.token ?? token };
   }
 
-  /** @throws UnreachableError unless the body has `count` entries in order */
+  /**
+   * Reads the entries of a page.
+   * @throws UnreachableError unless the body has `count` entries in order
+   */
   private async entriesOf(reply: Reply, count: number): Promise<readonly Entry[]> {
     const entries: Entry[] = [];
     try {

@@ -1,10 +1,16 @@
-/** Looks up the entry of an id at the master, linearizably. */
+/**
+ * Looks up an entry by its id, linearizably. `update()` uses this to learn whether an earlier attempt was
+ * stored.
+ */
 import type { Entry } from '../answers';
 import { isRefusal } from '../errors';
 import type { CallOptions } from '../transport/call';
 import type { Nodes } from '../transport/nodes';
 
-/** `foreign`: the grant may not read it. Null: the log has no such id, or has forgotten it (ID_RETENTION). */
+/**
+ * The entry, or why there is none to show. `foreign` means that the caller's grant may not read it. Null
+ * means that the log has no such id, or has forgotten it (`ID_RETENTION`).
+ */
 export type FoundId = Entry | 'trimmed' | 'foreign' | null;
 
 /** @throws RlogError */

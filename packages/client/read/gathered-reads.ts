@@ -1,11 +1,15 @@
 /**
- * Gathers concurrent stream reads into shared requests. The first reads of a turn of the event loop leave
- * at once, and the later ones at its end. No read waits for an earlier request. None joins a request that has
- * left, so the master confirms a linearizable request after all of its reads began.
+ * Combines concurrent reads of streams into shared `GET /stream-pages` requests, for `read({ stream })` and
+ * `update()`.
  *
- * A shared request makes one attempt and decides nothing. After any failure, and on a signal or a deadline,
- * the caller gets null and reads the ordinary way (read.ts), which has the retries and the errors. After a silence it
- * gets that error, which the ordinary read counts against its retry budget.
+ * The first reads in a turn of the event loop are sent at once, and the later ones at the end of the turn. No
+ * read waits for an earlier request. No read joins a request that was already sent, so the master confirms a
+ * linearizable request after all its reads have begun.
+ *
+ * A shared request is only a shortcut, and is not retried. After a failure, an abort or a timeout, the caller
+ * gets null and falls back to an *ordinary* read (read.ts), which retries and reports errors. If the node was
+ * silent, the caller gets the `SilenceError` instead, which the ordinary read counts against its retry
+ * budget.
  */
 import { RefusedError, RlogError, SilenceError } from '../errors';
 import { Attempt } from '../transport/attempt';
@@ -19,17 +23,21 @@ import type { ReadRouter } from './read-router';
 import { type PageParams, PagesRequest, type StreamPage, type StreamStart } from './stream-pages';
 
 /**
- * After this time, each caller of a shared request also asks alone, and takes the first answer. Like any
- * copy, these requests need evidence (evidence.ts), so the check repeats at this interval. They are not sent
- * once the shared answer has begun, because they would only download its entries twice.
+ * If a shared request is unanswered after this time, each of its callers also sends a request of its own, and
+ * takes the first answer. Like any hedged request, these need evidence that they can help (evidence.ts), so
+ * the check repeats at this interval. They are not sent once the shared response has begun, because they
+ * would only download its entries twice.
  */
 const HEDGE_INTERVAL_MS = 1_000;
 /**
  * A shared request gives up on a silent node this long before its retry budget is spent. The default deadline
- * of an update's read is `retryMs` too, and at that deadline the read would begin anew.
+ * of an update's read is `retryMs` too, and if that deadline came first, the read would start over.
  */
 const RETRY_BUDGET_MARGIN_MS = 100;
-/** The statuses of an earlier release, or of a proxy that lists its routes. */
+/**
+ * The statuses with which a node of an earlier release, or a proxy that allows only known routes, refuses the
+ * route.
+ */
 const NO_ROUTE = [403, 404, 405, 414];
 /**
  * Reads share no request for this long after a shared request was slow, or after a node or proxy lacked the
@@ -39,19 +47,26 @@ const SHARING_PAUSE_MS = 10_000;
 
 export interface Pages {
   readonly headers: ResponseHeaders;
-  /** For as many of the starts as one request takes, at least one. Null: read that stream alone. */
+  /**
+   * The pages of the caller's first streams: as many as fit into one request, and at least one. A null page
+   * means that the caller must read that stream by itself.
+   */
   readonly pages: readonly (StreamPage | null)[];
 }
 
 export type Gathered = Pages | SilenceError | null;
 
+/** A read that waits for its pages. */
 interface Caller {
   readonly starts: readonly StreamStart[];
-  /** If no other caller joins, it prefers its ordinary request. */
+  /** If no other caller shares its request, this caller gets null and makes an ordinary read. */
   readonly prefersOrdinary: boolean;
-  /** The requests that ask for it. */
+  /** The requests that include this caller. There are two after a hedge. */
   readonly sharing: Shared[];
-  /** Only its first call counts. */
+  /**
+   * Resolves the caller's promise, and withdraws the caller from its requests. Only the first call has an
+   * effect.
+   */
   readonly tell: (pages: Gathered) => void;
 }
 
@@ -59,17 +74,21 @@ interface Shared {
   readonly request: PagesRequest;
   /** The callers that still wait, each with the position of its first stream in the request. */
   readonly callers: Map<Caller, number>;
-  /** Null unless it is in flight. */
+  /** The request's attempt. It is null before the request is sent, and once its pages have arrived. */
   attempt: Attempt | null;
 }
 
 export class GatheredReads {
   private readonly unsent: Shared[] = [];
-  /** The last unsent request, by its parameters. */
+  /** The newest unsent request for each set of parameters. Further callers may join it. */
   private readonly open = new Map<string, Shared>();
-  /** The end of this turn, once reads have left in it. */
+  /**
+   * Resolves at the end of this turn of the event loop. It is null until reads have been sent in this turn.
+   */
   private turnEnd: Promise<void> | null = null;
+  /** Until this `performance.now()`, every caller gets null, because the route was refused. */
   private noRouteUntil = 0;
+  /** Until this `performance.now()`, callers do not share requests, because a shared request was slow. */
   private aloneUntil = 0;
 
   constructor(private readonly router: ReadRouter) {}
@@ -79,7 +98,10 @@ export class GatheredReads {
     return this.gather({ starts, prefersOrdinary: false }, params, call);
   }
 
-  /** As `read`, but a lone reader gets null: an ordinary read takes one request, however long its stream is. */
+  /**
+   * Reads the first page of one stream. A caller that would be alone in its request usually gets null
+   * instead, because an ordinary read needs only one request, however long the stream is.
+   */
   readStream(start: StreamStart, params: PageParams, call: CallOptions, iteration: Iteration): Promise<Gathered> {
     return this.gather({ starts: [start], prefersOrdinary: true }, params, call, iteration);
   }
@@ -109,7 +131,8 @@ export class GatheredReads {
       const timer = timeoutMs < TIMER_MS_MAX ? setTimeout(tell, timeoutMs, null) : undefined;
       const unwatch = signal && whenAborted(signal, () => tell(null));
       const enter = (given: PageParams): unknown => isTold || join(this.sharedFor(caller, given), caller);
-      // Here, because the token may depend on the caller's context.
+      // The bearer token is fetched here and not when the request is sent, because it may depend on the
+      // caller's context.
       const token = this.router.nodes.currentToken();
       if (token === null) enter(params);
       else
@@ -139,7 +162,8 @@ export class GatheredReads {
     this.open.clear();
     for (const shared of this.unsent.splice(0)) {
       const [first] = shared.callers.keys();
-      // An ordinary read would call the token function again.
+      // A lone caller that has already fetched a token stays here, because an ordinary read would call the
+      // token function again.
       const isOrdinary =
         shared.callers.size === 1 && first?.prefersOrdinary && shared.request.params.token === undefined;
       if (first === undefined || isOrdinary) tellAll(shared, null);
@@ -181,6 +205,10 @@ export class GatheredReads {
     }
   }
 
+  /**
+   * Pauses sharing after a slow request. Unless the response has begun, it also sends one request for each
+   * caller.
+   */
   private hedge({ request, callers }: Shared, hasBegun: boolean): void {
     this.aloneUntil = performance.now() + SHARING_PAUSE_MS;
     if (hasBegun) return;

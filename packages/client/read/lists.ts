@@ -1,4 +1,7 @@
-/** Lists the streams and the consumers of a log whole, or fails: `GET /streams` and `GET /consumers`. */
+/**
+ * Implements `streams()` and `consumers()` with `GET /streams` and `GET /consumers`. A list is complete, or
+ * the call fails.
+ */
 import type { ConsumerInfo, StreamInfo } from '../answers';
 import { abortedError, isRefusal, outdatedError, RlogError, TimeoutError, UnreachableError } from '../errors';
 import type { Names } from '../options';
@@ -12,15 +15,17 @@ import { holding } from './holding';
 import { numberIn, RESUME_WAIT_MS, type ReadOptions } from './read';
 import type { ReadRouter } from './read-router';
 
+/** The options of `consumers()`. Its `timeoutMs` covers the whole call. */
 export interface ConsumersOptions extends Pick<ReadOptions, 'linearizable' | 'minSeq' | 'timeoutMs' | 'signal'> {
   /** Called during a long scan, with the number of entries that are still to be scanned. */
   readonly onProgress?: ((entriesLeft: number) => void) | undefined;
 }
 
+/** The options of `streams()`. Its `timeoutMs` covers only the wait for the first response. */
 export interface StreamsOptions extends ConsumersOptions {
-  /** Only the streams whose name begins with this text, or with one of these; at most 32. */
+  /** Only the streams whose name begins with this prefix, or with any of up to 32 prefixes. */
   readonly prefix?: string | readonly string[] | undefined;
-  /** Maximum number of streams. */
+  /** The maximum number of streams. By default, all are listed. */
   readonly limit?: number | undefined;
 }
 
@@ -33,12 +38,16 @@ export const CONSUMERS: Names<ConsumersOptions> = {
 };
 export const STREAMS: Names<StreamsOptions> = { ...CONSUMERS, prefix: true, limit: true };
 
-/** The first page is small, so that the first streams come quickly. */
+/** The number of streams in a page. The first page is small, so that the first streams arrive quickly. */
 const PAGE = { first: 100, later: 2_000 };
 
-/** Answers without progress, each after half a second, at which a search counts as stalled. */
+/**
+ * A node's search for consumers counts as stalled after this many answers without progress, half a second
+ * apart.
+ */
 const STALLED_ANSWERS = 20;
 
+/** The options after the client has resolved `minSeq` to a position. */
 type Located<Options> = Omit<Options, 'minSeq'> & { readonly minSeq: Position | undefined };
 
 interface Page<Item> {
@@ -79,7 +88,11 @@ export async function* streamsOf(
   }
 }
 
-/** Waits while the node searches its log for names. @throws RlogError */
+/**
+ * Returns the consumers. If the node is still rebuilding its list from the log, this polls until it has
+ * finished.
+ * @throws RlogError
+ */
 export async function consumersOf(router: ReadRouter, options: Located<ConsumersOptions>): Promise<ConsumerInfo[]> {
   const deadline = performance.now() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
   let { timeoutMs } = options;
@@ -118,7 +131,10 @@ function firstPage<Item>(
   return pageOf(router, spec, { signal, timeoutMs, iteration, exchange, wait: 'bounded' });
 }
 
-/** Sends a request to a node that has the listing's commit. One that lags is left for the next. */
+/**
+ * Returns the exchange for the later pages, which need a node that has the listing's commit. If a node lags
+ * behind that commit, its timeout becomes a retriable error, so that the next node is tried.
+ */
 function resuming(router: ReadRouter, token: string | null): Exchange {
   const send = router.route(holding(router.nodes, [], token));
   return (spec, attempt) =>

@@ -1,14 +1,18 @@
-/** Resolves `fromVersion: 'oldest'`. Retention may move that version, so it is taken from each refusal. */
+/**
+ * Resolves `fromVersion: 'oldest'` for reads and tails. The first attempt asks for version 1. If that was
+ * trimmed, the refusal names the first retained version, and the next attempt asks for that. Retention may
+ * move the version again meanwhile, so this can repeat.
+ */
 import { isRefusal } from '../errors';
 
-/** Only a stream that is trimmed within every round trip needs more. */
+/** The limit on the attempts. Only a stream that is trimmed during every round trip would need more. */
 const ATTEMPTS_MAX = 10;
 
 type Start = { readonly fromVersion?: number | 'oldest' | undefined };
 
 export type Resolved<Options> = Options & { readonly fromVersion?: number | undefined };
 
-/** Yields the items of a read or a tail. */
+/** Opens a read or a tail with a numeric `fromVersion` in place of `'oldest'`, and yields its items. */
 export function fromOldest<Options extends Start, Item>(
   options: Options,
   open: (options: Resolved<Options>) => AsyncGenerator<Item, void>,

@@ -1,11 +1,13 @@
 /**
- * Makes a client's reads show its own acknowledged appends. A read goes to its node as usual, and the
- * headers of the answer tell whether it covers the last write. Only if it does not, the nodes in `urls` are
- * probed until one shows the write, the master turns out to have lost it, or the time is up. Positions
- * decide, not addresses, because a master may advertise another spelling than the one in `urls`.
+ * Makes a client's reads show its own acknowledged appends, on a best-effort basis.
  *
- * Unlike a session's read, this one never fails for the write: when no node shows it in time, the best
- * one answers.
+ * A read goes to its node as usual, and the response's headers tell whether it covers the client's last
+ * write. If it does not, the nodes in `urls` are probed until one shows the write, the master turns out to
+ * have lost it, or the time is up. Nodes are judged by the positions that they report, not only by their
+ * addresses, because a master may advertise another spelling of its address than `urls` has.
+ *
+ * Unlike a session's read, this read never fails because the write is missing. If no node shows the write in
+ * time, the most current node answers.
  */
 import { isRefusal, TimeoutError } from '../errors';
 import type { Attempt } from '../transport/attempt';
@@ -15,37 +17,43 @@ import type { Exchange, Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import type { RequestSpec } from '../transport/request-spec';
 
-/** How long a read waits for the write, by what the nodes say. */
+/** How long a read waits for the write, depending on what the nodes report. */
 const WAIT_MS = {
-  /** All are secondaries of an unlisted master. One that keeps up learns of a commit within a few ticks. */
+  /** `urls` lists only secondaries. A secondary that keeps up learns of a commit within a few ticks. */
   secondaries: 250,
   /** The master has the entry and a majority is slow to confirm it, or the entry may still be in a queue. */
   master: 1_000,
-  /** The master is gone, and an election would commit the entry. One takes about a second. */
+  /** The master is gone, and an election would commit the entry. An election takes about a second. */
   failover: 4_000,
 } as const;
 
 /** The ways to send the attempt of a read. */
 interface Ways {
-  /** To the read's node, or away from it if it is stale. */
+  /** Sends to the usual node for reads, or to another node if that one is stale. */
   readonly routed: Exchange;
-  /** To the node that the request names. */
+  /** Sends to the node that the request's `baseUrl` names. */
   readonly direct: Exchange;
-  /** Of the call; waiting for the write takes at most half of what is left of it. */
+  /** The call's timeout. Waiting for the write takes at most half of the time that is left of it. */
   readonly timeoutMs: number;
 }
 
 /** What a node's state means for a read that should show the write. */
 interface Coverage extends NodeState {
+  /** A read at this node would cover the write. */
   readonly shows: boolean;
   /** The last seq that the read would cover. */
   readonly end: number;
+  /** The node has stored the write, whether or not it is committed. */
   readonly isHeld: boolean;
-  /** It is the master that acknowledged the write, or a later one. */
+  /** The node is the master that acknowledged the write, or a later master. */
   readonly leads: boolean;
+  /** The node is a current master, and its log ends before the write. */
   readonly hasLost: boolean;
 }
 
+/**
+ * Makes one attempt of a read. If the response misses the client's last write, it asks a better node, if any.
+ */
 export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, attempt: Attempt, ways: Ways): Promise<Reply> {
   const { clock, cluster } = nodes;
   const write = nodes.lastWrite.current;
@@ -55,7 +63,8 @@ export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, attempt: At
   const withinMs = Number(timeoutMs) / 2;
   const deadline = performance.now() + withinMs;
   const baseUrl = cluster.pick('any', since);
-  // With `w=1` the commit follows the receipt. The master can wait for it, which saves a search.
+  // With `w=1`, the commit comes after the receipt. If the read goes to the master, the master can wait for
+  // the commit, which saves a search among the nodes.
   const awaitsCommit = write.state === 'new' && committed === true && minSeq === undefined;
   const query = { ...spec.query, minSeq: write.seq, timeoutMs: Math.floor(Math.min(WAIT_MS.master, withinMs)) };
   const waited =
@@ -66,7 +75,7 @@ export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, attempt: At
   const judge = (state: NodeState, url: string): Coverage => coverageOf(state, url, write, committed === true);
   const served = judge(stateIn(reply.headers), reply.baseUrl);
   if (served.commit >= write.seq) write.state = 'committed';
-  // A client of one secondary has asked to see its lag.
+  // A client whose only URL is a secondary has chosen to see that node's lag, so it does not wait.
   if (served.shows || (cluster.urls.length === 1 && !served.leads && reply.baseUrl !== write.baseUrl)) return reply;
   const better = await betterNode(nodes, { write, judge, served, since, deadline }, attempt.signal);
   if (better === null) return reply;
@@ -85,17 +94,21 @@ function coverageOf(state: NodeState, url: string, write: Write, committed: bool
   return { ...state, shows, end: committed ? commit : head, isHeld, leads, hasLost };
 }
 
+/** A read whose first response, `served`, did not cover the write. */
 interface Miss {
   readonly write: Write;
   readonly judge: (state: NodeState, url: string) => Coverage;
   readonly served: Coverage;
   /** When the read began to wait, by the client's clock. */
   readonly since: number;
-  /** The wait ends at this real time, whatever the nodes say. */
+  /** The `performance.now()` at which the wait ends, whatever the nodes report. */
   readonly deadline: number;
 }
 
-/** A node that would answer better than `served` did, if any. Updates the state of the write. */
+/**
+ * Probes the nodes, and returns the URL of one that would answer better than `served`, or null. It also marks
+ * the write as `lost` or `overdue`, so that later reads do not wait for it again.
+ */
 async function betterNode(
   { clock, cluster, liveness }: Nodes,
   miss: Miss,
@@ -104,7 +117,8 @@ async function betterNode(
   const { write, judge, served, since, deadline } = miss;
   const { urls } = cluster;
   const beganAt = clock.now();
-  // A stale node is the last resort: a new master may have dropped what it shows.
+  // The search ends early at a master that has lost the write, or at a current node that shows it. A stale
+  // node is the last resort, because a new master may have discarded what it shows.
   const decides = ({ hasLost, shows, stale }: Coverage): boolean => hasLost || (shows && stale === null);
   const rank: Search['rank'] = (state, url) => {
     const node = judge(state, url);
@@ -127,13 +141,20 @@ async function betterNode(
   return better;
 }
 
+/**
+ * Returns how long to wait for the write, given the nodes that have answered and the number of nodes in
+ * `urls`.
+ */
 function waitMsFor(seen: readonly Coverage[], listed: number): number {
   if (seen.some(({ leads }) => leads)) return WAIT_MS.master;
   if (seen.length === listed && seen.every(({ stale }) => stale !== 'no-master')) return 0;
   return 2 * seen.length >= listed && seen.some(({ isHeld }) => isHeld) ? WAIT_MS.failover : WAIT_MS.master;
 }
 
-/** Null for an error that the read might not have had without the wait. */
+/**
+ * Returns null for an error that the added wait for the write may have caused, so that the read is repeated
+ * without the wait. Any other error is rethrown.
+ */
 function nullIfForWait(error: unknown, { seq }: Write): null {
   const isOwnTrimmed = isRefusal(error, 'trimmed') && Number(error.problem.first) > seq;
   const isRefused = isRefusal(error, 'overloaded') || isRefusal(error, 'stale-node');

@@ -1,7 +1,9 @@
 /**
- * Keeps reads away from stale nodes: removed, cut off, lagging or catching up. When a node says that it is
- * stale, the others are probed, and reads move to one that is not. If there is none, a new connection
- * may lead to one, behind a load balancer. Otherwise a stale node serves what it holds.
+ * Keeps reads away from stale nodes: those that are removed, cut off, lagging or catching up.
+ *
+ * When a node reports that it is stale, the others are probed, and reads move to a current node. If there is
+ * none, the client tries new connections to the same address, because a load balancer may route them to a
+ * current node. If that fails too, a stale node serves what it holds.
  */
 import { isRefusal, RefusedError, TimeoutError } from '../errors';
 import {
@@ -18,7 +20,7 @@ import type { Reply } from '../transport/reply';
 import { pause } from '../transport/retries';
 import { readOwnWrites } from './own-writes';
 
-/** Between the attempts of a read that waits while no node follows a master. */
+/** The pause between the attempts of a read that waits for an entry while no node follows a master. */
 const OUTAGE_PAUSE_MS = 200;
 /**
  * An unanswered probe counts against its node for this long. Meanwhile, the search for a better node waits
@@ -26,13 +28,19 @@ const OUTAGE_PAUSE_MS = 200;
  */
 const FAILED_PROBE_EXPIRY_MS = 30_000;
 
-/** A balancer may pick the stale node again. After so many connections in vain, the next ones wait. */
+/**
+ * A load balancer may pick the stale node again, so up to `count` new connections are tried within
+ * `withinMs`. If none reaches a current node, no more are tried for `pauseMs`.
+ */
 const RECONNECTS = { count: 3, pauseMs: 900, withinMs: 500 };
 
 interface Leaving {
   readonly signal?: AbortSignal | undefined;
   readonly withinMs?: number;
-  /** The node's answer. Given: a stale node that holds more is better too. */
+  /**
+   * The state in the stale node's response. If it is given, another stale node that holds more counts as
+   * better.
+   */
   readonly served?: NodeState | undefined;
 }
 
@@ -42,15 +50,18 @@ export class ReadRouter {
 
   constructor(readonly nodes: Nodes) {}
 
-  /** As `route`, for the first request of a finite read, which also has to show the client's own appends. */
+  /**
+   * Routes the first request of a finite read. Beyond what `route` does, it looks for a node that shows the
+   * client's own appends (own-writes.ts).
+   */
   routeRead(send: Exchange, timeoutMs: number = Number.POSITIVE_INFINITY): Exchange {
     const ways = { routed: this.route(send, timeoutMs), direct: send, timeoutMs };
     return (spec, attempt) => readOwnWrites(this.nodes, spec, attempt, ways);
   }
 
   /**
-   * Sends the attempts of a read through `send` to the best node.
-   * @param timeoutMs of the call; probes take at most half of it
+   * Wraps `send`, so that an attempt which meets a stale node is repeated at a better node, if there is one.
+   * @param timeoutMs the call's timeout, of which probes take at most half
    */
   route(send: Exchange, timeoutMs: number = Number.POSITIVE_INFINITY): Exchange {
     return async (spec, attempt) => {
@@ -62,19 +73,21 @@ export class ReadRouter {
       } catch (error) {
         const stale = error instanceof RefusedError || error instanceof TimeoutError ? error.problem?.stale : null;
         const hasLeft = typeof stale === 'string' && (await this.leave(attempt.route[0] ?? '', stale, search));
-        // After a wait in vain, only the next read moves.
+        // Only the refusal `stale-node` is retried here. After a wait has timed out at a stale node, this
+        // read fails, and only the next read goes to the better node.
         if (!isRefusal(error, 'stale-node')) throw error;
         if (hasLeft) return send(spec, attempt);
         const leftMs = spec.query?.timeoutMs;
         if (typeof leftMs !== 'number') throw error;
-        // A read with a deadline tries the nodes in turn until then, and ends as any wait does.
+        // A read with a deadline tries the nodes in turn until that deadline, and then fails with a timeout.
         await pause(Math.min(leftMs, OUTAGE_PAUSE_MS), attempt.signal);
         this.nodes.recordFailure(attempt);
         throw new TimeoutError(error.message, false, error.problem);
       }
       const stale = reply.headers.get('Rlog-Stale');
       if (stale === null) return reply;
-      // This node has the entry that the read requires; another stale one may lack it.
+      // With `minSeq`, the read does not move to another stale node. This node has the required entry, and
+      // the other node may lack it.
       const served = spec.query?.minSeq ? undefined : stateIn(reply.headers);
       if (!(await this.leave(reply.baseUrl, stale, { ...search, served }))) return reply;
       await reply.discard();
@@ -117,12 +130,14 @@ export class ReadRouter {
     return state()?.head;
   }
 
+  /** Opens new connections to the address, and returns whether one of them has reached a current node. */
   private async reconnect(baseUrl: string, withinMs: number): Promise<boolean> {
     const { clock } = this.nodes;
     const endsAt = clock.now() + withinMs;
     for (let count = 0; count < RECONNECTS.count && clock.now() < endsAt; count += 1) {
       const state = await this.nodes.reconnect(baseUrl, Math.max(1, endsAt - clock.now()));
-      // Releases up to 0.3.0, and proxies, answer without the state.
+      // Releases up to 0.3.0 and proxies answer without a role. Their answer does not show that the node is
+      // current.
       if (state?.stale === null && state.role !== null) return true;
     }
     this.reconnectsAt = clock.now() + RECONNECTS.pauseMs;
@@ -134,15 +149,17 @@ export class ReadRouter {
 interface Stale {
   readonly baseUrl: string;
   readonly stale: string;
-  /** Its answer. Given: another stale node qualifies if it holds more. */
+  /** The state in its response. If it is given, another stale node qualifies if it holds more. */
   readonly served?: NodeState | undefined;
 }
 
-/** The search for a node to read from instead. */
+/** Returns the search for a node to read from in place of a stale one. */
 export function currentNode(cluster: Cluster, { baseUrl, stale, served }: Stale, since: number): Search {
-  // Entries beyond the commit count a half: the master may have committed them without announcing it.
+  // An uncommitted tail counts as half an entry, because the master may have committed it without announcing
+  // that.
   const heldBy = ({ head, commit }: NodeState): number => (head > commit ? commit + 0.5 : commit);
-  // A client that lists only a lagging node has asked to see its lag.
+  // A lagging node is left only for a node in `urls`. A client that lists only that node has chosen to see
+  // its lag.
   const among = (stale === 'lagging' ? cluster.urls : cluster.known).filter((url) => url !== baseUrl);
   const rank = (state: NodeState): number | null => {
     if (state.stale === null) return Number.POSITIVE_INFINITY;

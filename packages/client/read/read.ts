@@ -1,7 +1,9 @@
 /**
- * Reads a range of the log whole, or fails. The headers of the first answer fix the range and its
- * history. When the body ends early, with an error or without one, the rest is requested from any
- * node whose log holds the same entries. So a reader may be as slow as it likes.
+ * Implements `read()`: yields all entries of a range from one history of the log, or fails.
+ *
+ * The headers of the first response fix the range and its history. If the body ends early, with or without an
+ * error, the rest is requested from any node whose log holds the same entries. So the read survives a caller
+ * that is slow enough to lose its connection.
  */
 import type { Entry } from '../answers';
 import { cutOffError, SilenceError, TimeoutError, UnreachableError } from '../errors';
@@ -20,26 +22,51 @@ import type { Resolved } from './oldest';
 import type { ReadRouter } from './read-router';
 import { checkStart } from './start';
 
+/** The options of `read()`. */
 export interface ReadOptions extends CallOptions, Filter {
-  /** Only the entries of this stream. The read fails (`trimmed`) rather than omit a trimmed one. */
+  /**
+   * Only the entries of this stream. If the range includes a trimmed entry of the stream, the read fails with
+   * `trimmed`. Pass `fromVersion: 'oldest'` to read only the retained entries.
+   */
   readonly stream?: string | undefined;
-  /** `desc`: newest first. */
+  /** `'desc'` reads the newest entry first. The default is `'asc'`. */
   readonly order?: 'asc' | 'desc' | undefined;
-  /** The seq to begin at. Left out: the first one that is kept; 1 with `stream`; the last with `desc`. */
+  /**
+   * The seq to begin at. By default, a read begins at the first retained entry, with `stream` at seq 1, and
+   * with `order: 'desc'` at the newest entry.
+   */
   readonly from?: number | undefined;
-  /** With `stream`, in place of `from`: the version to begin at, or the oldest one that is retained. */
+  /**
+   * The version of `stream` to begin at, or `'oldest'` for its oldest retained version. It needs `stream`,
+   * and cannot be combined with `from` or `fromTime`.
+   */
   readonly fromVersion?: number | 'oldest' | undefined;
-  /** In place of `from`: begin with the first entry whose `ts` is not earlier. */
+  /**
+   * Begins with the first entry whose `ts` is not earlier than this time. It cannot be combined with `from`,
+   * `fromVersion` or `order: 'desc'`. The start is exact only where the timestamps ascend.
+   */
   readonly fromTime?: Date | undefined;
-  /** Maximum number of entries. */
+  /** The maximum number of entries. By default there is no limit. */
   readonly limit?: number | undefined;
-  /** Only entries that are known to be committed. The default is true with `stream` or `prefix`. */
+  /**
+   * If true, only committed entries are read, which no failover can discard. The default is true with
+   * `stream` or `prefix` and in `streamInfo()`, and otherwise false.
+   */
   readonly committed?: boolean | undefined;
-  /** Every entry that was acknowledged before the read, and only committed ones; asks the master. */
+  /**
+   * If true, the result includes everything that was committed before the call, and nothing uncommitted. This
+   * needs the master and a majority of the nodes. The default is false.
+   */
   readonly linearizable?: boolean | undefined;
-  /** Wait until this entry is visible at the node. If it was lost, the read fails (`other-history`). */
+  /**
+   * Waits until the node shows this entry, given as a receipt, a position or a seq. Prefer a receipt: if a
+   * failover has discarded its entry, the call then fails with `other-history`.
+   */
   readonly minSeq?: EntryRef | undefined;
-  /** Deadline for the first entry, in ms. After that the caller sets the pace. */
+  /**
+   * The time limit for the first result, in milliseconds. After that, an iteration may take as long as you
+   * like. By default the client sets no limit, except in a session, where it is 10,000.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -61,46 +88,49 @@ export const READ: Names<ReadOptions> = {
 export type RangeOptions = Resolved<ReadOptions>;
 
 const HEADERS = { Accept: 'application/x-ndjson' };
-/** A node that lags by more than this is left for the next one. */
+/** How long a node may wait for the entries that a resumed read needs. After that, the next node is tried. */
 export const RESUME_WAIT_MS = 2_000;
 
-/** What an answer promises. */
+/** The entries that the first response has promised. */
 interface Range {
   readonly count: number;
-  /** Seq of its first entry; null for a stream, whose seqs have gaps. */
+  /** The seq of the first entry. It is null for a stream, whose seqs have gaps. */
   readonly from: number | null;
   /** No entry has a higher seq. */
   readonly highest: number;
-  /** Resume token of the highest entry; null from a node of an earlier release. */
+  /** The resume token of the highest entry; null from a node of an earlier release. */
   readonly token: string | null;
 }
 
-/** The entries that were handed over. */
+/** The part of the range that was yielded so far. */
 interface Progress {
   readonly range: Range;
   readonly count: number;
   readonly last: Position;
-  /** Of the last entry; 0 outside a stream. */
+  /** The version of the last entry, or 0 if it has no stream. */
   readonly version: number;
 }
 
-/** One call of `read`. */
+/** The state of one `read()` call, across all its requests. */
 export class RangeRead {
   /** The last seq of the log that the read covers, whatever its filter; 0 until a node has answered. */
   end = 0;
   /** The node's first retained seq. */
   first = 1;
-  /** The version of `stream` at `end`; null until a node has answered, and from a node of an earlier release. */
+  /**
+   * The version of `stream` at `end`. It is null until a node has answered, and if the node runs an earlier
+   * release.
+   */
   version: number | null = null;
-  /** Resume token of the first answer (`Rlog-Position`); null if it has none. */
+  /** The resume token of the first response (`Rlog-Position`); null if it has none. */
   token: string | null = null;
-  /** As `RequestOptions.silence`. */
+  /** The error of a shared request that met a silent node. It counts as this read's first failure. */
   silence: SilenceError | undefined;
-  /** Null until an entry was handed over: before that, a retry starts again. */
+  /** The progress is null until an entry was yielded. Before that, a retry starts the read afresh. */
   private progress: Progress | null = null;
-  /** A request of its own was answered; a shared page does not count. */
+  /** A node has answered a request of this read alone. A shared request (see `gather`) does not count. */
   private isAnswered = false;
-  /** What `gather` has left of the time until the first entry. */
+  /** The time limit for the first entry, less the time that `gather` has spent. */
   private timeoutMs: number | undefined;
 
   constructor(
@@ -116,7 +146,10 @@ export class RangeRead {
     this.timeoutMs = options.timeoutMs;
   }
 
-  /** Whether it reads a stream's committed entries to the end, and requires no position of the node. */
+  /**
+   * Whether the read can share a request with others: it reads a stream's committed entries to the end,
+   * without a filter, and requires no position of the node.
+   */
   get canGather(): boolean {
     const { stream, order = 'asc', from, fromTime, limit, linearizable = false } = this.options;
     const isToEnd = stream !== undefined && order === 'asc' && (from ?? fromTime ?? limit) === undefined;
@@ -124,7 +157,10 @@ export class RangeRead {
     return isToEnd && isPlain && this.committed === true && !isFiltering(this.options);
   }
 
-  /** As `batches`, but the first page comes from a request that other reads share. */
+  /**
+   * Returns the read's batches, of which the first comes from a shared request (gathered-reads.ts). Whatever
+   * that request does not deliver is read with `batches`.
+   */
   async gather(
     reads: GatheredReads,
     iteration: Iteration,
@@ -143,7 +179,10 @@ export class RangeRead {
     return this.behind(this.takeNext(entries, range), iteration);
   }
 
-  /** The page waits for the first batch of the rest, because a trim could take that while the caller works. */
+  /**
+   * Yields an incomplete shared page and then the rest of the stream. The page is held back until the first
+   * batch of the rest has arrived, because a trim could remove the rest while the caller works on the page.
+   */
   private async *behind(page: readonly Entry[], iteration: Iteration): AsyncGenerator<readonly Entry[], void> {
     let waiting = page;
     for await (const batch of this.batches(iteration)) {
@@ -187,7 +226,10 @@ export class RangeRead {
     };
   }
 
-  /** A version that a failover truncates is given again, so streams are read as committed by default. */
+  /**
+   * Streams are read as committed by default, because a failover can give a truncated version to another
+   * entry.
+   */
   private get committed(): boolean | undefined {
     const { committed, stream, prefix } = this.options;
     return stream === undefined && prefix === undefined ? committed : (committed ?? true);
@@ -197,7 +239,10 @@ export class RangeRead {
     return this.options.order === 'desc' ? -1 : 1;
   }
 
-  /** Nodes of earlier releases refuse `order` even with its default. */
+  /**
+   * The parameters `stream` and `order`. The default order is omitted, because earlier releases refuse the
+   * parameter.
+   */
   private get selection(): RequestSpec['query'] {
     const { stream, order } = this.options;
     return { stream, order: order === 'asc' ? undefined : order };
@@ -237,7 +282,8 @@ export class RangeRead {
     const { router, progress } = this;
     const { nodes } = router;
     if (progress === null) {
-      // With a bare seq in `holds` a stale node refuses instead of waiting, which helps if there are others.
+      // A bare seq in `holds` makes a stale node refuse instead of wait. That helps only if there are other
+      // nodes.
       const holds = this.required.filter(
         (each) => hasIdentity(each) || (each.seq > 0 && nodes.cluster.known.length > 1),
       );
@@ -272,7 +318,7 @@ export class RangeRead {
       throw cutOffError(reply.baseUrl, new Error(`the answer lacks ${this.missing(range)}`));
   }
 
-  /** The entries up to the first one that does not continue the read. They count as handed over. */
+  /** Returns the entries up to the first one that does not continue the read, and records them as yielded. */
   private takeNext(entries: readonly Entry[], range: Range): readonly Entry[] {
     const { progress, step, count } = this;
     const asked = step === 1 ? this.options.fromVersion : undefined;
@@ -298,7 +344,7 @@ export class RangeRead {
     return `entry ${from + this.step * received} of ${from} to ${from + this.step * (count - 1)}`;
   }
 
-  /** Takes the headers of the first answer. @returns `end` */
+  /** Records the headers of the first response, and returns `end`. */
   private begin(reply: Reply): number {
     const { fromVersion, fromTime, linearizable } = this.options;
     const version = reply.headers.get('Rlog-Version');

@@ -1,9 +1,6 @@
 /**
- * A session reads its own writes at any node: it remembers the entries that it has appended and
- * read last, and each read waits until the node shows those very entries.
- *
- * An entry that is not committed can be lost with its master. Reads then fail with `other-history`:
- * once if the session had only read the entry, and until its next append if it had written it.
+ * Implements `session()`, which reads its own writes at any node. A session remembers the entries that it has
+ * appended and the furthest entry that it has read. Each read waits until the node shows those very entries.
  */
 import type { Entry, Receipt } from '../answers';
 import type { AppendOptions } from '../append/pending-append';
@@ -13,9 +10,15 @@ import type { CallOptions } from '../transport/call';
 import { onAbandon } from './abandon';
 import type { ReadOptions } from './read';
 
-/** A node that lags is late by milliseconds, one that was away by more. */
+/**
+ * The default `timeoutMs` of a read. A lagging node needs milliseconds to catch up, but one that was down
+ * needs longer.
+ */
 const TIMEOUT_MS = 10_000;
-/** A node checks 32 positions in a request, and a read adds up to three. */
+/**
+ * A node checks up to 32 positions in a request. A read needs three of them for `lastRead`, `floor` and
+ * `minSeq`.
+ */
 const WRITES_MAX = 29;
 
 /** What a session uses of its client. */
@@ -25,18 +28,31 @@ interface SessionClient {
   positionOf(ref: EntryRef): Position;
 }
 
+/**
+ * Appends and reads that never go back in time. Each read shows at least what this session has appended or
+ * read before, whichever node answers.
+ *
+ * A failover can discard an uncommitted entry. If the session had only read that entry, one read fails with
+ * `other-history`. If the session had appended it, every read fails until the session's next append.
+ */
 export class Session {
-  /** The last write of each epoch: one of a later epoch does not imply that the others survived. */
+  /**
+   * The last write of each epoch. A write of a later epoch does not imply that the earlier writes have
+   * survived.
+   */
   private writes: readonly Position[] = [];
-  /** The writes whose loss a read has reported. */
+  /** The writes whose loss a read has reported. The next append removes them from `writes`. */
   private lost: readonly Position[] = [];
   private lastRead: Position = { seq: 0 };
-  /** Highest seq that `saw` was given without an identity. */
+  /** The highest seq that `saw` was given without an epoch or id. */
   private floor = 0;
 
   constructor(private readonly client: SessionClient) {}
 
-  /** The furthest entry that was appended or read. Hand it to another session with `saw`. */
+  /**
+   * The furthest entry that the session has seen, or seq 0. Pass it to another session's `saw()` to continue
+   * there.
+   */
   get position(): Position {
     return furthest(this.required);
   }
@@ -46,7 +62,7 @@ export class Session {
     return this.position.seq;
   }
 
-  /** Makes later reads show this entry, as if the session had appended it. */
+  /** Makes later reads wait for this entry, as if the session had appended it. */
   saw(entry: EntryRef): void {
     const position = this.client.positionOf(entry);
     if (!hasIdentity(position)) this.floor = Math.max(this.floor, position.seq);
@@ -54,6 +70,7 @@ export class Session {
       this.writes = [...this.writes.filter((write) => !implies(position, write)), position].slice(-WRITES_MAX);
   }
 
+  /** Appends a message as the client's `append()` does. Later reads of this session show the entry. */
   async append(message: string, options?: AppendOptions): Promise<Receipt> {
     const receipt = await this.client.append(message, options);
     this.forget(this.lost);
@@ -62,8 +79,10 @@ export class Session {
   }
 
   /**
-   * A `minSeq` above what the session has seen is waited for as well.
-   * @throws TimeoutError when no node shows that much in time
+   * Reads as the client's `read()` does, once a node shows everything that the session has seen, and `minSeq`
+   * if it is given. `timeoutMs` defaults to 10,000.
+   * @throws TimeoutError if no node shows those entries in time
+   * @throws RefusedError `other-history` if a failover has discarded one of them
    */
   read(options: ReadOptions = {}): AsyncGenerator<Entry, void> {
     let source: AsyncGenerator<Entry, void> | undefined;
@@ -88,7 +107,8 @@ export class Session {
       }
     } catch (error) {
       if (isRefusal(error, 'other-history')) this.recordLoss(Number(error.problem.seq), writes);
-      // The entry that the session has seen last was trimmed: start at the first one that is kept.
+      // A read without a start is refused if the entry that the session saw last was trimmed. It is then
+      // repeated from the first retained entry.
       const isFromFirst =
         (options.from ?? options.fromTime ?? options.stream) === undefined && options.order !== 'desc';
       if (hasBegun || !isFromFirst || !isRefusal(error, 'trimmed')) throw error;
@@ -96,10 +116,13 @@ export class Session {
     }
   }
 
-  /** The entry with this seq, or that of a receipt; null when there is none. */
+  /**
+   * Returns the entry with this seq or of this receipt, or null if there is none. Like `read()`, it first
+   * waits until a node shows everything that the session has seen.
+   */
   async get(entry: EntryRef, options: CallOptions = {}): Promise<Entry | null> {
     const from = this.client.positionOf(entry).seq;
-    // The receipt of an empty bulk append.
+    // Seq 0 is the receipt of an empty bulk append, which has no entry.
     if (from === 0 && typeof entry === 'object') return null;
     const minSeq = typeof entry === 'object' ? entry : undefined;
     for await (const found of this.read({ ...options, from, limit: 1, minSeq })) return found;
@@ -115,14 +138,17 @@ export class Session {
   }
 
   private recordLoss(seq: number, writes: readonly Position[]): void {
-    // Of two writes with one seq, the earlier one is lost.
+    // If two writes have the same seq, the earlier write is the lost one.
     const write = writes.find((each) => each.seq === seq);
     if (write !== undefined) this.lost = [write];
     if (this.lastRead.seq >= seq) this.lastRead = { seq: 0 };
   }
 }
 
-/** Whether every log that holds `later` holds `earlier`: one master wrote both, in this order. */
+/**
+ * Returns whether every log that holds `later` also holds `earlier`, because one master wrote both in this
+ * order.
+ */
 function implies(later: Position, earlier: Position): boolean {
   if (later.seq === earlier.seq && later.id !== earlier.id) return false;
   return later.epoch !== undefined && later.epoch === earlier.epoch && later.seq >= earlier.seq;

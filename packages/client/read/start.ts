@@ -23,12 +23,15 @@ export function checkStart({ from, fromVersion, fromTime, stream, order }: Start
   if (from !== undefined) throw new TypeError('fromVersion cannot be combined with from');
 }
 
-/** Unlike `instanceof`, it also knows the dates of another realm and of a fake clock. */
+/** Unlike `instanceof Date`, this check also accepts the dates of another realm and of a fake clock. */
 export function isValidDate(value: unknown): value is Date {
   return Object.prototype.toString.call(value) === '[object Date]' && !Number.isNaN((value as Date).getTime());
 }
 
-/** A time as text would look like a valid date in an error message. */
+/**
+ * Formats a value for an error message. A string is labelled, because a time as text would look like a valid
+ * date.
+ */
 export function shown(value: unknown): string {
   return typeof value === 'string' ? `the string "${value}"` : String(value);
 }

@@ -7,6 +7,7 @@ import { holding } from './holding';
 import type { ReadOptions } from './read';
 import type { ReadRouter } from './read-router';
 
+/** The options of `streamInfo()`. `committed` defaults to true. */
 export type StreamInfoOptions = Pick<ReadOptions, 'committed' | 'linearizable' | 'minSeq' | 'timeoutMs' | 'signal'>;
 
 export const STREAM_INFO: Names<StreamInfoOptions> = {
@@ -17,7 +18,11 @@ export const STREAM_INFO: Names<StreamInfoOptions> = {
   minSeq: true,
 };
 
-/** The nodes check names; this rejects only those that would not reach them. @throws TypeError */
+/**
+ * Rejects the names that cannot be sent in a URL's path: non-strings, '', '.' and '..'. The nodes check the
+ * rest.
+ * @throws TypeError
+ */
 export function checkStreamName(name: unknown): void {
   if (typeof name !== 'string' || /^\.{0,2}$/.test(name))
     throw new TypeError(`a stream's name is a string that begins with a letter or digit, not ${JSON.stringify(name)}`);
@@ -38,7 +43,10 @@ export async function streamInfoOf(
   return router.nodes.json<StreamInfo>(spec, { ...call, wait: 'bounded', exchange }).catch(explainMissingRoute);
 }
 
-/** Rethrows the error of a route that releases without streams answer with 404. */
+/**
+ * Rethrows the error. A 404 means that the node's release has no streams, so the new error advises an
+ * upgrade.
+ */
 export function explainMissingRoute(error: unknown): never {
   if (!isRefusal(error, 'not-found')) throw error;
   const detail = 'this node runs a release without streams; upgrade all nodes, then run "rlog upgrade"';

@@ -1,12 +1,15 @@
-/** Forms one request to `GET /stream-pages`, and checks its answer. */
+/**
+ * Builds one `GET /stream-pages` request, and validates its response. The route returns a page of entries for
+ * each of several streams, all at one commit. gathered-reads.ts decides which reads share a request.
+ */
 import type { Entry } from '../answers';
 import type { RequestSpec } from '../transport/request-spec';
 
-/** Of the streams, and of the tokens, in a request: the limits of a node. */
+/** A node accepts this many streams in a request, and as many resume tokens. */
 const NAMES_MAX = 32;
-/** Characters of a query. Some proxies refuse more than 2,048. */
+/** The limit on the length of a query, in characters. Some proxies refuse more than 2,048. */
 const QUERY_LENGTH_MAX = 1_900;
-/** One invalid name would fail the request for all. */
+/** Names are checked here, because one invalid name would fail the request for all its callers. */
 const STREAM_NAME = /^[A-Za-z0-9][\w.:@-]{0,127}$/;
 
 export interface StreamStart {
@@ -18,20 +21,28 @@ export interface StreamStart {
 
 /** Reads with equal parameters can share a request. */
 export interface PageParams {
-  /** `master`: the node that is believed to be the master, without its confirmation. */
+  /**
+   * The node that must answer. `master` is the node that the client believes to be the master. Unlike with
+   * `linearizable`, that node does not confirm with a majority that it still leads.
+   */
   readonly source: 'any' | 'master' | 'linearizable';
-  /** The commit of an earlier answer. Left out: the node's. */
+  /**
+   * The commit at which to read, taken from an earlier response. The default is the node's current commit.
+   */
   readonly at?: number | undefined;
-  /** Of the reads. It bounds their wait for the client's own write, and their search for a current node. */
+  /**
+   * The timeout of the reads. It bounds their wait for the client's own write, and their search for a current
+   * node.
+   */
   readonly timeoutMs?: number | undefined;
   /** The bearer token, if a function gives it. */
   readonly token?: string | undefined;
 }
 
 export interface StreamPage {
-  /** At the commit. The page is complete if its entries reach this version. */
+  /** The stream's version at the commit. The page is complete if its entries reach this version. */
   readonly version: number;
-  /** Of the stream's last entry at the commit. */
+  /** The resume token of the stream's last entry at the commit. */
   readonly token: string | null;
   readonly entries: readonly Entry[];
 }
@@ -43,7 +54,7 @@ export class PagesRequest {
 
   constructor(readonly params: PageParams) {}
 
-  /** The number of the first `starts` that are valid and fit in. */
+  /** Returns how many of `starts`, counted from the first, are valid and fit into this request. */
   roomFor(starts: readonly StreamStart[]): number {
     let [length, holds] = [this.length, this.holds.length];
     const end = starts.findIndex((start, at) => {
@@ -64,7 +75,8 @@ export class PagesRequest {
   get spec(): RequestSpec {
     const { source, at, token } = this.params;
     const linearizable = source === 'linearizable' || undefined;
-    // A node that lacks a token or the commit is not waited for: the confirmed master decides.
+    // An unconfirmed master that lacks a token or the commit must not wait for it. The caller then asks
+    // linearizably.
     const timeoutMs = source === 'master' ? 0 : undefined;
     const query = { stream: this.starts.map(textOf), committed: true, linearizable, at, holds: this.holds, timeoutMs };
     return {
@@ -75,7 +87,7 @@ export class PagesRequest {
     };
   }
 
-  /** A page for each start; null where the body has none, or one with a gap. */
+  /** Returns a page for each start. A page is null if the body lacks it, or its versions have a gap. */
   pagesIn(body: unknown): readonly (StreamPage | null)[] {
     return this.starts.map(({ stream, fromVersion }, at) => {
       const page = (Array.isArray(body) ? body[at] : null) as (StreamPage & { readonly stream: unknown }) | null;
@@ -89,8 +101,9 @@ function textOf({ stream, fromVersion }: StreamStart): string {
   return fromVersion === 1 ? stream : `${stream},${fromVersion}`;
 }
 
+/** Returns an upper bound for the number of characters that a start adds to the query. */
 function lengthOf(start: StreamStart): number {
   const values = [textOf(start), ...(start.holds ?? [])];
-  // Other characters are escaped, as %3A.
+  // Any other character takes three when it is escaped, as `:` becomes `%3A`.
   return values.reduce((sum, value) => sum + '&stream='.length + value.replace(/[^\w.-]/g, '%00').length, 0);
 }

@@ -1,4 +1,8 @@
-/** Reports the connection of a consumer's tail as an outage while it is silent, or its node receives no entries. */
+/**
+ * Reports an outage while the tail of a consumer or a subscription is silent, or its node receives no
+ * entries. The outage shows as the state `disconnected` (see transport/outages.ts). A node that receives no
+ * entries says so in a server-sent comment, `stale REASON`.
+ */
 import { UnreachableError } from '../errors';
 import { type Contact, OUTAGE_AFTER_MS } from '../transport/outages';
 import type { Reply } from '../transport/reply';
@@ -20,8 +24,11 @@ export class TailContact {
    * events.
    */
   private stale: string | undefined;
-  /** Since when the node has been stale without a sign of a new entry. Null means that the node is well. */
+  /**
+   * The time since which the node has been stale without a sign of a new entry, or null if it is not stale.
+   */
   private stuckSince: number | null = null;
+  /** The node's head at the last `checkHead`. */
   private head: number | undefined;
 
   /** @param headOf is null if the tail itself shows every entry that the node receives */
@@ -42,9 +49,9 @@ export class TailContact {
   }
 
   /**
-   * Takes a chunk: events or a keep-alive, and the reason in a `stale` comment. A comment that comes with
-   * events is ignored, because it may be old if a slow handler has held up the tail. A node that is still
-   * stale repeats it.
+   * Records a chunk of the tail: whether it has events, and the reason in its `stale` comment, if any. A
+   * comment that comes with events is ignored, because it may be old if a slow handler has held up the tail.
+   * A node that is still stale repeats it.
    */
   record(hasEvents: boolean, stale: string | undefined): void {
     const now = this.contact.clock.now();
@@ -65,8 +72,8 @@ export class TailContact {
   }
 
   /**
-   * A lagging node may still receive entries, only late. So it is an outage only after `OUTAGE_AFTER_MS`
-   * without one.
+   * Reports a stale node as an outage. A lagging node may still receive entries, only late, so it counts as
+   * an outage only after `OUTAGE_AFTER_MS` without an entry.
    */
   private recordStale(stale: string, now: number): void {
     this.stuckSince ??= now;

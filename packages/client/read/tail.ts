@@ -1,9 +1,12 @@
 /**
- * Follows the log over server-sent events. The id of an event is a resume token: after a lost
- * connection the tail goes on behind the last event that was handed over, at any node, so that no
- * entry is skipped or repeated. Before the first event it has the token of its start, so an idle tail
- * notices another history too. A node that new entries do not reach says so in a comment, and the
- * tail moves as soon as there is a better one.
+ * Implements `tail()`: follows the log over server-sent events.
+ *
+ * The id of each event is a resume token. After a lost connection, the tail continues at any node after the
+ * last event that it has yielded, so no entry is skipped or repeated. Before the first event it uses the
+ * token of its start, so even an idle tail notices a log with another history.
+ *
+ * A node that receives no new entries says so in a `stale` comment. The tail then moves as soon as there is a
+ * better node.
  */
 
 import { createParser, type EventSourceMessage } from 'eventsource-parser';
@@ -22,56 +25,93 @@ import type { ReadRouter } from './read-router';
 import { checkStart } from './start';
 import { TailContact } from './tail-contact';
 
-/** What a tail hands over. `token` resumes behind it: `tail({ after: token })`. */
+/**
+ * An event of `tail()`: an entry, or a reset. Pass its `token` as `after` to resume after the event.
+ *
+ * A reset means that the tail continues at seq `from`. With the reason `cut` or `other-log`, discard what you
+ * have read from that seq on; the current entries follow. With `trimmed`, the entries before `from` are no
+ * longer available.
+ */
 export type TailEvent<Read = Entry> =
   | { readonly type: 'entry'; readonly entry: Read; readonly token: string }
-  /** Drop every entry from seq `from` on; the entries that replace them follow. */
   | {
       readonly type: 'reset';
+      /**
+       * `cut`: entries were truncated, as by a failover. `other-log`: the log was replaced. `trimmed`:
+       * entries that the tail has not yielded were trimmed.
+       */
       readonly reason: 'cut' | 'other-log' | 'trimmed';
+      /** The seq at which the tail continues. */
       readonly from: number;
+      /** The last seq of the log, as far as the node knows. */
       readonly head: number;
-      /** With `trimmed`: the trimmed entries after this seq were only the positions and fences of consumers. */
+      /**
+       * With the reason `trimmed`, the seq of the last ordinary entry that was trimmed. The trimmed entries
+       * after it were only the positions and fences of consumers.
+       */
       readonly lastInput?: number;
       readonly token: string;
     };
 
-/** Only from a tail with a filter: it has handed over every match up to `seq`. */
+/**
+ * An event that only a tail with a filter yields: every match up to `seq` has been yielded. Pass its `token`
+ * as `after` to resume without scanning those entries again.
+ */
 export interface TailProgress {
   readonly type: 'progress';
   readonly seq: number;
-  /** The highest seq that it has passed, but for the positions and fences of consumers; 0: none yet. */
+  /**
+   * The highest seq that was scanned, not counting the positions and fences of consumers; 0 if there is none
+   * yet.
+   */
   readonly input: number;
   readonly token: string;
 }
 
+/** The options of `tail()`, apart from the filters. */
 export interface TailOptions {
-  /** First seq; the first one that is kept, when left out. */
+  /** The seq to begin at. The default is the first retained seq, or 1 with `stream`. */
   readonly from?: number | undefined;
-  /** With `stream`, in place of `from`: the version to begin at, or the oldest one that is retained. */
+  /**
+   * The version of `stream` to begin at, or `'oldest'` for its oldest retained version. It needs `stream`,
+   * and cannot be combined with `from` or `fromTime`.
+   */
   readonly fromVersion?: number | 'oldest' | undefined;
-  /** In place of `from`: begin with the first entry whose `ts` is not earlier. */
+  /**
+   * Begins with the first entry whose `ts` is not earlier than this time. It cannot be combined with `from`
+   * or `fromVersion`. The start is exact only where the timestamps ascend.
+   */
   readonly fromTime?: Date | undefined;
-  /** Token of the last event that was seen, or a seq; takes precedence over `from` and `fromTime`. */
+  /**
+   * Resumes after the event with this `token`, or after this seq. It takes precedence over `from` and
+   * `fromTime`. Prefer a token, with which the tail also notices entries that were replaced meanwhile.
+   */
   readonly after?: string | number | undefined;
   /** Only the entries of this stream. `from` then defaults to 1. */
   readonly stream?: string | undefined;
-  /** Only entries that are known to be committed. The default is true with `stream` or `prefix`. */
+  /**
+   * If true, only committed entries are yielded, which no failover can discard. The default is true with
+   * `stream` or `prefix`, and otherwise false.
+   */
   readonly committed?: boolean | undefined;
-  /** Ends the tail without an error. */
+  /** Aborting this signal ends the iteration without an error. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The options of a tail that reports no progress. */
+/** The options of a tail without a filter, which yields no `progress` events. */
 export type UnfilteredTailOptions = TailOptions & { readonly [Name in keyof Filter]?: undefined };
 
+/** The options of a tail that may have a filter. With a filter, it also yields `progress` events. */
 export interface FilteredTailOptions extends TailOptions, Filter {}
 
-/** How a tail that has no token yet is tied to its log. */
+/**
+ * The internal options with which consumers and subscriptions tie a tail to one log before it has a resume
+ * token.
+ */
 export interface TailStart {
-  /** A position, as in `holds`, that the log must hold. */
+  /** A position or token that the log must hold. It is sent as `holds` until the tail has a resume token. */
   readonly anchor?: string | undefined;
-  /** Gets the token of the start, if the node sends one. */
+  /** Receives the resume token of the tail's start, if the node sends one. */
   readonly onStart?: ((token: string) => void) | undefined;
   /** Called when the tail continues on another connection. */
   readonly onResume?: (() => void) | undefined;
@@ -88,22 +128,25 @@ const TAIL: Names<FilteredTailOptions> = {
   ...FILTER,
 };
 
-/** A node of 0.3.0 sends a comment only every 15 s. */
+/**
+ * The longest silence that a tail's connection may have. A node of release 0.3.0 sends a keep-alive only
+ * every 15 s.
+ */
 const SILENT_MS_MAX = 45_000;
 
-/** Whether a position to resume at names an entry and its log, which a seq does not. */
+/** Returns whether the text is a resume token, which names an entry and its log, and not a bare seq. */
 export function isToken(text: string): boolean {
   return /^\d+-\w+\.\w+\.[\w~]*\.[\w~]*$/.test(text);
 }
 
-/** The resume token in a subscription's token, which ends with a digest of its input. */
+/** Returns the resume token within a subscription's token, by removing the digests of its input. */
 export function withoutInput(token: string): string {
   return token.replace(/@\w+$/, '');
 }
 
 /**
- * Goes on until the signal aborts or the iteration is ended.
- * @throws RlogError when a node refuses it, or none answers within the budget
+ * Yields the events of a tail until the signal aborts or the caller ends the iteration.
+ * @throws RlogError if a node refuses the tail, or no node answers within the retry budget
  */
 export function tailOf(
   router: ReadRouter,
@@ -125,7 +168,8 @@ async function* follow(
   const fromTime = options.fromTime?.toISOString();
   const recent = { ...filterQuery(options), ...(fromVersion !== undefined && { fromVersion }) };
   let token = after === undefined ? null : withoutInput(String(after));
-  // The token of the start is never beyond the commit, so it may lead to earlier entries than were asked for.
+  // The token of the start is never beyond the commit, so a reconnect may deliver entries before the
+  // requested start. Events below `firstSeq` are therefore dropped, until the first event has been yielded.
   let firstSeq = token === null ? (from ?? 0) : Number.parseInt(token, 10) + 1;
   const spec = (): RequestSpec => ({
     path: '/messages',
@@ -145,10 +189,12 @@ async function* follow(
     const isTimed = token === null && fromTime !== undefined;
     const names = [...Object.keys(recent), ...(isTimed ? ['fromTime'] : [])];
     if (names.length > 0 && !reply.headers.has('Rlog-First')) throw ignoredError(reply.baseUrl, names);
-    // Without the token, a reconnect would resolve the time again. Only a blank node has none.
+    // `headerIn` throws if the start token is missing, because a reconnect without it would resolve the time
+    // again. Only a node with an empty log has no token.
     if (isTimed && reply.headers.get('Rlog-Head') !== '0') headerIn(reply, 'Rlog-Position');
-    // The tail of a stream omits other entries, and one that starts beyond the node's head omits those
-    // before.
+    // Some tails do not show every entry that their node receives, so `TailContact` must ask for the node's
+    // head. The tail of a stream omits other streams, and a tail that starts beyond the head omits the
+    // entries before its start.
     const omitsEntries = stream !== undefined || stateIn(reply.headers).head < Number.parseInt(token ?? '0', 10);
     const start = isToken(token ?? '') ? null : reply.headers.get('Rlog-Position');
     if (start !== null) onStart?.(start);
@@ -176,13 +222,15 @@ async function* follow(
   }
 }
 
-/** Whether the event concerns only entries below this seq. */
+/** Returns whether the event concerns only entries below this seq. */
 function isBefore(event: TailEvent | TailProgress, seq: number): boolean {
   if (event.type === 'reset') return event.reason === 'trimmed' && event.from <= seq;
   return (event.type === 'entry' ? event.entry.seq : event.seq) < seq;
 }
 
-/** The events of one connection. Ends when the node is stale and `leave` has found another one. */
+/**
+ * Yields the events of one connection. It returns when the node is stale and `leave` has found a better node.
+ */
 async function* eventsOf(
   reply: Reply,
   leave: (stale: string) => Promise<boolean>,
