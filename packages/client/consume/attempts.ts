@@ -70,7 +70,8 @@ export async function attempted<Output>(
       } catch (error) {
         aborted.throwIfAborted();
         if (isLast) throw error;
-        if (park !== undefined && !isStopping() && (isDivisible || attempt === attempts)) {
+        const mayPark = park !== undefined && !isStopping();
+        if (mayPark && (isDivisible || attempt === attempts)) {
           if (isDivisible) warnings.defer({ entries, error, sequel: 'halved the batch for a retry' });
           return { toPark: error };
         }

@@ -41,7 +41,7 @@ export class BatchBuffer {
     const { entries } = step;
     const length = entries.reduce((sum, { message }) => sum + message.length, 0);
     const fits = this.count + entries.length <= this.countMax && this.length + length <= LENGTH_MAX;
-    if (this.count > 0 && entries.length > 0 && !fits) await this.woken('put');
+    if (this.count > 0 && entries.length > 0 && !fits) await this.waitForWake('put');
     const last = this.count === 0 || entries.length === 0 ? this.steps.pop() : undefined;
     this.steps.push(last === undefined ? step : joined(last, step));
     this.count += entries.length;
@@ -54,7 +54,7 @@ export class BatchBuffer {
    * Returns null once `closed` has aborted.
    */
   async take(): Promise<readonly Step[] | null> {
-    if (this.steps.length === 0 && !this.isNudged) await this.woken('take');
+    if (this.steps.length === 0 && !this.isNudged) await this.waitForWake('take');
     // Yield to the event loop, so that entries that arrived together end up in the same batch.
     if (this.count < this.countMax) await pause(0);
     if (this.closed.aborted) return null;
@@ -71,7 +71,7 @@ export class BatchBuffer {
     this.wakers.take();
   }
 
-  private woken(side: 'put' | 'take'): Promise<void> {
+  private waitForWake(side: 'put' | 'take'): Promise<void> {
     return new Promise((resolve) => {
       this.wakers[side] = resolve;
       if (this.closed.aborted) resolve();

@@ -79,9 +79,9 @@ export class ConcurrentCalls {
     // The steps before this batch are done, so their outputs are no longer needed.
     for (const step of outputs.keys()) if (step.seq < first.seq) outputs.delete(step);
     if (isRetry && !isDivisible) this.discardFrom(first);
-    const isOpen = (step: Step): boolean => step.entries.length > 0 && !outputs.has(step);
-    await inStreamOrder(steps.filter(isOpen), this.limits.concurrency, (step) => this.run(step));
-    if (!steps.some(isOpen)) {
+    const isUnfinished = (step: Step): boolean => step.entries.length > 0 && !outputs.has(step);
+    await inStreamOrder(steps.filter(isUnfinished), this.limits.concurrency, (step) => this.run(step));
+    if (!steps.some(isUnfinished)) {
       const lines = steps.flatMap((step) => outputs.get(step) ?? []);
       return lines.length === 0 ? 'unsaved' : lines;
     }
@@ -95,7 +95,8 @@ export class ConcurrentCalls {
     // After a stop, calls start only in the first half of `stopTimeoutMs`. The other half is left for the
     // running calls and the commit.
     const isLate = performance.now() - this.closedAt >= this.limits.stopTimeoutMs / 2;
-    if (this.isHalted || isLate || (this.closed.aborted && step.seq > this.started)) return;
+    const isBeyondStop = this.closed.aborted && step.seq > this.started;
+    if (this.isHalted || isLate || isBeyondStop) return;
     this.started = Math.max(this.started, step.seq);
     const call = this.recordOutput(step);
     this.running.add(call);

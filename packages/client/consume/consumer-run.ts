@@ -63,7 +63,7 @@ export interface Sink {
    * `save` succeeds only if the stored position is still the last one that this run knows. It is then safe to
    * save after a failed batch, which may have stored a later position.
    */
-  readonly isFenced: boolean;
+  readonly isSaveConditional: boolean;
   /** Stores the position after this step. */
   save(step: Step): Promise<void>;
   /** Resolves when the handler calls that are still running after a failed batch have returned. */
@@ -187,7 +187,7 @@ export class ConsumerRun {
         // Save the position before the failed batch, so that a restart does not repeat earlier batches. The
         // failed batch may have stored a later position, which only a conditional save cannot overwrite.
         this.recordFailure(error);
-        if (sink.isFenced) await this.save(sink).catch(() => undefined);
+        if (sink.isSaveConditional) await this.save(sink).catch(() => undefined);
         await sink.settle?.();
         throw error;
       }

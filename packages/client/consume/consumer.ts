@@ -222,7 +222,7 @@ export class Consumer {
     this.job.token = acquired.anchor;
     return {
       source: { name, input, after: String(checkpoint.position), anchor: acquired.anchor, isOldest: acquired.isOldest },
-      isFenced: true,
+      isSaveConditional: true,
       handle: (batch) => {
         this.firstBatch ??= { at: performance.now(), position: checkpoint.position };
         return handling.handle(batch);

@@ -64,7 +64,8 @@ export class FailureWarnings {
     if (unreported === null) return;
     this.warnedAt = performance.now();
     const { entries, error, sequel } = unreported.latest;
-    const [first, last] = [entries[0]?.seq, entries.at(-1)?.seq];
+    const first = entries[0]?.seq;
+    const last = entries.at(-1)?.seq;
     const input = first === last ? `entry ${first}` : `the entries ${first} to ${last}`;
     const others = unreported.count > 1 ? ` (the latest of ${unreported.count} new failures)` : '';
     this.warn(`has failed on ${input} and ${sequel}${others}: ${lineOf(error)}`);

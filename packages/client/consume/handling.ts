@@ -189,8 +189,8 @@ export class Handling {
       const output = await produce(attempt > 1);
       failed.throwIfAborted();
       if (typeof output === 'string') return output;
-      const lasting = ownConflicts.repeatedBy(output);
-      if (lasting !== null) throw new Unfit(lasting);
+      const repeatedConflict = ownConflicts.repeatedBy(output);
+      if (repeatedConflict !== null) throw new Unfit(repeatedConflict);
       const conflict = await this.checkpoint.commit(output, step, failed).catch((error: unknown) => {
         throw output.length > 0 && isAboutOutput(error) ? new Unfit(error) : error;
       });
@@ -250,11 +250,11 @@ export class Handling {
   private async parked(entries: readonly Entry[], error: unknown): Promise<Produced> {
     const { name, retry } = this.options;
     const parkers = /^parked\.([\w.]+)-/.exec(entries[0]?.id ?? '')?.[1]?.split('.') ?? [];
-    const isAgain = parkers.includes(digestOf(name));
-    const isFinal = isAgain && (isWholeLog(this.options) || parkers.length === PARKERS_MAX);
+    const hasParkedBefore = parkers.includes(digestOf(name));
+    const isFinal = hasParkedBefore && (isWholeLog(this.options) || parkers.length === PARKERS_MAX);
     const lines = isFinal ? null : this.linesOf(await retry?.park?.(entries, error), 'park');
     if (typeof lines === 'string') return lines;
-    if (lines === null || (isAgain && contentOf(lines) === contentOf(entries))) {
+    if (lines === null || (hasParkedBefore && contentOf(lines) === contentOf(entries))) {
       warn(name, this.options, `passes over entry ${entries[0]?.seq}, which it has parked and which has failed again`);
       return 'unsaved';
     }

@@ -9,7 +9,7 @@ import { extentOf, isInputTrimmed, trimmed } from './steps';
 import { tokenAtTime, trimmedAtTime } from './time-start';
 
 /** The search for the newest position entry reads at most this many entries from the end of the stream. */
-const STRAYS_MAX = 1_000;
+const SEARCHED_ENTRIES_MAX = 1_000;
 
 /** The options of `RunOptions`, and a further one that says where a consumer starts. */
 export interface StartOptions extends RunOptions {
@@ -67,7 +67,8 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   const entry =
     last !== undefined && last.position === undefined ? await lastPositionEntry(log, name, info, signal) : last;
   const { message = '{}' } = entry ?? {};
-  const [stored, isOldest] = [inputOfMessage(message), hasOldestStart(message)];
+  const stored = inputOfMessage(message);
+  const isOldest = hasOldestStart(message);
   const narrower = position >= from && !isOldest && !covers(stored, input) ? message : undefined;
   if (narrower !== undefined && !(allowWiderInput && covers(input, stored)))
     throw otherInput(name, input, { message, position });
@@ -116,7 +117,8 @@ export async function startOf(
   signal: AbortSignal,
 ): Promise<Pick<Stored, 'position' | 'isOldest'>> {
   const isNew = info.version === 0;
-  const startAt = isNew ? options.startAt : isOldest ? 'oldest' : undefined;
+  const rewoundStart = isOldest ? 'oldest' : undefined;
+  const startAt = isNew ? options.startAt : rewoundStart;
   if (typeof startAt === 'object') {
     const token = await tokenAtTime(log, { input, time: startAt }, signal);
     if (token !== null) return { position: Math.max(position, Number.parseInt(token, 10)), isOldest: false };
@@ -156,7 +158,7 @@ export async function readEntry(log: StreamLog, minSeq: Position, signal: AbortS
 
 /**
  * Returns the newest retained position entry of a stream that ends with other entries, such as fences.
- * Returns undefined if the last `STRAYS_MAX` entries include none.
+ * Returns undefined if the last `SEARCHED_ENTRIES_MAX` entries include none.
  */
 async function lastPositionEntry(
   log: StreamLog,
@@ -164,7 +166,7 @@ async function lastPositionEntry(
   { version, firstVersion }: StreamInfo,
   signal: AbortSignal,
 ): Promise<Entry | undefined> {
-  const limit = Math.min(version - firstVersion + 1, STRAYS_MAX);
+  const limit = Math.min(version - firstVersion + 1, SEARCHED_ENTRIES_MAX);
   for await (const batch of log.range({ stream, order: 'desc', limit, linearizable: true, signal }).batches())
     for (const entry of batch) if (entry.position !== undefined) return entry;
   return undefined;

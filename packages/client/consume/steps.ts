@@ -86,9 +86,9 @@ type Advance = (TailEvent & { readonly type: 'entry' }) | TailProgress;
 async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): AsyncGenerator<Advance, void> {
   const { name, input, after } = source;
   let seq = Number.parseInt(after, 10);
-  let mayMiss = source.isOldest;
+  let maySkipTrimmed = source.isOldest;
   const onResume = (): void => {
-    mayMiss = false;
+    maySkipTrimmed = false;
   };
   // A filtered tail must leave out bookkeeping. A position entry that matched the filter would hide the
   // progress over the entries before it.
@@ -102,10 +102,11 @@ async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): A
         throw new RlogError(`a node has sent entry ${event.entry.seq} after entry ${seq}`, false);
       if (event.type !== 'reset') {
         seq = event.type === 'entry' ? event.entry.seq : event.seq;
-        mayMiss = false;
+        maySkipTrimmed = false;
         yield event;
       } else if (event.reason !== 'trimmed') throw otherHistory(name);
-      else if (!mayMiss && (event.lastInput ?? event.from - 1) > seq) throw trimmed(name, name !== '' || seq > 0);
+      else if (!maySkipTrimmed && (event.lastInput ?? event.from - 1) > seq)
+        throw trimmed(name, name !== '' || seq > 0);
       else if (isToken(event.token)) yield { type: 'progress', seq: event.from - 1, input: 0, token: event.token };
     }
   } catch (error) {

@@ -94,7 +94,8 @@ export class Subscription {
       new ConsumerRun(log, job, { ...options, name: '' }).perform((signals) => this.start(log, point, signals));
     this.job = new Job({ log, name: '', input, signal, work });
     this.job.token = isToken(point) ? point : undefined;
-    if (after !== null || (startAt ?? 'oldest') === 'oldest') this.job.reach(Number.parseInt(point, 10));
+    const isStartKnown = after !== null || (startAt ?? 'oldest') === 'oldest';
+    if (isStartKnown) this.job.reach(Number.parseInt(point, 10));
     this.done = this.job.done;
   }
 
@@ -174,7 +175,7 @@ export class Subscription {
     if (found !== null) await save({ token: found });
     return {
       source: { name: '', input, after: found ?? point, isOldest: startAt === 'oldest' },
-      isFenced: false,
+      isSaveConditional: false,
       handle: async ({ entries, last }) => {
         const token = last.token + suffix;
         const call = { name: '', seq: entries[0]?.seq, failed, isLast: true };

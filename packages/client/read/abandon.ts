@@ -9,7 +9,8 @@ export function onAbandon<Item>(
   items: AsyncGenerator<Item, void>,
   interrupt: () => unknown,
 ): AsyncGenerator<Item, void> {
-  const [end, fail] = [items.return.bind(items), items.throw.bind(items)];
+  const end = items.return.bind(items);
+  const fail = items.throw.bind(items);
   items.return = (value) => {
     interrupt();
     return end(value);

@@ -18,10 +18,10 @@ export function fromOldest<Options extends Start, Item>(
   open: (options: Resolved<Options>) => AsyncGenerator<Item, void>,
 ): AsyncGenerator<Item, void> {
   if (options?.fromVersion !== 'oldest') return open(options as Resolved<Options>);
-  return whileOvertaken((fromVersion) => open({ ...options, fromVersion }));
+  return retryWhileTrimmed((fromVersion) => open({ ...options, fromVersion }));
 }
 
-async function* whileOvertaken<Item>(open: (version: number) => AsyncIterable<Item>): AsyncGenerator<Item, void> {
+async function* retryWhileTrimmed<Item>(open: (version: number) => AsyncIterable<Item>): AsyncGenerator<Item, void> {
   let hasBegun = false;
   for (let attempt = 1, version = 1; ; attempt += 1)
     try {

@@ -76,7 +76,8 @@ export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, attempt: At
   const served = judge(stateIn(reply.headers), reply.baseUrl);
   if (served.commit >= write.seq) write.state = 'committed';
   // A client whose only URL is a secondary has chosen to see that node's lag, so it does not wait.
-  if (served.shows || (cluster.urls.length === 1 && !served.leads && reply.baseUrl !== write.baseUrl)) return reply;
+  const isSoleSecondary = cluster.urls.length === 1 && !served.leads && reply.baseUrl !== write.baseUrl;
+  if (served.shows || isSoleSecondary) return reply;
   const better = await betterNode(nodes, { write, judge, served, since, deadline }, attempt.signal);
   if (better === null) return reply;
   await reply.discard();
@@ -90,7 +91,8 @@ function coverageOf(state: NodeState, url: string, write: Write, committed: bool
   const isOfItsEpoch = epoch >= write.epoch || url === write.baseUrl;
   const isHeld = head >= write.seq && isOfItsEpoch;
   const leads = isMaster(state) && isOfItsEpoch;
-  const [shows, hasLost] = [commit >= write.seq || (!committed && isHeld), leads && stale === null && head < write.seq];
+  const shows = commit >= write.seq || (!committed && isHeld);
+  const hasLost = leads && stale === null && head < write.seq;
   return { ...state, shows, end: committed ? commit : head, isHeld, leads, hasLost };
 }
 
@@ -148,7 +150,8 @@ async function betterNode(
 function waitMsFor(seen: readonly Coverage[], listed: number): number {
   if (seen.some(({ leads }) => leads)) return WAIT_MS.master;
   if (seen.length === listed && seen.every(({ stale }) => stale !== 'no-master')) return 0;
-  return 2 * seen.length >= listed && seen.some(({ isHeld }) => isHeld) ? WAIT_MS.failover : WAIT_MS.master;
+  const mayElectionCommit = 2 * seen.length >= listed && seen.some(({ isHeld }) => isHeld);
+  return mayElectionCommit ? WAIT_MS.failover : WAIT_MS.master;
 }
 
 /**

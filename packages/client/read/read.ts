@@ -176,14 +176,14 @@ export class RangeRead {
     if (!page?.token || page.entries.length === 0) return this.batches(iteration);
     const { version, token, entries } = page;
     const range = { count: version - fromVersion + 1, from: null, highest: Number.parseInt(token, 10), token };
-    return this.behind(this.takeNext(entries, range), iteration);
+    return this.pageAndRest(this.takeNext(entries, range), iteration);
   }
 
   /**
    * Yields an incomplete shared page and then the rest of the stream. The page is held back until the first
    * batch of the rest has arrived, because a trim could remove the rest while the caller works on the page.
    */
-  private async *behind(page: readonly Entry[], iteration: Iteration): AsyncGenerator<readonly Entry[], void> {
+  private async *pageAndRest(page: readonly Entry[], iteration: Iteration): AsyncGenerator<readonly Entry[], void> {
     let waiting = page;
     for await (const batch of this.batches(iteration)) {
       yield waiting.concat(batch);

@@ -56,7 +56,8 @@ export class PagesRequest {
 
   /** Returns how many of `starts`, counted from the first, are valid and fit into this request. */
   roomFor(starts: readonly StreamStart[]): number {
-    let [length, holds] = [this.length, this.holds.length];
+    let length = this.length;
+    let holds = this.holds.length;
     const end = starts.findIndex((start, at) => {
       if (typeof start.stream !== 'string' || !STREAM_NAME.test(start.stream)) return true;
       length += lengthOf(start);

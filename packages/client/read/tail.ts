@@ -166,7 +166,7 @@ async function* follow(
   const { committed = stream !== undefined || prefix !== undefined } = options;
   checkStart(options);
   const fromTime = options.fromTime?.toISOString();
-  const recent = { ...filterQuery(options), ...(fromVersion !== undefined && { fromVersion }) };
+  const newerParameters = { ...filterQuery(options), ...(fromVersion !== undefined && { fromVersion }) };
   let token = after === undefined ? null : withoutInput(String(after));
   // The token of the start is never beyond the commit, so a reconnect may deliver entries before the
   // requested start. Events below `firstSeq` are therefore dropped, until the first event has been yielded.
@@ -178,7 +178,7 @@ async function* follow(
       ...(!isToken(token ?? '') && { holds: anchor }),
       committed,
       stream,
-      ...recent,
+      ...newerParameters,
     },
     headers: { Accept: 'text/event-stream', ...(token !== null && { 'Last-Event-ID': token }) },
   });
@@ -187,7 +187,7 @@ async function* follow(
   const exchange = router.route((each, attempt) => nodes.exchange(each, attempt).catch(explainOldNode));
   const read = (reply: Reply, contact: Contact | undefined): AsyncIterable<TailEvent | TailProgress> => {
     const isTimed = token === null && fromTime !== undefined;
-    const names = [...Object.keys(recent), ...(isTimed ? ['fromTime'] : [])];
+    const names = [...Object.keys(newerParameters), ...(isTimed ? ['fromTime'] : [])];
     if (names.length > 0 && !reply.headers.has('Rlog-First')) throw ignoredError(reply.baseUrl, names);
     // `headerIn` throws if the start token is missing, because a reconnect without it would resolve the time
     // again. Only a node with an empty log has no token.
@@ -202,8 +202,8 @@ async function* follow(
     if (baseUrl !== '') onResume?.();
     baseUrl = reply.baseUrl;
     const headOf = omitsEntries ? () => router.headOf(reply.baseUrl, signal) : null;
-    const report = contact && new TailContact(reply, contact, headOf);
-    return eventsOf(reply, (stale) => router.leave(reply.baseUrl, stale, { signal }), report);
+    const tailContact = contact && new TailContact(reply, contact, headOf);
+    return eventsOf(reply, (stale) => router.leave(reply.baseUrl, stale, { signal }), tailContact);
   };
   const call = { signal, iteration, exchange, wait: anchor ? 'unbounded' : undefined } as const;
   try {
@@ -234,23 +234,23 @@ function isBefore(event: TailEvent | TailProgress, seq: number): boolean {
 async function* eventsOf(
   reply: Reply,
   leave: (stale: string) => Promise<boolean>,
-  report: TailContact | undefined,
+  tailContact: TailContact | undefined,
 ): AsyncGenerator<TailEvent | TailProgress, void> {
   const events: EventSourceMessage[] = [];
   const comments: string[] = [];
   const parser = createParser({ onEvent: (event) => events.push(event), onComment: (text) => comments.push(text) });
-  report?.expectBytes();
+  tailContact?.expectBytes();
   for await (const text of reply.texts(SILENT_MS_MAX)) {
     parser.feed(text);
     const stale = comments
       .splice(0)
       .find((comment) => comment.startsWith('stale '))
       ?.slice('stale '.length);
-    report?.record(events.length > 0, stale);
+    tailContact?.record(events.length > 0, stale);
     for (const event of events.splice(0)) yield tailEventOf(event);
     if (stale !== undefined && (await leave(stale))) return;
-    if (stale === 'lagging') await report?.checkHead();
-    report?.expectBytes();
+    if (stale === 'lagging') await tailContact?.checkHead();
+    tailContact?.expectBytes();
   }
   throw cutOffError(reply.baseUrl, new Error('the stream ended'));
 }
