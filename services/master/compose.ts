@@ -1,6 +1,6 @@
 /**
- * Presents the parts of a master (parts.ts) as the node that its adapters use. It has a file of its own,
- * beside main.ts, so that tests put together what the process does.
+ * Builds a master from its parts (parts.ts), and presents it as the one object that the host and the HTTP and
+ * AMQP adapters use. Tests call `createMaster` too, so that they run the same wiring as the process.
  */
 
 import { grantsFingerprint } from '#http/grants/fingerprint';
@@ -18,16 +18,17 @@ import { withDamage } from './requests/damaged-force';
 import { masterHealth, masterReadiness, memberHealth } from './status/health';
 import { MasterReporter } from './status/report';
 
+/** A master, with the extra methods that a promotable node needs (services/promotable/node.ts). */
 export type MasterNode = MasterPort &
   Required<MeasuredNode> & {
     /**
-     * Lets a node take over, or the most up-to-date one (null). `ready`: this node must end its leadership
-     * now.
+     * Prepares a leadership transfer to the node `to`, or to the most up-to-date node if `to` is null. If the
+     * outcome is `ready`, the caller must end this node's leadership at once.
      */
     handOver(to: string | null): Promise<Transfer>;
-    /** Whether it can go on as the master, where another node could lead. */
+    /** Returns the facts from which a promotable node decides whether to remain the master. */
     leaderStatus(): LeaderStatus;
-    /** Whether a node is up that could lead next. */
+    /** Returns whether some node is up that could take over the leadership. */
     hasSuccessor(): boolean;
   };
 
@@ -80,7 +81,10 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
 
 type Status = Pick<MasterNode, 'members' | 'health' | 'report' | 'exposure' | 'readiness' | 'readings'>;
 
-/** The answers for health checks, metrics and the console. */
+/**
+ * Returns the methods that answer health checks, the metrics and the console.
+ * @param rejected returns the number of appends from the AMQP queue that were rejected
+ */
 function statusOf(
   parts: MasterParts,
   { settings, store }: NodeContext<MasterSettings>,
@@ -103,7 +107,8 @@ function statusOf(
     members,
     health: () => {
       const { shortage, losses: own } = store;
-      // Retention notices a repair only at its next look.
+      // Retention notices a repair only at its next check, so its messages are shown only while the store
+      // itself reports damage.
       const losses = own.length === 0 ? own : [...own, ...(retention?.losses ?? [])];
       const ofRetention = retention === null ? [] : [...retention.warnings, ...retention.obstacles];
       const ofGrants = settings.http.grants?.warnings ?? [];
@@ -140,7 +145,9 @@ function statusOf(
   return status;
 }
 
-/** A store that cannot be read says so elsewhere: `/health` and `/metrics` answer all the same. */
+/**
+ * Turns a `StorageError` into null, so that `/health` and `/metrics` answer even if the store is unreadable.
+ */
 function nullIfUnreadable(error: unknown): null {
   if (error instanceof StorageError) return null;
   throw error;

@@ -1,8 +1,10 @@
-/** Says what each variable of a master does, for docs/reference/configuration.md. */
+/**
+ * Describes each environment variable of a master. docs/reference/configuration.md is generated from these
+ * texts.
+ */
 import { NODE_TEXTS, type SettingTexts } from '#process/config/texts';
 import type { MASTER_FIELDS } from './config';
 
-/** A text for every variable. */
 export const MASTER_TEXTS: SettingTexts<typeof MASTER_FIELDS> = {
   ...NODE_TEXTS,
   SECONDARIES: {

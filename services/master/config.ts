@@ -1,6 +1,6 @@
 /**
- * The master's settings: its environment variables, their defaults and limits, and what must hold
- * between them.
+ * Reads the master's settings from the environment. This file defines the variables, their defaults and
+ * limits, and the constraints between them.
  */
 
 import { ageOf, quantityOf, UNIT_HINTS } from '#process/config/quantities';
@@ -31,10 +31,13 @@ import { nodeCount, parseWriteConcern, type WriteConcern } from '#protocol/write
 import type { RetentionBounds } from './retention/retention';
 
 const MEBIBYTE = 2 ** 20;
-/** A stream that nobody bounds would fill the broker's disk, and a full disk stops the log. */
+/**
+ * The default size limit of the committed stream. Without a limit, the stream would fill the broker's disk,
+ * and that would stop the log.
+ */
 const STREAM_BYTES_MAX = 10 * 1024 * MEBIBYTE;
 
-/** About 150 MB, with two members. */
+/** The upper limit of HISTORY_ENTRIES. With two members, such a history takes about 150 MB. */
 const HISTORY_ENTRIES_MAX = 1_000_000;
 
 export interface MasterSettings extends NodeSettings {
@@ -47,30 +50,35 @@ export interface MasterSettings extends NodeSettings {
   readonly openMembership: boolean;
   readonly defaultWriteConcern: WriteConcern;
   readonly quorumAppend: boolean;
-  /** Format of a log that this node bootstraps. */
+  /** The format that this node gives a log if it bootstraps one. */
   readonly logFormat: LogFormat;
   /** A standby is a second master process of the log. It can take a log over, but never bootstraps one. */
   readonly standby: boolean;
   readonly suspectAfterMs: number;
   readonly unhealthyAfterMs: number;
-  /** Largest message of an append, in UTF-8 bytes. */
+  /** The maximum size of an entry's message, in UTF-8 bytes. */
   readonly messageBytesMax: number;
   readonly inFlightBytesMax: number;
-  /** Entries whose history is kept; 0: none. */
+  /**
+   * The number of recent entries whose timeline is kept (history/entry-history.ts). 0 disables the history.
+   */
   readonly historyEntries: number;
-  /** What is kept of the log at least; null: nothing is trimmed. */
+  /** The retention limits, or null if the log is trimmed only on request. */
   readonly retention: RetentionBounds | null;
-  /** Type of each member's queue at the broker. */
+  /** The type of each member's queue at the broker. */
   readonly queueType: QueueType;
-  /** Bound of each member's queue at the broker. */
+  /** The size limit of each member's queue at the broker, in bytes. */
   readonly queueBytesMax: number;
-  /** Appends are taken from a queue too. */
+  /** If true, the master also accepts appends from an AMQP queue. */
   readonly appendQueue: boolean;
-  /** Bounds of the stream that the committed entries go to; null: there is none. */
+  /**
+   * The limits of the RabbitMQ stream to which committed entries are published, or null if that stream is
+   * disabled.
+   */
   readonly committedStream: StreamBounds | null;
 }
 
-/** The variables; config-texts.ts says what they do. */
+/** The master's environment variables. config-texts.ts describes what each one does. */
 export const MASTER_FIELDS = {
   ...nodeFields({ nodeId: 'master', httpPort: 8000 }),
   SECONDARIES: namesField(),
@@ -107,6 +115,9 @@ export const MASTER_FIELDS = {
   COMMITTED_STREAM_MAX_BYTES: settingField<number | null>(readStreamBytes, STREAM_BYTES_MAX),
 } satisfies SettingFields;
 
+/**
+ * The constraints between variables. Each `fault` returns an error message, or null if its constraint holds.
+ */
 const relations: readonly SettingRelation<typeof MASTER_FIELDS>[] = [
   ...NODE_RELATIONS,
   {
@@ -171,7 +182,7 @@ const relations: readonly SettingRelation<typeof MASTER_FIELDS>[] = [
     needs: ['SECONDARIES', 'NODE_ID', 'PROMOTABLE', 'OPEN_MEMBERSHIP'],
     fault: (of) => {
       const n = nodeCount(othersIn(of).length);
-      // A node that is promoted learns the others from the log.
+      // A promotable node may list no other node, because it learns the members from the log.
       if (of.PROMOTABLE && n === 1) return null;
       if (of.OPEN_MEMBERSHIP || typeof of.DEFAULT_W !== 'number' || of.DEFAULT_W <= n) return null;
       return `must be at most ${n}, the master and SECONDARIES, not ${of.DEFAULT_W}`;
@@ -189,7 +200,10 @@ const relations: readonly SettingRelation<typeof MASTER_FIELDS>[] = [
 
 type Values = SettingValues<typeof MASTER_FIELDS>;
 
-/** Where every node may lead, SECONDARIES can be the same list on all of them. */
+/**
+ * Returns SECONDARIES without this node. Promotable nodes may all be given the same list, which then names
+ * each node itself.
+ */
 function othersIn({ SECONDARIES, NODE_ID }: Pick<Values, 'SECONDARIES' | 'NODE_ID'>): readonly string[] {
   return SECONDARIES.filter((node) => node !== NODE_ID);
 }
@@ -203,8 +217,8 @@ function unhealthyAfterMs(of: Values): number {
 }
 
 /**
- * The values of the variables, with the defaults that depend on other ones. Throws a `ConfigError` that
- * names every fault.
+ * Returns the values of all variables, including the defaults that depend on other variables. Throws a
+ * `ConfigError` that names every fault.
  */
 export function masterValues(environment: Environment = process.env) {
   const values = readSettings(environment, MASTER_FIELDS, relations);
@@ -260,8 +274,8 @@ function readAge(text: string): { readonly value: string } | { readonly fault: s
 }
 
 /**
- * Left out it is a mebibyte, or the body's limit where that is smaller: who sets only the latter
- * contradicts nothing.
+ * Parses MAX_MESSAGE_BYTES. Its default depends on MAX_BODY_BYTES (see `masterValues`), so that lowering only
+ * MAX_BODY_BYTES does not violate the constraint between the two.
  */
 function readMessageBytes(text: string): { readonly value: number } | { readonly fault: string } {
   const value = quantityOf(text, 'bytes');
@@ -270,7 +284,7 @@ function readMessageBytes(text: string): { readonly value: number } | { readonly
     : wrong(text, `must be a whole number from 1 to ${ENTRY_BYTES_LIMIT}${UNIT_HINTS.bytes}`);
 }
 
-/** Null: the stream has no bound. */
+/** Parses COMMITTED_STREAM_MAX_BYTES. A value of 0 becomes null, which means no limit. */
 function readStreamBytes(text: string): { readonly value: number | null } | { readonly fault: string } {
   const value = quantityOf(text, 'bytes');
   if (value === 0) return { value: null };

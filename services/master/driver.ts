@@ -1,7 +1,9 @@
 /**
- * The master's driver: performs the effects that the machine answers with, and tells it how they
- * ended. It decides nothing about the log; what it adds is the outside: a clock, random numbers,
- * the store, the broker, and clients that wait.
+ * Performs the effects of the master's state machine (core/master.ts), and reports their results back to it
+ * as events. The driver makes no decisions about the log. It supplies what the machine lacks: a clock, random
+ * numbers, the store, the broker and the waiting clients.
+ *
+ * The effects that both roles have are performed by the base class, in services/node/driver.ts.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -44,9 +46,9 @@ export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect
     >;
   };
   readonly broker: MasterBroker;
-  /** Null: no management API is known. */
+  /** The watcher of the members' queues, or null if MANAGEMENT_URL is not set. */
   readonly queues: Pick<QueueWatch, 'start' | 'stop'> | null;
-  /** Null: nothing is trimmed but on demand. */
+  /** The retention policy, or null if the log is trimmed only on request. */
   readonly retention: Pick<Retention, 'start' | 'stop'> | null;
   readonly requests: Pick<AppendRequests, 'answer' | 'took' | 'load'>;
   readonly pending: Pick<PendingRequests, 'reply'>;
@@ -54,22 +56,28 @@ export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect
 
 type Effect<Kind extends MasterEffect['do']> = Extract<MasterEffect, { do: Kind }>;
 
-/** Half of the time that a graceful shutdown has (lifecycle.ts); the broker and the store need the rest. */
+/**
+ * How long a graceful shutdown keeps replicating. That is about half of the time that a shutdown may take
+ * (shared/process/lifecycle.ts), because closing the broker connection and the store needs the rest.
+ */
 const DRAIN_MS_MAX = 5_000;
 const DRAIN_CHECK_MS = 10;
 
 export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDriverParts> {
-  /** Monotonic time until which a graceful shutdown replicates; null: none has begun. */
+  /**
+   * The monotonic time until which a graceful shutdown keeps replicating, or null if no shutdown has begun.
+   */
   private drainUntil: number | null = null;
-  /** Entries of each batch that was published. */
+  /** The distribution of the number of entries per published batch. */
   readonly batches = new Distribution(BATCH_ENTRIES);
-  /** Fetches that this node has sent as a candidate that lacked records. */
+  /** The number of fetches that this node has sent as a candidate that lacked records. */
   fetchesSent = 0;
   private readonly fetches: FetchServer;
   private readonly pace = new CatchUpPace();
   private readonly persistence = new BatchPersistence(() => this.parts.machine.view.members);
   private isConfirming = false;
   private isStopped = false;
+  /** The timer of the latest `wake` effect. */
   private alarm: NodeJS.Timeout | undefined;
 
   constructor(parts: MasterDriverParts) {
@@ -103,37 +111,46 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 
   /**
-   * Answers every client that waits; refuses the next.
-   * @param why `deposed`: this node goes on as a secondary; left out: it stops
+   * Answers all waiting clients, and makes the core refuse further requests.
+   * @param why `deposed` if this node continues as a secondary, and absent if it stops
    */
   release(why?: 'deposed'): void {
     if (why === undefined) this.drainUntil ??= performance.now() + DRAIN_MS_MAX;
     this.dispatch(why === undefined ? { type: 'shutdown' } : { type: 'shutdown', why });
   }
 
-  /** Orders every node, this one too, to give up a damaged record unless it finds a copy. */
+  /**
+   * Orders every node, including this one, to give up the damaged record at `index` unless it finds a copy.
+   */
   abandon(index: number): void {
     const order = { type: 'abandon', ...this.sender, index } as const;
     this.parts.broker.sendControl(order);
     this.repairer.receive(order, null);
   }
 
-  /** The lock is held and everything is declared. */
+  /** Tells the core that this node holds the lock, and that the topology is declared. */
   becomeUp({ freshBroker }: { readonly freshBroker: boolean }): void {
     this.dispatch({ type: 'up', freshBroker, reign: freshReign() });
   }
 
-  /** The control connection of a promotable node is up, or down. */
+  /** Tells the core that the control connection of a promotable node has come up or gone down. */
   setControl(isUp: boolean): void {
     this.dispatch(isUp ? { type: 'controlUp', reign: freshReign() } : { type: 'controlDown' });
   }
 
-  /** A large request can outlive the role. */
+  /**
+   * Tells the core whether large requests are in progress. A call after `stop` is ignored, because such a
+   * request can outlive the role.
+   */
   setBusy(isBusy: boolean): void {
     if (!this.isStopped) this.dispatch({ type: 'busy', isBusy });
   }
 
-  /** @param mayBeOvertaken as in the event */
+  /**
+   * Passes a wire message to the core, unless it belongs to a snapshot transfer or a repair.
+   * @param mayBeOvertaken true if the message came through the lock's queue, so that later messages may have
+   * overtaken it
+   */
   receive(message: WireMessage, replyTo: string | null, mayBeOvertaken = false): void {
     if (message.type === 'ack') this.persistence.recordAck(message.node, performance.now());
     if (!this.takeBesideCore(message, replyTo)) this.dispatch({ type: 'wire', message, replyTo, mayBeOvertaken });
@@ -227,7 +244,10 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     this.alarm = setTimeout(() => this.dispatch({ type: 'flush' }), ms + 1);
   }
 
-  /** One question at a time: the machine asks again with each tick. */
+  /**
+   * Asks the broker whether this process still holds the lock, and tells the core if it does. A call is
+   * ignored while an earlier one is pending, because the core asks again with each tick.
+   */
   private async confirmLock(round: number | undefined): Promise<void> {
     if (this.isConfirming) return;
     this.isConfirming = true;
@@ -264,19 +284,25 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     broker.sendTo(to, answer);
   }
 
-  /** A failure is not the end: the member's next join, or the next session, tries again. */
+  /**
+   * Declares and binds a member's queue. A failure is only logged, because the member's next join or the next
+   * broker session tries again.
+   */
   private async ensureMember(node: string): Promise<void> {
     try {
       await this.parts.broker.ensureMember(node);
     } catch (err) {
       if (!(err instanceof AmqpError)) throw err;
-      // The broker adapter has reported a refusal, once.
+      // A channel error means that the broker has refused the queue. The broker adapter has already reported
+      // that.
       const level = err.blastRadius === 'channel' ? 'debug' : 'warn';
       logEvent(this.parts.logger, level, 'queue.declare-failed', { peer: node, reason: err.message });
     }
   }
 
-  /** After a failure the next session deletes the queue. */
+  /**
+   * Deletes a former member's queue. A failure is only logged, because the next broker session tries again.
+   */
   private async removeQueue(node: string): Promise<void> {
     try {
       await this.parts.broker.removeMember(node);

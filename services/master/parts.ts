@@ -1,4 +1,7 @@
-/** Creates the parts of a master and connects them: core, requests, broker adapter and driver. */
+/**
+ * Creates the parts of a master and connects them: the core, the request handling, the broker adapter and the
+ * driver. compose.ts presents the result as one node.
+ */
 import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
 import { adapterOptionsOf, traceTo } from '#node/broker-adapter';
@@ -39,7 +42,11 @@ type Context = NodeContext<MasterSettings>;
 type Core = ReturnType<typeof createCore>;
 export type MasterParts = ReturnType<typeof createParts>;
 
-/** The parts that earlier ones call. Not to be used before `createParts` has returned. */
+/**
+ * Returns the broker adapter and the driver. The parts depend on each other in a cycle, so those that are
+ * created first reach these two through this function. It must not be called before `createParts` has
+ * returned.
+ */
 type Late = () => { readonly broker: MasterBroker; readonly driver: MasterDriver };
 
 export function createParts(context: Context) {
@@ -82,7 +89,8 @@ function createCore(context: Context, late: Late) {
   reader.watch(() => leases.follow());
   const dispatch = (event: MasterEvent) => late().driver.dispatch(event);
   const clocks = new VoterClocks();
-  // Either of two clocks may be the wrong one. Only the later one cannot make an entry expire early.
+  // If the median falls between two clocks, either of them may be wrong. With RETENTION_AGE the later clock
+  // is used, because a timestamp that is too early would make the entry expire early.
   const tie = (settings.retention?.ageMs ?? null) === null ? 'earlier' : 'later';
   const entryTime = () => clocks.stamp({ own: Date.now(), now: performance.now() }, view.members, tie);
   const tracing = MasterTracing.create(view, logger, topologyOf(settings.logName).entriesExchange);
@@ -137,7 +145,8 @@ function createBroker({ view, dispatch, tracing, clocks }: Core, context: Contex
       messageLimitChanged: (bytesMax) => dispatch({ type: 'messageLimit', bytesMax }),
       message: (message, replyTo, sentAt, mayBeOvertaken) => {
         if ('node' in message) outdated.noteUpgraded(message.node);
-        // Votes count too, so that a new master knows the time before its first append.
+        // The clock is read from every message of a member, including its vote. A new master thus knows the
+        // members' time before its first append.
         if ('node' in message && sentAt !== null && view.members.includes(message.node))
           clocks.record(message.node, sentAt, performance.now());
         late().driver.receive(message, replyTo, mayBeOvertaken);
@@ -150,21 +159,21 @@ function createBroker({ view, dispatch, tracing, clocks }: Core, context: Contex
   return { broker, outdated };
 }
 
-/** The stream of committed entries; null when the settings ask for none. */
+/** Creates the publisher of the committed stream, or returns null if COMMITTED_STREAM is off. */
 function createStream({ reader, view }: Core, context: Context): CommittedStream | null {
   const { committedStream: bounds } = context.settings;
   const canTrim = (): boolean => view.canTrim;
   return bounds === null ? null : new CommittedStream({ ...besideParts(context), reader, bounds, canTrim });
 }
 
-/** The queue that takes appends; null when the settings ask for none. */
+/** Creates the consumer of the AMQP append queue, or returns null if APPEND_QUEUE is off. */
 export function createAppendQueue(master: MasterPort, { seqOfId }: StoreLookups, context: Context): AppendQueue | null {
   const { settings } = context;
   if (!settings.appendQueue) return null;
   return new AppendQueue({ ...besideParts(context), ...settings, grants: settings.http.grants, master, seqOfId });
 }
 
-/** What every work at the broker beside the log itself needs. */
+/** Returns the options that the committed stream and the append queue have in common. */
 function besideParts({ settings, logger, fail }: Context) {
   return { topology: topologyOf(settings.logName), trace: traceTo(logger), fail };
 }
@@ -186,7 +195,7 @@ function createReader(view: MasterView, { store, restart }: Context): StoreReade
   return new StoreReader(store, view.outline, position, restart, foreign, staleness);
 }
 
-/** Null: no management API is known. */
+/** Creates the watcher of the log's queues, or returns null if MANAGEMENT_URL is not set. */
 function createQueueWatch(view: MasterView, { settings, logger }: Context): QueueWatch | null {
   const { managementUrl, urls, urlsFile } = settings.broker;
   if (managementUrl === null) return null;
@@ -208,8 +217,9 @@ function createQueueWatch(view: MasterView, { settings, logger }: Context): Queu
 }
 
 /**
- * What the core is told of the settings: a standby, and a node that follows a log by its id, never bootstrap
- * a log. A permission in this very folder says what LOG_ID=new says, once.
+ * Derives the core's settings, above all whether this node may bootstrap a log. A standby never may, and
+ * neither may a node whose LOG_ID names a log. A permission in the data folder (`rlog begin`) has the effect
+ * of LOG_ID=new, but only for one bootstrap.
  */
 function coreSettings(settings: MasterSettings, store: LogStore): CoreSettings {
   const logId = namedLogId(settings);

@@ -1,6 +1,6 @@
 /**
- * Defines the port through which the adapters use their master. `compose.ts` implements it; the tests of the
- * adapter have their own implementation.
+ * Defines the interface through which the HTTP and AMQP adapters use their master. compose.ts implements it,
+ * and the adapters' tests have an implementation of their own.
  */
 
 import type { LogReader } from '#http/reading/log-reader';
@@ -18,77 +18,112 @@ import type { LeaseTable } from './leases/lease-table';
 import type { Scheduler, Task } from './requests/scheduler';
 import type { MasterHealth, MemberHealth } from './status/health-schema';
 
-/** How a planned change of master ends. */
+/** The result of a leadership transfer. With `done`, `node` is the new master. */
 export type MasterChange =
   | { readonly outcome: 'done'; readonly node: string; readonly httpUrl: string }
   | Exclude<Transfer, { readonly outcome: 'ready' }>;
 
-/** The master, as the HTTP adapter uses it. */
 export interface MasterPort {
-  /** Id of this node. */
+  /** The id of this node. */
   readonly node: string;
   readonly reader: LogReader;
   readonly backups: BackupSource;
   /**
-   * Appends the units of one request, in order and each on its own. Never throws. If the client
-   * disconnects, the waits end and the entries stay; the listener then gets some outcome, which is not sent.
+   * Appends the units of one request in order. Each unit succeeds or fails on its own, and `listener`
+   * receives the outcomes. The method never throws.
+   *
+   * If the client disconnects, its waits end, but the entries that were appended stay in the log. The
+   * listener then gets a placeholder outcome, which is not sent.
    */
   append(runs: readonly UnitRun[], client: WaitingClient, listener: UnitListener): void;
-  /** As `append`, for a caller that runs it within a task of its own, which has parsed the request. */
+  /**
+   * Returns the work of `append` as a task, without scheduling it. A caller that parses the request in a task
+   * of its own continues with this one.
+   */
   submission(runs: readonly UnitRun[], client: WaitingClient, listener: UnitListener): Task;
   readonly scheduler: Scheduler;
-  /** Whether large requests are in progress, which can pause the process. */
+  /** Tells the master whether large requests are in progress. Such requests can block the event loop. */
   setBusy(isBusy: boolean): void;
   /**
-   * As `append`, for an entry that is in the log: waits until the write concern is met.
-   * @returns null for a seq that readers do not see
+   * Waits until an entry that is already in the log meets a write concern.
+   * @returns null if the seq is above the head or was trimmed
    */
   awaitConcern(request: ConcernRequest, client: WaitingClient): Promise<Outcome | null>;
-  /** Nodes known to hold the entry, and whether it is committed; null: readers do not see it. */
+  /**
+   * Returns the nodes that are known to hold the entry, and whether it is committed. Returns null if the seq
+   * is above the head or was trimmed.
+   */
   replication(seq: number): { readonly acks: readonly string[]; readonly committed: boolean } | null;
   /**
    * Confirms that this master leads the log, for a linearizable read that begins now.
    * Resolves within UNHEALTHY_AFTER_MS.
    */
   confirmRead(): Promise<ReadIndex>;
-  /** What happened to the entry, and when; null: it is not kept. */
+  /** Returns the timeline of the entry, or null if none is kept for it. */
   history(seq: number): Biography | null;
   health(): MasterHealth;
-  /** Address of the master that leads while this one stands by; null: this one answers, or none was heard. */
+  /**
+   * Returns the URL of the master that leads while this one is a standby. Returns null if this master is no
+   * standby, or has heard no leader.
+   */
   leaderUrl(): string | null;
-  /** That master, with its id. */
+  /**
+   * Returns the id and URL of the master that leads while this one is a standby, or null if there is none.
+   */
   leadingElsewhere(): { readonly node: string; readonly httpUrl: string } | null;
-  /** What `GET /state` shows. */
+  /** Returns this node's part of `GET /state`. */
   report(): MasterReport;
-  /** Entries that a loss of disks could take now; null: the oldest of them cannot be read. */
+  /**
+   * Counts the entries that would be at risk if disks were lost now. Resolves with null if the oldest
+   * uncommitted entry cannot be read.
+   */
   exposure(): Promise<Exposure | null>;
   members(): readonly MemberHealth[];
-  /** Names of the master, its members and other voters. */
+  /** Returns the names of the master, its members and any other voters. */
   nodes(): readonly string[];
-  /** What would be left if these nodes were lost now, disks included; a refusal: not known here. */
+  /**
+   * Returns what would be left if these nodes and their disks were lost now, or a refusal if this node does
+   * not lead.
+   */
   whatIf(lost: readonly string[]): WhatIf | Refused;
-  /** Removes a member. Resolves when the configuration without it is committed. */
+  /**
+   * Removes a member. Resolves when the configuration without it is committed, or with the reason for a
+   * failure.
+   */
   removeMember(id: string): Promise<MemberChange>;
-  /** Admits a node, also a removed one. Resolves when the configuration with it is committed. */
+  /**
+   * Admits a node, even one that was removed. Resolves when the configuration with it is committed, or with
+   * the reason for a failure.
+   */
   admitMember(id: string): Promise<MemberChange>;
-  /** Gives up the entries below the seq `before`. Resolves when readers see the log from there on. */
+  /**
+   * Trims the entries below the seq `before`. Resolves when readers no longer see them, or with the reason
+   * for a failure. A purge also waits for the nodes to delete the bytes.
+   */
   trim(before: number, way?: Pick<TrimWay, 'purge'>): Promise<Trim>;
-  /** The leases of this leadership; a refusal: this node does not lead. */
+  /** Returns the leases of the current leadership, or a refusal if this node does not lead. */
   leases(): LeaseTable | Refused;
-  /** Moves the log to format 3. Resolves when that is committed. */
+  /**
+   * Upgrades the log to format 3. Resolves when the upgrade is committed, or with the reason for a failure.
+   */
   upgrade(): Promise<Upgrade>;
-  /** The plan of a force at this moment, and the entries that would be lost. */
+  /** Resolves with what a force would do at this moment, including the entries that it would lose. */
   forcePlan(begin: 'best' | 'new'): Promise<ForcePlan>;
   /**
-   * Forces a configuration (`best`), or a new log where there is none (`new`). A plan that is not
-   * `ready` is only prepared.
+   * Forces a configuration (`best`), or a new log where there is none (`new`). Resolves with the plan, which
+   * is carried out only if it is `ready`.
+   * @param approved the id of the plan that the operator has approved. If it is absent, any plan may be
+   * carried out.
    */
   force(begin: 'best' | 'new', approved?: string): Promise<ForcePlan>;
   /**
-   * Hands the leadership over to a node, or to the most up-to-date one (null). Resolves when the
-   * successor leads.
+   * Transfers the leadership to the node `to`, or to the most up-to-date node if `to` is null. Resolves when
+   * the successor leads, or with the reason for a failure. Only a promotable node can do this.
    */
   transfer(to: string | null): Promise<MasterChange>;
-  /** Would the master accept an append now? `reason` is a sentence. */
+  /**
+   * Returns the answer for `/readyz`. A master that would refuse an append is not ready, and `reason` says
+   * why in a sentence.
+   */
   readiness(): { readonly ready: true } | { readonly ready: false; readonly reason: string };
 }

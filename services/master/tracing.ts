@@ -1,9 +1,9 @@
 /**
- * Traces appends on the master: a span for each append, from the request to its answer, and one for
- * each group that is stored and each batch that is published. A batch names its requests, so that
- * the secondaries go on with the traces.
+ * Traces appends on the master with OpenTelemetry. Each append gets a span from its request to its answer,
+ * and so does each group that is stored and each batch that is published. The headers of a batch name its
+ * requests, so that the secondaries can continue their traces.
  *
- * It only watches the steps of the core, which knows nothing of it.
+ * This class only observes the steps of the core. The core knows nothing about tracing.
  */
 import { context, type Span, type SpanContext, SpanKind, SpanStatusCode, type Tracer, trace } from '@opentelemetry/api';
 import type { Logger } from 'pino';
@@ -21,35 +21,38 @@ import type { Publish } from './core/leadership/publish-window';
 import type { MasterView } from './core/view';
 
 interface MasterTracingOptions {
-  /** Null: no SDK is registered. */
+  /** The tracer, or null if no OpenTelemetry SDK is registered. */
   readonly tracer: Tracer | null;
   readonly logger: Logger;
-  /** Name of the entries exchange. */
+  /** The name of the entries exchange. */
   readonly exchange: string;
   readonly view: Pick<MasterView, 'epoch' | 'lastSeq'>;
 }
 
 /** An append that waits for its answer. */
 interface OpenAppend {
-  /** Null: no SDK is registered. */
+  /** The append's span, or null if no SDK is registered. */
   readonly span: Span | null;
-  /** Of `span`, or else the caller's. */
+  /** The context of `span`. Without a span it is the caller's context, or null if the caller sent none. */
   readonly context: SpanContext | null;
-  /** From its event. A large append enters the log in a later step. */
+  /**
+   * The request id from the `append` event. It is kept because a large append enters the log in a later step,
+   * whose event has no request id.
+   */
   requestId?: string | undefined;
 }
 
-/** Outcomes that a client gets as a status of 500 or above. */
+/** The outcomes that a client gets as a status of 500 or above. */
 const FAILURES: ReadonlySet<AppendAnswer['outcome']> = new Set(['refused', 'unresolved', 'unreadable']);
 
 export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
   private readonly requests = new TracedRequests();
   private readonly stores: StoredGroups;
-  /** By the number of the request. */
+  /** The appends that wait for their answer, by request number. */
   private readonly appends = new Map<number, OpenAppend>();
-  /** By the number of the batch. */
+  /** The spans of the batches that wait for the broker's confirm, by batch id. */
   private readonly publishes = new Map<number, Span>();
-  /** Of the log, before the next step. */
+  /** The log's last seq after the previous step. Any entries above it were appended in the current step. */
   private lastSeq: number;
 
   constructor(private readonly options: MasterTracingOptions) {
@@ -57,7 +60,10 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
     this.lastSeq = options.view.lastSeq;
   }
 
-  /** Null, once and for all: neither an SDK nor the log at debug level wants to know. */
+  /**
+   * Returns null if no SDK is registered and the logger is not at debug level. That is checked only here, so
+   * a later change has no effect.
+   */
   static create(view: MasterTracingOptions['view'], logger: Logger, exchange: string): MasterTracing | null {
     const tracer = registeredTracer();
     return tracer === null && !logger.isLevelEnabled('debug')
@@ -65,7 +71,9 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
       : new MasterTracing({ tracer, logger, view, exchange });
   }
 
-  /** Called before the core gets the append with this number. */
+  /**
+   * Starts the span of an append. It must be called before the core gets the append with this request number.
+   */
   begin(request: number, client: Pick<WaitingClient, 'traceHeaders' | 'spanAttributes'>): void {
     const caller = parseTraceHeaders(client.traceHeaders ?? {});
     const options = { kind: SpanKind.SERVER, attributes: client.spanAttributes?.() ?? {} };
@@ -73,7 +81,7 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
     this.appends.set(request, { span, context: span?.spanContext() ?? caller });
   }
 
-  /** The headers of a batch with these records; undefined: none. */
+  /** Returns the AMQP headers for a batch with these records, or undefined if it needs none. */
   headersOf(records: readonly LogRecord[]): Readonly<Record<string, string>> | undefined {
     return headersOf(this.requests.endingIn(records));
   }
@@ -112,7 +120,7 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
     else if (effect.do === 'answer') this.endAppend(effect.request, effect.answer);
   }
 
-  /** @param answer null: the client has left */
+  /** Ends the span of an append. `answer` is null if the client has disconnected. */
   private endAppend(request: number, answer: AppendAnswer | null): void {
     const span = this.appends.get(request)?.span;
     this.appends.delete(request);
@@ -140,7 +148,10 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
   }
 }
 
-/** The span of an instrumentation that serves the request already, or else the caller's. */
+/**
+ * Returns the parent context for an append's span. If an instrumentation has already started a span for the
+ * request, that span is the parent. Otherwise the caller's span is.
+ */
 function parentOf(caller: SpanContext | null) {
   const active = context.active();
   return caller === null || trace.getSpan(active) !== undefined ? active : trace.setSpanContext(active, caller);

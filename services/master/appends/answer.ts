@@ -1,8 +1,15 @@
 /**
- * Forms the problem for each failure of an append, over HTTP or AMQP; receipt.ts has the rest. Every
- * problem says in `stored` whether the entry is in the log: `false` (in none, now or later), `true`
- * (in the master's, and on its way), or `"unknown"`. Where it is in the master's, `committed` says
- * whether a majority of the voters holds it: only then no later master can remove it.
+ * Builds the problem (the error response) for each failure of an append, over HTTP or AMQP. Successes are
+ * answered by receipt.ts.
+ *
+ * The problem of an append says in `stored` whether the entry is in the log:
+ *
+ * - `false`: the entry is in no log, and this attempt will never store it.
+ * - `true`: the entry is in the master's log.
+ * - `"unknown"`: the master cannot tell.
+ *
+ * After a write concern timeout, `committed` also says whether a majority of the voters holds the entry.
+ * Until then, a later master may remove it.
  */
 import { invalidRequest, PROBLEM_KINDS, type Problem, type ProblemKind } from '#http/problem';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
@@ -27,34 +34,44 @@ const REFUSALS: Readonly<Record<Refusal, ProblemKind>> = {
   deposed: PROBLEM_KINDS.deposed,
 };
 
-/** Seconds after which a waiting client may try again: another process can listen here by then. */
+/**
+ * The `Retry-After` for a client whose wait was ended by a shutdown or a lost leadership. Another process may
+ * be listening at this address by then.
+ */
 const UNRESOLVED_RETRY_AFTER_S = 1;
 
-/** Whether the entry with this seq is known to be committed. */
+/** Returns whether the entry with this seq is known to be committed. */
 export type IsCommitted = (seq: number) => boolean;
 
-/** The `IsCommitted` of a master. */
+/** Returns a function that asks this master whether an entry is committed. */
 export function committedAt(master: Pick<MasterPort, 'reader' | 'replication'>): IsCommitted {
-  // What was trimmed was committed.
+  // Only committed entries are ever trimmed.
   return (seq) => seq < master.reader.position().first || (master.replication(seq)?.committed ?? false);
 }
 
-/** Marks the problem of an append that is in no log and never will be. */
+/** Adds `stored: false` to the problem of an append that is in no log and never will be. */
 export function notStored(problem: Problem): Problem {
   return { ...problem, members: { ...problem.members, stored: false } };
 }
 
-/** The problem of a refused append. The entry is in no log, unless an earlier attempt may have stored it. */
+/**
+ * Returns the problem for a refused append. `stored` is false, unless an earlier attempt may have stored the
+ * entry.
+ */
 export function refusedAppend(outcome: OutcomeOf<'refused'>): Problem {
   const problem = refusedProblem(outcome);
   if (outcome.stored === undefined) return notStored(problem);
   return { ...problem, members: { ...problem.members, ...MAYBE_STORED_BEFORE } };
 }
 
-/** Numbers of lines in the body of a bulk append, from 1; undefined for a single append. */
+/** Line numbers in the body of a bulk append, from 1. A single append has none. */
 type Lines = readonly number[] | undefined;
 
-/** @param lines the line of each entry of a bulk append */
+/**
+ * Returns the problem for a failed append.
+ * @param lines the line number of each entry of a bulk append. The core numbers only the entries, so its
+ * numbers are translated into lines of the body.
+ */
 export function problemOfOutcome(outcome: Failure, isCommitted: IsCommitted, lines?: Lines): Problem {
   if (isUnmetCondition(outcome)) return unmetConditionProblem(outcome, lines);
   const named = lines && 'lines' in outcome ? outcome.lines.map((entry) => lines[entry - 1] ?? entry) : undefined;
@@ -87,7 +104,7 @@ const TOO_MANY_STREAMS: Problem = {
 
 const ID_RESERVED = 'must not have the format reserved for generated ids; no master generated this one';
 
-/** The problem for a message that is larger than this log takes. */
+/** Returns the problem for a message that exceeds MAX_MESSAGE_BYTES. */
 export function messageTooLarge(bytes: number, bytesMax: number): Problem {
   const detail = `the message has ${bytes} bytes in UTF-8; the limit is ${bytesMax}`;
   return { kind: PROBLEM_KINDS.tooLarge, detail, members: { bytes, bytesMax } };
@@ -136,14 +153,14 @@ function removedConflict({ seq, erased }: OutcomeOf<'id-conflict'>, lines: Lines
   return { kind: PROBLEM_KINDS.idConflict, detail, members };
 }
 
-/** The problem for a refusal, without `stored`: also for requests that store no entry. */
+/** Returns the problem for a refusal. It has no `stored`, so it also suits requests that append nothing. */
 export function refusedProblem({ problem, detail, retryAfterS, quorum, missing }: OutcomeOf<'refused'>): Problem {
-  // Neither the quorum nor a retry has a bearing on it.
+  // These two refusals have nothing to do with the quorum, and a retry would not help.
   if (problem === 'lost' || problem === 'other-history') return { kind: REFUSALS[problem], detail };
   return {
     kind: REFUSALS[problem],
     detail,
-    // A leadership that has ended counts no nodes: no real quorum is 0.
+    // A real quorum is never 0. That value comes from a leadership that has ended and counts no nodes.
     members: quorum.required === 0 ? {} : { quorum, missing: missing.map(shownMissing) },
     headers: { 'Retry-After': String(retryAfterS) },
   };
@@ -156,7 +173,10 @@ function shownMissing({ id, status, lastSeenMs, left }: MissingNode): MissingNod
 const COMMITTED = 'committed: no later master removes it';
 const NOT_COMMITTED = 'not committed: a later master may keep it or remove it';
 
-/** The problem for a write concern that was not met. */
+/**
+ * Returns the problem for an append whose wait ended before its write concern was met.
+ * @param count the number of entries of a bulk append, or undefined for a single append
+ */
 function unresolved(outcome: OutcomeOf<'unresolved'>, committed: boolean, count: number | undefined): Problem {
   const { problem, first, seq, id, w, acks, stored } = outcome;
   const entry =

@@ -1,7 +1,6 @@
 /**
- * Forms the receipt of a unit, for every way of appending. A single entry is returned as it is stored, and
- * a bulk append as a range of seqs. A receipt that is a line of a response also has what the status and
- * the headers would say.
+ * Builds the receipt of a successful append, over HTTP or AMQP. The receipt of a single entry is the stored
+ * entry, and the receipt of an atomic bulk append is a range of seqs.
  */
 
 import { CHUNK_BYTES } from '#http/reading/limits/chunks';
@@ -15,12 +14,25 @@ import { reignRunAt, tokenAt, tokenText } from '#protocol/resume-token';
 type Success = OutcomeOf<'acknowledged' | 'trimmed'>;
 
 export interface ReceiptForm {
-  /** Number of entries of a bulk append. Left out: each entry of the outcome has a receipt of its own. */
+  /**
+   * The number of entries of an atomic bulk append. If it is absent, each entry of the outcome gets its own
+   * receipt.
+   */
   readonly count?: number | undefined;
-  /** A range names the time and token of its last entry, so that its client need not read it. */
+  /**
+   * If true, a range includes the timestamp and resume token of its last entry, which saves the client a
+   * read.
+   */
   readonly isStamped?: boolean;
-  /** The `rlog-writer` that a grant gives new entries, for a stamped range; null: it removes the header. */
+  /**
+   * The `rlog-writer` header that the caller's grant gives new entries, or null if the grant removes that
+   * header. Only a stamped range reports it.
+   */
   readonly writer?: string | null | undefined;
+  /**
+   * If true, the receipt is one line of an NDJSON response. A line has no status or headers of its own, so
+   * the receipt includes the status, and a range also includes the epoch.
+   */
   readonly isLine?: boolean;
 }
 
@@ -31,7 +43,7 @@ export function isSuccess(outcome: Outcome): outcome is Success {
   return outcome.outcome === 'acknowledged' || outcome.outcome === 'trimmed';
 }
 
-/** Rejects only if the receipt is an entry, and that cannot be read. */
+/** Builds the receipt for an outcome. Rejects only if the receipt is a stored entry that cannot be read. */
 export async function receiptOf(outcome: Success, form: ReceiptForm, reader: LogReader): Promise<TextResponse<Buffer>> {
   const { first, seq } = outcome;
   const { count, isLine = false } = form;
@@ -58,8 +70,11 @@ export async function receiptOf(outcome: Success, form: ReceiptForm, reader: Log
 }
 
 /**
- * The entries with `ending` in place of each closing brace, so that no message is parsed and encoded again.
- * A record has no line feed, so a brace before one closes an entry; Latin-1 keeps every byte.
+ * Reads the stored entries, and replaces the closing brace of each with `ending`. That adds the receipt's
+ * fields without parsing and encoding the messages again.
+ *
+ * A record contains no line feed, so a brace before a line feed always closes an entry. The text is handled
+ * as Latin-1, which preserves every byte.
  */
 async function storedEntries({ first, seq: to }: Success, ending: string, reader: LogReader): Promise<Buffer> {
   let text = '';
@@ -77,7 +92,10 @@ interface Stamp {
   readonly token?: string;
 }
 
-/** Never rejects: the append has succeeded, also if its entry is trimmed or unreadable by now. */
+/**
+ * Returns the timestamp and resume token of an entry, or neither if the entry was trimmed or cannot be read.
+ * It never rejects, because the append has succeeded either way.
+ */
 async function stampOf(seq: number, reader: LogReader): Promise<Stamp> {
   const token = tokenAt(seq, reader.position(), reader.outline);
   const entry = await reader

@@ -1,7 +1,9 @@
 /**
- * What a client may say in an append: the body of `POST /messages`, its query, and the header that
- * is another way to give an id. What is said in several places must be the same in all of them. All
- * faults are found at once, and a name that is not known is one of them.
+ * Parses and validates the parameters of an append, and the body of a single append.
+ *
+ * A client can give a parameter in the body or in the query of `POST /messages`, and an id also in the
+ * `Idempotency-Key` header. A value that is given in several places must be the same in all of them.
+ * Validation collects the faults instead of stopping at the first, and an unknown field name is a fault too.
  */
 
 import { isUtf8 } from 'node:buffer';
@@ -32,13 +34,14 @@ const KNOWN: ReadonlySet<string> = new Set(NAMES);
 
 const NUMBER_FIELDS: ReadonlySet<string> = new Set(['w', 'timeoutMs', 'expectedSeq', 'expectedVersion', 'position']);
 
-/** Members that an append, or a line of one, may lack. */
+/** The fields that an append, or a line of a bulk append, may omit. */
 const OPTIONAL: ReadonlySet<string> = new Set([...NAMES.filter((name) => name !== 'message'), 'check', 'entries']);
 
 /**
- * Rewrites a body or a line in place, as its sender meant it. `"w": "2"` and the like become numbers: shell
- * scripts and forms quote every value. An optional member that is null is removed: many serializers write
- * every member of a class.
+ * Normalizes a body or a line in place, to tolerate two habits of clients:
+ *
+ * - A quoted number such as `"w": "2"` becomes a number, because shell scripts and forms quote every value.
+ * - An optional field that is null is removed, because many serializers write every field of a class.
  */
 export function normalizeAppend<Body>(body: Body): Body {
   if (typeof body !== 'object' || body === null) return body;
@@ -52,17 +55,20 @@ export function normalizeAppend<Body>(body: Body): Body {
   return body;
 }
 
-/** A check and a line that is a bulk append have no message. */
+/**
+ * Returns whether the field may be omitted. Even `message` may be, in a check and in a line that has
+ * `entries`.
+ */
 function isOptional(name: string, { check, entries }: Readonly<Record<string, unknown>>): boolean {
   return OPTIONAL.has(name) || (name === 'message' && (check === true || Array.isArray(entries)));
 }
 
-/** What a request says for its units, outside them. */
+/** The parameters that come from outside a request's body, and apply to all its units. */
 export interface Outside {
-  /** Null: the query is invalid. */
+  /** The parsed query, or null if the query is invalid. */
   readonly query: (BodyParams & { readonly id?: string | undefined }) | null;
   readonly headerId?: string | undefined;
-  /** Of those two. */
+  /** The faults of the query and of the id header. */
   readonly faults: readonly RequestFault[];
   readonly defaultWriteConcern: WriteConcern;
 }
@@ -75,7 +81,9 @@ export interface Single {
   readonly params: UnitParams;
 }
 
-/** Reads a unit of one entry: a JSON body, an AMQP message, or a line that is an append of its own. */
+/**
+ * Parses the append of a single entry: a JSON body, an AMQP message, or a line that is an append of its own.
+ */
 export function readSingle(body: unknown, outside: Outside): Single | { readonly faults: readonly RequestFault[] } {
   const { query, headerId } = outside;
   const inBody = bodyFaults(body);
@@ -102,7 +110,7 @@ function bounded(timeoutMs: number | undefined): number | null {
   return typeof timeoutMs === 'number' ? Math.min(timeoutMs, WAIT_MS_MAX) : null;
 }
 
-/** In the order of the body's schema, with unknown names last. */
+/** Returns the faults of a body in the order of its schema, with unknown field names last. */
 function bodyFaults(body: unknown): readonly RequestFault[] {
   if (typeof body !== 'object' || body === null || Array.isArray(body))
     return [{ path: '', message: `the body must be a JSON object${Array.isArray(body) ? ARRAY_HINT : ''}` }];
@@ -115,7 +123,10 @@ function bodyFaults(body: unknown): readonly RequestFault[] {
   return [...faults, ...unknownNames(unknown, NAMES)];
 }
 
-/** Whether the object is the body of a single append. Explaining why it is not costs far more. */
+/**
+ * Returns whether the object is a valid body of a single append. That is far cheaper than explaining its
+ * faults.
+ */
 export function isValidBody(body: object): boolean {
   for (const name in body) if (!KNOWN.has(name)) return false;
   return fieldFaults(body).length === 0 && paramFaults(body).length === 0;
@@ -125,13 +136,14 @@ function isOfEntry({ path }: RequestFault): boolean {
   return Object.hasOwn(FIELD_RULES, path);
 }
 
+/** Returns the value from the body or the query. Adds to `faults` if both have a value and the two differ. */
 function agreed<Value>(path: string, own: Value, inQuery: Value, faults: RequestFault[]): Value {
   if (own !== undefined && inQuery !== undefined && own !== inQuery)
     faults.push({ path, message: `${SAME_RULE}: body and query` });
   return own ?? inQuery;
 }
 
-/** The id that a header gives, null for none, and what is wrong with it. */
+/** The id from the header, and the header's faults. `id` is null if the header is absent or invalid. */
 interface ReadHeader {
   readonly id: string | null;
   readonly faults: readonly RequestFault[];
@@ -140,8 +152,8 @@ interface ReadHeader {
 const NO_HEADER: ReadHeader = { id: null, faults: [] };
 
 /**
- * Reads the id's header, which may be given once. Node decodes headers as Latin-1; if the bytes are
- * valid UTF-8, they are decoded as UTF-8.
+ * Reads the `Idempotency-Key` header, which may be given only once. Node decodes headers as Latin-1, so a
+ * value whose bytes are valid UTF-8 is decoded again as UTF-8.
  */
 export function readIdHeader(request: IncomingMessage): ReadHeader {
   if (request.headers['idempotency-key'] === undefined) return NO_HEADER;

@@ -1,9 +1,9 @@
-/** Forms the problem for an append whose condition was not met, for single and bulk appends alike. */
+/** Builds the problem for a single or bulk append whose condition, such as `expectedVersion`, was not met. */
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import type { UnmetCondition } from '#master/core/append';
 
-/** @param lines of an atomic bulk append: the line of each entry in the body, from 1 */
+/** @param lines for an atomic bulk append, the line number of each entry in the body, from 1 */
 export function unmetConditionProblem(unmet: UnmetCondition, lines: readonly number[] = []): Problem {
   const { kind, detail, members } = describe(unmet, lines);
   const fate = unmet.stored === undefined ? { stored: false } : MAYBE_STORED_BEFORE;

@@ -1,4 +1,8 @@
-/** Applies a grant to appends, over HTTP and AMQP: checks their streams, and names their writer. */
+/**
+ * Applies a caller's grant to its appends, over HTTP and AMQP. It checks that the grant covers each entry's
+ * stream, and sets the entry's `rlog-writer` header to the grant's name. A grant without a name removes that
+ * header instead.
+ */
 
 import { notGranted } from '#http/grants/permit';
 import { invalidRequest, type Problem } from '#http/problem';
@@ -16,19 +20,25 @@ type Headers = NewEntry['headers'];
 type Unit = Pick<UnitRun, 'entries' | 'checks'>;
 
 export class Writer {
-  /** Shared by all entries without other headers. */
+  /**
+   * The `rlog-writer` header alone, or undefined if the grant has no name. All entries without other headers
+   * share this object.
+   */
   private readonly mark: Headers;
 
   constructor(
     readonly grant: Grant,
     private readonly reader: Pick<LogReader, 'outline'>,
-    /** Called for each missing right, since the refusal of one line is not that of its request. */
+    /**
+     * Called for each missing right. A single line can be denied while its request succeeds, so the request's
+     * status would not reveal the denial.
+     */
     private readonly onDenied: (problem: Problem) => void = () => undefined,
   ) {
     this.mark = grant.name === null ? undefined : { [WRITER_HEADER]: grant.name };
   }
 
-  /** The entry to store, or its refusal. */
+  /** Returns the entry to store, with its writer set, or the problem that refuses it. */
   admit(entry: NewEntry): NewEntry | Problem {
     const { grant } = this;
     const { stream, id } = entry;
@@ -36,15 +46,20 @@ export class Writer {
       const target = stream === undefined ? 'without a stream' : `to the stream "${stream}"`;
       return refusalOf(this.denied(`append ${target}`), entry);
     }
+    // A log of format 2 cannot store headers, so the entry gets no writer.
     if (isPlainContent(entry) && this.reader.outline.format === 2) return entry;
     const headers = this.marked(entry.headers);
-    // Secondaries validate the limits, so the mark counts against them.
+    // The writer counts against the limits on headers, because the secondaries check those limits on the
+    // stored entry.
     const fault = headers === this.mark ? null : headersFault(headers);
     if (fault === null) return Object.assign(newEntryOf(entry, id), { headers });
     return refusalOf(invalidRequest([{ path: 'headers', message: `${fault}, including ${WRITER_HEADER}` }]), entry);
   }
 
-  /** As `admit`, for an atomic append. A check needs the right to read. */
+  /**
+   * Admits all entries of an atomic append, or returns the first problem. Each check needs the right to read
+   * its stream.
+   */
   *admitUnit({ entries, checks = [] }: Unit): Sliced<NewEntry[] | Problem> {
     const denied = checks.find(({ stream }) => !covers(this.grant.read, stream));
     const refuse = (problem: Problem): Problem =>
@@ -71,12 +86,16 @@ export class Writer {
   private marked(headers: Headers): Headers {
     if (headers === undefined) return this.mark;
     if (this.mark === undefined) return withoutWriter(headers);
-    // Large bodies have headers without a prototype, which make no hidden classes (bulk-request.ts).
+    // The prototype is preserved. In a large body, headers may have none, so that V8 creates no hidden
+    // classes for them (services/master/http/append/bulk-request.ts).
     return Object.assign(Object.create(Object.getPrototypeOf(headers)), headers, this.mark);
   }
 }
 
-/** Grants change, so an earlier attempt with this id may have been stored. */
+/**
+ * Adds `stored` to the problem. It is unknown for an entry with an id, because an earlier attempt may have
+ * been stored before the grant changed.
+ */
 function refusalOf(problem: Problem, entry: NewEntry | undefined): Problem {
   const fate = (entry?.id ?? null) === null ? { stored: false } : MAYBE_STORED_BEFORE;
   return { ...problem, members: { ...problem.members, ...fate } };

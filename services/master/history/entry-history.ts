@@ -1,35 +1,39 @@
 /**
- * Keeps the biographies of the newest entries: when each was received, stored, published, confirmed
- * by the broker, acked by each member, and committed.
+ * Keeps a timeline (a `Biography`) for each of the newest entries: when the entry was received, stored,
+ * published, confirmed by the broker, acked by each member, and committed.
  *
- * It watches the steps of the master's machine. Nothing is recorded for a single entry: each of
- * these positions moves over a group of entries at a time, and only its moves are kept
- * (milestones.ts). A biography is put together when a client asks for it.
+ * The history observes the steps of the master's machine, and records nothing per entry. Each stage is a
+ * position in the log that advances over many entries at once, and only those advances are kept
+ * (milestones.ts). A timeline is assembled when a client asks for it.
  *
- * It belongs to one leadership. Of entries that another master received nothing is known here.
+ * The history starts empty with each leadership, so it knows nothing about entries that were received
+ * earlier.
  */
 import type { Append, MasterEffect, MasterEvent } from '../core/events';
 import type { MasterView } from '../core/view';
 import { Milestones } from './milestones';
 
-/** The life of one entry. Durations are whole milliseconds since it was received; null: not yet. */
+/**
+ * The timeline of one entry. Each time is in whole milliseconds since the entry was received, and is null if
+ * the entry has not reached that stage.
+ */
 export interface Biography {
-  /** X-Request-Id of the request that appended it; null: not known. */
+  /** The `X-Request-Id` of the request that appended the entry, or null if it is unknown. */
   readonly requestId: string | null;
-  /** It was durable on the master. */
+  /** The time at which the entry became durable on the master. */
   readonly storedMs: number | null;
-  /** It was first handed to the broker. A log without members publishes nothing. */
+  /** The time at which the entry was first handed to the broker. A log without members publishes nothing. */
   readonly publishedMs: number | null;
-  /** The broker had it in every queue. */
+  /** The time at which the broker confirmed the entry's batch, or a later batch. */
   readonly confirmedMs: number | null;
-  /** The members that hold it, in the order of their acks. */
+  /** The members that hold the entry, in the order of their acks. */
   readonly acks: readonly { readonly node: string; readonly ms: number }[];
   readonly committedMs: number | null;
 }
 
 /** A step of the machine. */
 interface Observed {
-  /** Milliseconds of a monotonic clock. */
+  /** The time of the step, in milliseconds of a monotonic clock. */
   readonly now: number;
   readonly event: MasterEvent;
   readonly out: readonly MasterEffect[];
@@ -37,20 +41,20 @@ interface Observed {
 
 type Shown = Pick<MasterView, 'leadership' | 'lastSeq' | 'head' | 'commit' | 'ackedBy'>;
 
-/** The positions of one leadership. */
+/** The advances of each stage during one leadership. */
 class Positions {
   readonly received: Milestones;
-  /** X-Request-Id by slot of `received`. */
+  /** The `X-Request-Id` that caused each mark of `received`, indexed by the mark's slot. */
   readonly requestIds: (string | null)[] = [];
   readonly stored: Milestones;
   readonly published: Milestones;
   readonly confirmed: Milestones;
   readonly committed: Milestones;
   readonly acked = new Map<string, Milestones>();
-  /** Last seq of each batch that the broker has not answered, by its number. */
+  /** The last seq of each batch that waits for the broker's confirm, by batch id. */
   readonly underWay = new Map<number, number>();
 
-  /** @param before seq of the last entry that was there when the leadership began */
+  /** @param before the seq of the log's last entry when the leadership began */
   constructor(
     readonly before: number,
     private readonly capacity: number,
@@ -71,18 +75,21 @@ class Positions {
   }
 }
 
-/** The biographies of the newest `capacity` entries. */
+/** Keeps the timelines of the newest `capacity` entries. */
 export class EntryHistory {
   private leadership: MasterView['leadership'] = null;
   private positions: Positions;
-  /** The newest append that the core continues in later steps. The driver lets one run at a time. */
+  /**
+   * The latest large append that the core continues in later steps, whose `loaded` events have no request id.
+   * One is enough, because the driver runs only one such append at a time.
+   */
   private paused: Pick<Append, 'request' | 'requestId'> | null = null;
 
   constructor(private readonly capacity: number) {
     this.positions = new Positions(0, capacity);
   }
 
-  /** The machine has taken an event; `view` shows its state after it. */
+  /** Records a step of the machine. `view` shows the state after the step. */
   observe(step: Observed, view: Shown): void {
     if (view.leadership !== this.leadership) {
       this.leadership = view.leadership;
@@ -94,7 +101,10 @@ export class EntryHistory {
     for (const effect of step.out) this.recordEffect(effect, step.now, view);
   }
 
-  /** Returns null if the entry is older than those kept, or was not received during this leadership. */
+  /**
+   * Returns the timeline of an entry, or null if the entry is too old or was not received during this
+   * leadership.
+   */
   of(seq: number): Biography | null {
     const { received, requestIds, stored, published, confirmed, committed, acked, before } = this.positions;
     const receivedAt = received.timeOf(seq);

@@ -1,17 +1,19 @@
 /**
- * Remembers at which time a position of the log had reached each seq.
+ * Records the time at which an advancing position of the log, such as the commit, reached each seq.
  *
- * A position moves over many entries at once, and each move is one mark: the seq that it reached,
- * and the time. The entry `seq` was reached by the first mark at or above it. The marks are in two
- * typed arrays that are used as a ring, so a move allocates nothing. A mark is for one entry or
- * more, so the newest `capacity` marks say it of the newest `capacity` entries at least.
+ * A position advances over many entries at once. Each advance is stored as one *mark*: the new seq and the
+ * time. An entry was reached by the first mark at or above its seq. The marks are kept in a ring buffer of
+ * two typed arrays, so an advance allocates nothing, and a *slot* is an index into those arrays. Each mark
+ * covers at least one entry, so `capacity` marks cover at least the newest `capacity` entries.
  */
 
 /** The marks of one position. Times are milliseconds of the caller's clock. */
 export class Milestones {
   private readonly seqs: Float64Array;
   private readonly times: Float64Array;
-  /** Marks are numbered from 0; the kept ones are `oldest` … `end - 1`. */
+  /**
+   * The number of the oldest mark that is kept. Marks are numbered from 0, and the newest one is `end - 1`.
+   */
   private oldest = 0;
   private end = 0;
 
@@ -20,14 +22,14 @@ export class Milestones {
     this.times = new Float64Array(capacity);
   }
 
-  /** The highest seq that was reached; 0: none. */
+  /** The highest seq that was reached, or 0 if there is no mark. */
   get last(): number {
     return this.end === this.oldest ? 0 : (this.seqs[this.slotOf(this.end - 1)] ?? 0);
   }
 
   /**
-   * The position is `seq` now.
-   * @returns the slot of the mark; -1 when the position had been there, and there is no new mark
+   * Records that the position has reached `seq`.
+   * @returns the slot of the new mark, or -1 if the position had already reached `seq`
    */
   reach(seq: number, now: number): number {
     if (seq <= this.last) return -1;
@@ -39,7 +41,7 @@ export class Milestones {
     return slot;
   }
 
-  /** The slot of the mark that reached `seq`; -1: it is not reached. */
+  /** Returns the slot of the mark that reached `seq`, or -1 if the position has not reached it. */
   slotAt(seq: number): number {
     if (seq > this.last) return -1;
     let low = this.oldest;
@@ -52,12 +54,12 @@ export class Milestones {
     return this.slotOf(low);
   }
 
-  /** When `seq` was reached; null: it is not. */
+  /** Returns the time at which the position reached `seq`, or null if it has not. */
   timeOf(seq: number): number | null {
     return this.times[this.slotAt(seq)] ?? null;
   }
 
-  /** The entries after `seq` are gone: forgets the marks above it. */
+  /** Deletes the marks above `seq`, after the entries above it have left the log. */
   forgetAfter(seq: number): void {
     while (this.last > seq) this.end -= 1;
   }

@@ -1,10 +1,12 @@
-/** A master's machine whose steps are recorded in the history of its entries. */
+/**
+ * Extends the master's machine so that every step is also reported to the history of entries
+ * (entry-history.ts). The machine's decisions do not change.
+ */
 import type { MasterEffect, MasterEvent } from '../core/events';
 import { MasterMachine } from '../core/master';
 import type { MasterCoreSettings, MasterStart } from '../core/settings';
 import type { EntryHistory } from './entry-history';
 
-/** Decides as `MasterMachine` does. */
 export class RecordedMachine extends MasterMachine {
   constructor(
     settings: MasterCoreSettings,

@@ -9,14 +9,16 @@ export class LeadershipLeases {
 
   constructor(private readonly view: Pick<MasterView, 'phaseName' | 'leadership' | 'refusal' | 'situation'>) {}
 
-  /** A refusal while this node does not lead. */
+  /** Returns the current lease table, or a refusal if this node does not lead. */
   current(): LeaseTable | Refused {
     this.follow();
     const now = performance.now();
     return this.table ?? this.view.refusal(now) ?? refused('recovering', 'Not ready yet.', this.view.situation(now));
   }
 
-  /** Call it whenever a leadership may have opened or ended. */
+  /**
+   * Replaces the table if the leadership has changed. Call it whenever a leadership may have opened or ended.
+   */
   follow(): void {
     const leadership = this.view.phaseName === 'leader' ? this.view.leadership : null;
     if (leadership !== this.leadership) this.table = leadership === null ? null : new LeaseTable(performance.now());

@@ -1,16 +1,26 @@
 /**
- * Keeps the leases of one leadership, in memory. A lease tells a standby consumer that another instance
- * lives. It is advisory: two holders may both believe that they have it, and fencing decides.
+ * Keeps the leases of one leadership, in memory. A lease tells a standby consumer that another instance is
+ * alive. Leases are advisory: two instances may both believe that they hold one, and fencing then decides.
  *
- * A new master does not know its predecessor's leases. It refuses a `claim` of an unknown name until
- * any of those would have expired, so that a live holder can renew first.
+ * A new master does not know its predecessor's leases. It therefore denies a `claim` of an unknown name until
+ * all of those would have expired, so that a live holder can renew first.
  */
 
-/** Holders renew every second, so a lease survives two lost renewals. */
+/** The duration of a lease. Holders renew every second, so a lease survives two lost renewals. */
 export const LEASE_MS = 3_500;
-/** About 3 MB. Each lease costs a request a second, which limits them sooner. */
+/**
+ * The capacity of the table, which then takes about 3 MB. In practice the load limits the number of leases
+ * sooner, because each one costs a request per second.
+ */
 export const LEASES_MAX = 10_000;
 
+/**
+ * The ways to ask for a lease:
+ *
+ * - `take` displaces any other holder.
+ * - `renew` is denied if another holder has the lease.
+ * - `claim` is also denied while a new master cannot know yet whether there is such a holder.
+ */
 export const LEASE_MODES = ['claim', 'renew', 'take'] as const;
 
 export interface LeaseKey {
@@ -22,25 +32,25 @@ export interface LeaseRequest extends LeaseKey {
   readonly mode: (typeof LEASE_MODES)[number];
 }
 
-/** `full`: the name is new, and LEASES_MAX others are in use. */
+/** `full` means that the name is new, and the table already has `LEASES_MAX` leases. */
 export type LeaseVerdict = 'granted' | 'denied' | 'full';
 
 interface Lease {
   readonly holder: string;
   readonly grantedAt: number;
   /**
-   * A released lease stays in the table, as the proof that no holder is left over from the previous
-   * leadership.
+   * A released lease stays in the table until it expires. It proves that no holder is left over from the
+   * previous leadership.
    */
   isReleased: boolean;
 }
 
 /** Times are milliseconds of a monotonic clock. */
 export class LeaseTable {
-  /** In the order of their grants, so the expired ones come first. */
+  /** The leases by name. They are in the order in which they were granted, so the expired ones come first. */
   private readonly leases = new Map<string, Lease>();
 
-  /** @param openedAt when the leadership began to serve requests */
+  /** @param openedAt the time at which the leadership began to serve requests */
   constructor(private readonly openedAt: number) {}
 
   request(now: number, { name, holder, mode }: LeaseRequest): LeaseVerdict {
@@ -55,7 +65,7 @@ export class LeaseTable {
     return 'granted';
   }
 
-  /** @returns false when this holder has no running lease of that name */
+  /** Releases a lease. Returns false if this holder has no current lease of that name. */
   release(now: number, { name, holder }: LeaseKey): boolean {
     this.sweep(now);
     const lease = this.leases.get(name);
@@ -64,7 +74,10 @@ export class LeaseTable {
     return true;
   }
 
-  /** Whether the name has a holder; null while one from the previous leadership may not have renewed yet. */
+  /**
+   * Returns whether the name has a holder, or null while a holder from the previous leadership may still
+   * renew.
+   */
   isHeld(now: number, name: string): boolean | null {
     this.sweep(now);
     const lease = this.leases.get(name);

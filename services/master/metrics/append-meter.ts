@@ -1,7 +1,7 @@
 /**
- * Counts appends by write concern and outcome, and measures how long they take. One is counted for
- * each request, or at once for the lines that share one, and costs two look-ups and some additions:
- * `npm run bench:metrics` measures it.
+ * Counts appends by write concern and outcome, and measures how long they take. The lines of a request that
+ * share an answer are counted in one call. A call costs two lookups and a few additions, which
+ * `npm run bench:metrics` measures.
  */
 import type { Series } from '#node/metrics/catalogue';
 import { Distribution, DURATIONS_S } from '#process/distribution';
@@ -9,17 +9,17 @@ import type { WriteConcern } from '#protocol/write-concern';
 import type { AppendAnswer } from '../core/events';
 
 /**
- * Clients may ask for any number of nodes. Above this one, which few logs have, the numbers share a
- * series.
+ * The highest numeric write concern that has its own series. Clients may ask for any number, so all higher
+ * numbers share one series. Few logs have that many nodes.
  */
 const NAMED_W_MAX = 9;
 const MORE = `${NAMED_W_MAX + 1}+`;
 
-/** Appends that wait for one answer. */
+/** A number of appends that share one answer. */
 export interface MeasuredAppends {
-  /** As asked for. */
+  /** The write concern as it was requested, so `majority` and `all` are not resolved to a number. */
   readonly writeConcern: WriteConcern;
-  /** Monotonic time of their arrival in milliseconds. */
+  /** The monotonic time at which the appends arrived, in milliseconds. */
   readonly startedAt: number;
   readonly count: number;
 }
@@ -27,22 +27,25 @@ export interface MeasuredAppends {
 interface ConcernCounts {
   readonly w: string;
   readonly outcomes: Map<string, number>;
-  /** Seconds. */
+  /** The durations of the appends, in seconds. */
   readonly durations: Distribution;
 }
 
-/** The appends of one master since its process started. */
+/** Measures the appends since this node last took the master's role. */
 export class AppendMeter {
   private readonly concerns = new Map<WriteConcern, ConcernCounts>();
   private readonly usual: ConcernCounts;
 
-  /** @param usual the concern of an append that names none: it has a series from the start */
+  /** @param usual the default write concern, which has a series even before the first append */
   constructor(usual: WriteConcern) {
     this.usual = this.concernOf(usual);
     this.usual.outcomes.set('acknowledged', 0);
   }
 
-  /** The appends have their answer. */
+  /**
+   * Counts appends that have been answered. Their duration is measured only if they waited for a write
+   * concern.
+   */
   ended({ writeConcern, startedAt, count }: MeasuredAppends, answer: AppendAnswer): void {
     const { outcomes, durations } = this.concernOf(writeConcern);
     const outcome = nameOf(answer);
@@ -50,7 +53,7 @@ export class AppendMeter {
     if ('acks' in answer) durations.observe((performance.now() - startedAt) / 1000, count);
   }
 
-  /** The clients left before their answer. */
+  /** Counts appends whose client disconnected before the answer. */
   left({ writeConcern, count }: MeasuredAppends): void {
     const { outcomes } = this.concernOf(writeConcern);
     outcomes.set('client-left', (outcomes.get('client-left') ?? 0) + count);
@@ -62,7 +65,10 @@ export class AppendMeter {
     );
   }
 
-  /** A concern of which every append was refused has none: clients may ask for any number of nodes. */
+  /**
+   * The durations by write concern. Apart from the default, a concern without a measured append has no
+   * series, because clients may ask for any number of nodes.
+   */
   get durations(): readonly Series<'rlog_append_duration_seconds'>[] {
     return [...this.concerns.values()]
       .filter((each) => each === this.usual || each.durations.count > 0)
@@ -80,7 +86,10 @@ export class AppendMeter {
   }
 }
 
-/** The name of the problem where the outcome has one. */
+/**
+ * Returns the `outcome` label for an answer: the name of its problem, `repeated` for a retry, or else its
+ * outcome.
+ */
 function nameOf(answer: AppendAnswer): string {
   if ('problem' in answer) return answer.problem;
   return answer.outcome === 'acknowledged' && answer.repeated ? 'repeated' : answer.outcome;

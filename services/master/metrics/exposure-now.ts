@@ -1,10 +1,13 @@
-/** Reads a master's exposure. The age of an entry is in the entry, so no clock is kept for it. */
+/**
+ * Computes a master's exposure: the entries that would be at risk if disks were lost now. The age of the
+ * oldest uncommitted entry is taken from its stored timestamp, so the master need not track it.
+ */
 import { entryOf } from '#protocol/record';
 import type { LogStore } from '#storage/log-store';
 import { type Exposure, exposure } from '../core/members/exposure';
 import type { MasterView } from '../core/view';
 
-/** Rejects with a `StorageError` when the oldest entry that is not committed cannot be read. */
+/** Rejects with a `StorageError` if the oldest uncommitted entry cannot be read. */
 export async function exposureNow(
   view: Pick<MasterView, 'head' | 'commit' | 'voters' | 'outline'>,
   members: readonly { readonly acked: number | null }[],

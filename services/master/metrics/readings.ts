@@ -1,4 +1,4 @@
-/** Reads a master's metrics off its state. It decides nothing, and nothing is kept for it. */
+/** Computes the values of a master's metrics from its current state. This file keeps no state of its own. */
 
 import type { AdapterStatus } from '#node/broker-adapter';
 import type { RoleReadings, Series } from '#node/metrics/catalogue';
@@ -8,29 +8,34 @@ import type { MasterView } from '../core/view';
 import type { MemberHealth } from '../status/health-schema';
 import type { AppendMeter } from './append-meter';
 
-/** What the readings are taken from. */
+/** The sources of the metrics. */
 interface MasterParts {
   readonly view: MasterView;
   readonly members: readonly MemberHealth[];
-  /** Null: the log cannot be read now. */
+  /** The exposure, or null if the log cannot be read now. */
   readonly exposure: Exposure | null;
   readonly broker: Pick<AdapterStatus, 'dropped' | 'malformed'>;
   readonly appends: Pick<AppendMeter, 'totals' | 'durations'>;
-  /** Entries of each batch that was published. */
+  /** The distribution of the number of entries per published batch. */
   readonly batches: Distribution;
-  /** Fetches that this node has sent. */
+  /** The number of fetches that this node has sent. */
   readonly fetches: number;
-  /** Queued appends that were rejected. Left out: none. */
+  /** The number of appends from the AMQP queue that were rejected. The default is 0. */
   readonly rejected?: number;
-  /** Left out or null: everything is retained. */
+  /** The retention policy. It is absent or null if the log is trimmed only on request. */
   readonly retention?: { readonly warnings: readonly string[] } | null;
-  /** Milliseconds of the core's clock. */
-  /** When the oldest waiting request arrived; left out: none waits. */
+  /**
+   * The time at which the oldest waiting request arrived, on the clock of `now`. It is absent if no request
+   * waits.
+   */
   readonly waitingSince?: number | undefined;
+  /** The current time, in milliseconds of the monotonic clock. */
   readonly now: number;
 }
 
-/** The metrics at this moment. A standby hears no member, and says nothing of them. */
+/**
+ * Returns the current values of the metrics. A standby hears no members, so it reports nothing about them.
+ */
 export function masterReadings(parts: MasterParts): RoleReadings {
   const { view, broker, appends, batches, fetches, now } = parts;
   const { firstVisible: first, head, commit, counters, elections, link, phaseName, commitQuorum, voters } = view;
@@ -59,7 +64,7 @@ export function masterReadings(parts: MasterParts): RoleReadings {
     rlog_resends_total: counters.resends,
     rlog_broker_connected: Number(link.connected),
     rlog_broker_blocked: Number(link.blocked),
-    // These happen to a node that takes entries from a queue.
+    // These three count events of a secondary, which receives its entries from a queue.
     rlog_redeliveries_total: 0,
     rlog_duplicates_total: 0,
     rlog_gaps_total: 0,
@@ -85,7 +90,10 @@ export function masterReadings(parts: MasterParts): RoleReadings {
 const STATUSES = ['Unknown', 'Healthy', 'Suspected', 'Unhealthy', 'Foreign', 'Differs'] as const;
 type Status = (typeof STATUSES)[number];
 
-/** A node with another log is shown also if it is no member: it may hold what this log lacks. */
+/**
+ * Returns a series for each node and status, with the value 1 for the node's current status. A foreign node
+ * is included even if it is no member, because it may hold entries that this log lacks.
+ */
 function statuses(
   members: readonly MemberHealth[],
   foreign: readonly { readonly id: string }[],

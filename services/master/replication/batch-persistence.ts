@@ -1,17 +1,23 @@
 /**
- * Decides whether the broker has to sync a batch to its disk.
+ * Decides whether a batch is published as a persistent message, which the broker has to sync to its disk.
  *
- * No guarantee depends on it: a batch is durable on the master before it is published, and a secondary
- * fetches what its queue has lost. Persistence lets the backlog of an absent secondary survive a broker
- * restart. While all secondaries acknowledge a sustained load there is no backlog, and the broker's
- * syncs would only compete with theirs, so batches are then transient.
+ * No guarantee depends on this. A batch is durable on the master before it is published, and a secondary
+ * fetches whatever its queue has lost. Persistence only lets the backlog of an absent secondary survive a
+ * broker restart.
+ *
+ * While all secondaries keep acking a sustained load, there is no backlog, and the broker's syncs would only
+ * compete with theirs. Batches are then transient.
  */
 
-/** A member without an ack for this long may be absent. Longer than a full batch takes. */
+/** A member that sends no ack for this long may be absent. Replicating a full batch takes less time. */
 const SILENT_MS = 200;
-/** Shorter bursts would gain little, and stay persistent. */
+/**
+ * The time for which every member must have been acking before batches become transient. A shorter burst
+ * would gain little.
+ */
 const SUSTAINED_MS = 500;
 
+/** The times of the first and the latest ack of a series that has no gap of `SILENT_MS`. */
 interface Acking {
   readonly since: number;
   last: number;
@@ -32,6 +38,7 @@ export class BatchPersistence {
     }
   }
 
+  /** Returns whether a batch that is published now must be persistent. */
   isNeeded(now: number): boolean {
     return this.members().some((node) => {
       const acks = this.acking.get(node);

@@ -1,28 +1,30 @@
 /**
- * Paces a member that catches up, so that it leaves capacity for appends. Its fetches follow one another at
- * once, and each costs this node, the broker and the member what hundreds of appends cost; so while clients
- * append, the next answer waits three times as long as the last one took there and back, and catching up
- * takes a quarter of what it could. A member that only lacks a few records, or that nobody appends beside,
- * waits for nothing.
+ * Throttles the answers to a member that is catching up, so that capacity is left for appends.
+ *
+ * Such a member sends each fetch as soon as the previous one is answered. A fetch costs this node, the broker
+ * and the member as much as hundreds of appends. So while clients append, each answer is delayed by a
+ * multiple of the previous round trip. Nothing is delayed if the previous answer reached the end of the log,
+ * or if the log has not grown since.
  */
 
-/** The longest wait: a member that is slow by itself needs no brake. */
+/** The longest delay. A member that is slow by itself needs no throttling. */
 const PAUSE_MS_MAX = 50;
-/** Of the time that an answer takes. */
+/** The delay as a multiple of the round trip. With 3, catching up runs at a quarter of its possible speed. */
 const PAUSE_SHARE = 3;
 
+/** The latest answer to a member's fetch. */
 interface Answered {
   readonly at: number;
-  /** Last index of the log then. */
+  /** The log's last index when the fetch arrived. */
   readonly lastIndex: number;
-  /** There was more to send. */
+  /** True if the answer ended before `lastIndex`. */
   readonly isBehind: boolean;
 }
 
 export class CatchUpPace {
   private readonly answered = new Map<string, Answered>();
 
-  /** Milliseconds that the answer to this fetch is to wait. */
+  /** Returns how long the answer to this node's fetch must be delayed. */
   pauseMs(node: string, now: number, lastIndex: number): number {
     const last = this.answered.get(node);
     if (last === undefined || !last.isBehind || lastIndex === last.lastIndex) return 0;
@@ -33,7 +35,7 @@ export class CatchUpPace {
     this.answered.set(node, answered);
   }
 
-  /** Forgets the members that are gone. */
+  /** Forgets all nodes that are not in `members`. */
   keep(members: readonly string[]): void {
     for (const node of this.answered.keys()) if (!members.includes(node)) this.answered.delete(node);
   }

@@ -1,12 +1,16 @@
-/** Derives the master's `replication.*` lines from the steps of its core, which knows nothing of them. */
+/**
+ * Writes the master's `replication.*` log lines (LOG_REPLICATION=true). It derives them by observing the
+ * steps of the core, which knows nothing about them.
+ */
 import type { StepObserver } from '#node/driver';
 import { type ReplicationLog, seqsOf } from '#node/replication-log';
 import type { AppendAnswer, MasterEffect, MasterEvent } from '../core/events';
 import type { MasterView } from '../core/view';
 
 export class MasterLines implements StepObserver<MasterEvent, MasterEffect> {
-  /** Seqs as of the last step: the durable head, and what each member held. */
+  /** The seq of the last durable entry after the previous step. */
   private head: number;
+  /** The seq up to which each member held the log at its previous message. */
   private readonly acked = new Map<string, number>();
 
   constructor(
@@ -18,7 +22,7 @@ export class MasterLines implements StepObserver<MasterEvent, MasterEffect> {
 
   observe(event: MasterEvent, effects: readonly MasterEffect[]): void {
     const { head, leadership } = this.view;
-    // A candidate's head moves by fetches.
+    // A candidate's head also advances, but through fetches and not through appends.
     if (head > this.head && leadership !== null)
       this.log.write('replication.appended', { first: this.head + 1, seq: head });
     this.head = head;

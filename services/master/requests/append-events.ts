@@ -1,18 +1,21 @@
-/** Forms the core's `append` events, and the `flush` that ends their group. */
+/**
+ * Builds the core's `append` events, and sends the `flush` event that hands their records to the store as one
+ * group.
+ */
 import type { RequestOrder, UnitRun } from '../core/append';
 import type { Append, MasterEvent } from '../core/events';
 
 export interface AppendEventsOptions {
-  /** A number that no other request of this node has. */
+  /** Returns a new request number, which no other request to this core has. */
   readonly next: () => number;
   readonly dispatch: (event: MasterEvent) => void;
-  /** The time for a new entry, in milliseconds since 1970. */
+  /** Returns the timestamp for a new entry, in milliseconds since 1970. */
   readonly entryTime: () => number;
 }
 
 export class AppendEvents {
   private isFlushDue = false;
-  /** The last timestamp, and the reading of this node's clock when it was made. */
+  /** The cached timestamp, and the value of `Date.now()` for which it was made. */
   private stamp = { ms: 0, text: '' };
 
   constructor(private readonly options: AppendEventsOptions) {}
@@ -36,8 +39,8 @@ export class AppendEvents {
   }
 
   /**
-   * When the event loop has handed over everything that had arrived: appends that came together
-   * make one group.
+   * Sends `flush` once the event loop has processed all input that has already arrived. Appends that arrived
+   * together thus share one sync.
    */
   flushSoon(): void {
     if (this.isFlushDue) return;
@@ -48,7 +51,10 @@ export class AppendEvents {
     });
   }
 
-  /** The present time. Appends that arrive together share the text, which takes longer than the time. */
+  /**
+   * Returns the timestamp for a new entry. It is cached for a millisecond, because formatting a time costs
+   * more than reading the clock.
+   */
   private timestamp(): string {
     const ms = Date.now();
     if (ms !== this.stamp.ms) this.stamp = { ms, text: new Date(this.options.entryTime()).toISOString() };

@@ -1,4 +1,7 @@
-/** Hands requests to the core, which decides them (core/admission/), and performs its effects for them. */
+/**
+ * Connects the clients' appends to the core, which decides them (core/admission/). This class schedules each
+ * request, and performs the effects that the core emits for it: `took`, `load` and `answer`.
+ */
 import type { WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
@@ -16,11 +19,16 @@ import { WaitingRequests } from './waiting-requests';
 interface AppendRequestsOptions extends AppendEventsOptions, Pick<SubmissionParts, 'tracing' | 'isConfirming'> {
   readonly lookups: StoreLookups;
   readonly meter: Pick<AppendMeter, 'ended' | 'left'>;
-  /** What the broker takes, which is found out before an entry gets its seq. */
+  /**
+   * The broker's limit on the size of a message. The master finds out whether an entry fits before the entry
+   * gets a seq.
+   */
   readonly limit: {
-    /** Bytes up to which it takes every message. */
+    /** Returns the size up to which the broker is known to accept every message. */
     knownBytes(): number;
+    /** Returns true if no trial is needed to tell whether the broker accepts a message of this size. */
     isKnown(bytes: number): boolean;
+    /** Finds out whether the broker accepts a message of this size. */
     learn(bytes: number): Promise<void>;
   };
   readonly situation: () => Situation;
@@ -38,12 +46,13 @@ export class AppendRequests {
 
   append(runs: readonly UnitRun[], client: WaitingClient, listener: UnitListener): void {
     const task = this.submission(runs, client, listener);
-    // Only the append queue takes turns: it submits a delivery once the previous one has passed.
+    // Only deliveries from the AMQP append queue have a `turn`. Each one is submitted after the previous one
+    // has its place in the log, so they would each wait for the whole backlog if they were not urgent.
     if (client.turn === undefined) this.scheduler.run(task, runs[0]?.order?.producer);
     else this.scheduler.runUrgently(task);
   }
 
-  /** As `MasterPort.submission`. */
+  /** Returns the task that submits a request's units to the core. Errors are reported to `listener`. */
   *submission(runs: readonly UnitRun[], client: WaitingClient, listener: UnitListener): Task {
     if (runs.length === 0) return;
     try {
@@ -58,7 +67,7 @@ export class AppendRequests {
     }
   }
 
-  /** Null: there is no such entry. */
+  /** Waits until an existing entry meets a write concern. Resolves with null if there is no such entry. */
   awaitConcern({ seq, writeConcern, timeoutMs }: ConcernRequest, client: WaitingClient): Promise<Outcome | null> {
     const { next, dispatch, lookups } = this.options;
     const request = next();
@@ -74,32 +83,41 @@ export class AppendRequests {
     });
   }
 
+  /** Records that the core has taken only the first `count` entries of a request. */
   took({ request, count }: Extract<MasterEffect, { do: 'took' }>): void {
     this.waiting.shorten(request, count);
   }
 
-  /** The core's answer to a request. */
+  /** Passes the core's answer on to the waiting client. */
   answer(request: number, answer: AppendAnswer): void {
     const { lookups, situation } = this.options;
     const refusal = answer.outcome === 'unreadable' ? lookups.refusalOfLoss(situation()) : null;
     this.waiting.answer(request, refusal ?? answer);
   }
 
-  /** Reads what the core asks for, and tells it. */
+  /**
+   * Reads the records that the core asks for, and reports them with a `loaded` event. A `load` without
+   * indexes only asks to continue a large append.
+   */
   load({ request, indexes }: Extract<MasterEffect, { do: 'load' }>): void {
     const { dispatch, lookups } = this.options;
     if (indexes.length === 0) this.resume(request);
     else void lookups.read(indexes).then((records) => dispatch({ type: 'loaded', request, records }));
   }
 
-  /** The core continues a large append in the next turn. Another append before it would undo its work. */
+  /**
+   * Lets the core continue a large append in the next turn of the event loop. The task is exclusive, because
+   * another append in between would invalidate the work that the core has done so far.
+   */
   private resume(request: number): void {
     this.scheduler.runExclusively(oneSlice(() => this.options.dispatch({ type: 'loaded', request, records: [] })));
   }
 
   /**
-   * Bytes of the largest message of which it is not known whether the broker takes it; 0: none.
-   * @param cost of the whole request: one that is too large to encode in a turn gets an upper bound
+   * Returns the size of the largest message that these entries need and that the broker may or may not
+   * accept. Returns 0 if the broker's answer is known for all of them.
+   * @param cost the cost of the whole request. If the request is too large to encode in one turn, the sizes
+   * are estimated from above.
    */
   private unknownSize(entries: readonly NewEntry[], cost: number): number {
     const { limit } = this.options;

@@ -1,7 +1,11 @@
 /**
- * Adds a first step to a force whose log has a hole, here or on the node that it is fetched from. Each node with
- * that hole asks all others once more, and then sets aside its log from there (`#protocol/log/repair`). The
- * ordinary force follows. Nothing is remembered, so a lost order or a restart only repeats the step.
+ * Adds a first step to a force whose log has a hole: damaged records for which no copy was found. The hole
+ * may be on this node, or on the node from which this one fetches the log.
+ *
+ * In that step, the master orders the nodes to abandon the hole. Each node that has it asks all others for a
+ * copy once more, and then sets aside its log from the hole on (`#protocol/log/repair`). A later request then
+ * runs the ordinary force. This file keeps no state, so after a lost order or a restart the step is simply
+ * repeated.
  */
 import { type ForcePlan, ifApproved } from '../core/election/force';
 import { type KnownHoles, obstacleTo, planWithout } from '../core/election/force-damage';
@@ -20,6 +24,7 @@ const SEARCHING: ForcePlan = {
   detail: 'The nodes look for an intact copy once more. Without one, they set aside their logs from the damage on.',
 };
 
+/** Wraps `intact`, which plans and runs the force of a log without holes. */
 export function withDamage(intact: Forcing, node: RepairingNode): Forcing {
   return {
     async forcePlan(begin) {
@@ -33,13 +38,15 @@ export function withDamage(intact: Forcing, node: RepairingNode): Forcing {
       const obstacle = obstacleTo(ordinary, node.repairer);
       if (obstacle === null) {
         const result = await intact.force(begin, approved);
-        // While the order waited, this node may have been elected with its hole.
+        // This node may have been elected, with its hole, while the request waited. No plan has the id
+        // `none`, so the operator is shown the new plan and nothing is forced.
         const late = result.state === 'refused' ? obstacleTo(result, node.repairer) : null;
         return late === null ? result : ifApproved(planWithout(late, result), 'none');
       }
       const plan = ifApproved(planWithout(obstacle, ordinary), approved);
       if (plan.state !== 'ready') return plan;
-      // Either keeps the lock. The first also lets a blank master adopt the log, and neither forces anything.
+      // This call forces nothing, but makes the master keep the lock. Approving a plan that is still
+      // `fetching` also lets a blank master adopt the log.
       await intact.force(begin, ordinary.state === 'fetching' ? ordinary.plan : 'none');
       node.abandon(obstacle.index);
       return SEARCHING;

@@ -1,13 +1,16 @@
 /**
- * Operators who wait: each request for a change of the members, or for a force, goes to the machine
- * as an event, and waits for its answer.
+ * Passes an operator's requests to the core: changes of membership, forces, trims, upgrades and leadership
+ * transfers. Each method dispatches an event, and resolves with the core's reply.
  */
 
 import type { ForcePlan } from '../core/election/force';
 import type { ChangeMember, MemberChange, Transfer, Trim, TrimWay, Upgrade } from '../core/events';
 import type { PendingRequests } from './pending-requests';
 
-/** A process that has lost the lock without noticing hears no node: one with a better log may be up. */
+/**
+ * The answer to a force if the broker does not confirm the lock. A process that has lost the lock without
+ * noticing hears no other node, so it could overlook a node with a better log.
+ */
 const UNCONFIRMED: ForcePlan = {
   state: 'listening',
   from: null,
@@ -15,7 +18,10 @@ const UNCONFIRMED: ForcePlan = {
 };
 
 export class OperatorRequests {
-  /** @param confirmLock whether the broker says that this process still has the lock, if this process believes so */
+  /**
+   * @param confirmLock asks the broker whether this process still holds the lock. It resolves with true if
+   * the process does not believe that it holds the lock.
+   */
   constructor(
     private readonly pending: PendingRequests,
     private readonly confirmLock: () => Promise<boolean>,
@@ -26,7 +32,10 @@ export class OperatorRequests {
     return this.pending.ask<'memberChange'>((request) => ({ type, request, node }));
   }
 
-  /** Resolves with what the machine does. Nothing is forced unless the broker confirms the lock. */
+  /**
+   * Asks the core to force, and resolves with its plan. Nothing is forced unless the broker confirms the
+   * lock.
+   */
   async force(begin: 'best' | 'new', approved?: string): Promise<ForcePlan> {
     if (!(await this.confirmLock())) return UNCONFIRMED;
     return this.pending.ask<'force'>((request) => ({
@@ -38,7 +47,10 @@ export class OperatorRequests {
     }));
   }
 
-  /** Resolves when readers see the log from `before` on, or with the reason why they do not. */
+  /**
+   * Resolves when readers see the log from `before` on, or with the reason why they do not.
+   * @param published the seq up to which entries have reached the committed stream, if that stream is enabled
+   */
   trim(before: number, published?: number, way: TrimWay = {}): Promise<Trim> {
     return this.pending.ask<'trim'>((request) => ({ type: 'trim', request, before, published, ...way }));
   }
@@ -48,7 +60,7 @@ export class OperatorRequests {
     return this.pending.ask<'upgrade'>((request) => ({ type: 'upgrade', request }));
   }
 
-  /** Resolves when the successor holds everything, or with the reason why there is none. */
+  /** Resolves when the successor holds the whole log, or with the reason why the transfer failed. */
   transfer(to: string | null): Promise<Transfer> {
     return this.pending.ask<'transfer'>((request) => ({ type: 'transfer', request, to }));
   }

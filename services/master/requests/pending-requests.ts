@@ -1,4 +1,7 @@
-/** Numbers all requests to the core, and turns those that end with a `reply` into promises. */
+/**
+ * Numbers all requests to the core. For a request that the core answers with a `reply` effect, it also
+ * provides a promise of that reply.
+ */
 import type { MasterEvent, Replies, Reply } from '../core/events';
 
 export class PendingRequests {
@@ -7,7 +10,7 @@ export class PendingRequests {
 
   constructor(private readonly dispatch: (event: MasterEvent) => void) {}
 
-  /** A number that no other request of this node has. */
+  /** Returns a new request number, which no other request to this core has. */
   next(): number {
     this.count += 1;
     return this.count;

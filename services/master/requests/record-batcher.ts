@@ -1,14 +1,16 @@
 /**
- * Reads single records for the comparison of repeated appends. Consecutive ones that are requested in
- * one turn share a read: a retried request has up to 100,000 of them, and a read costs about 0.3 ms.
- * The reads of scattered records begin over many turns, so that they do not all end in one.
+ * Reads single records, which the core compares with the entries of a retried append.
+ *
+ * A retried request can need up to 100,000 records, and a read costs about 0.3 ms. Consecutive records that
+ * are requested in the same turn of the event loop therefore share one read. The reads of scattered records
+ * are started over many turns, so that they do not all complete in the same turn.
  */
 import type { LogRecord } from '#protocol/record';
 import type { LogStore } from '#storage/log-store';
 import { oneSlice, Scheduler, TURN_COST_MAX } from './scheduler';
 
 const READ_BYTES_MAX = 2 ** 20;
-/** Of a read besides its records, each of which costs 1. */
+/** The scheduler's fixed cost of a read. Each record adds 1. */
 const READ_COST = 16;
 
 interface BatchedRead {
@@ -17,14 +19,20 @@ interface BatchedRead {
 }
 
 export class RecordBatcher {
-  /** The run that has not been started, and can still grow. */
+  /** The latest read, for as long as it has not started and its range can still grow. */
   private open: BatchedRead | null = null;
-  /** Not that of the appends, where a retry's reads would wait behind later requests and behind its own rest. */
+  /**
+   * The reads have their own scheduler. In that of the appends, they would wait behind later requests, and
+   * behind the rest of their own request.
+   */
   private readonly scheduler = new Scheduler();
 
   constructor(private readonly store: Pick<LogStore, 'read'>) {}
 
-  /** Resolves with the record, or with none beyond the end of the log. Rejects as `LogStore.read` does. */
+  /**
+   * Resolves with an array of the one record, which is empty if `index` is beyond the end of the log. Rejects
+   * like `LogStore.read`.
+   */
   async read(index: number): Promise<readonly LogRecord[]> {
     if (this.open?.range.to !== index - 1 || index - this.open.range.from >= TURN_COST_MAX) {
       const range = { from: index, to: index };

@@ -1,12 +1,18 @@
 /**
- * Rations the master's event loop among requests, so that heartbeats, syncs and acks run between them.
- * A request is one task, which parses its body, prefetches its index blocks and submits its units.
+ * Shares the master's event loop among requests, so that heartbeats, syncs and acks can run between them.
  *
- * - Tasks start in order of arrival, while the turn has budget left. Normally that is within the call.
- *   The others wait as bytes, which take a fraction of the memory of their entries.
- * - A task that yields is long. Long tasks continue one at a time, with one slice per turn.
- * - Tasks that share a key never overlap, which keeps the order of a producer and of a connection.
- * - Urgent tasks pass the waiting ones, on a budget of their own.
+ * Each request is one *task*: a generator that parses the body, prefetches index blocks and submits the units
+ * to the core. A *slice* is the work of a task up to its next `yield`. Each *turn* of the event loop has a
+ * budget, which tasks use up by calling `spend`.
+ *
+ * - Tasks start in order of arrival while the turn has budget left, which is normally during the call to
+ *   `run`. The others wait with their bodies unparsed, which takes a fraction of the memory of the parsed
+ *   entries.
+ * - A task is *short* until it ends a slice with a plain `yield`, and *long* from then on. Long tasks
+ *   continue one at a time, with one slice per turn.
+ * - Tasks that share a key never overlap. That keeps the requests of a producer, or of a connection, in
+ *   order.
+ * - Urgent tasks overtake the waiting ones, and have a budget of their own.
  */
 import type { NewEntry } from '#protocol/entry';
 
@@ -14,27 +20,39 @@ import type { NewEntry } from '#protocol/entry';
 export type Sliced<Result> = Generator<undefined, Result, void>;
 
 /**
- * A task never throws. Besides ending a slice, it can yield:
- * - a promise that never rejects, to wait for it.
- * - `exclusive`, to end a slice and hold back all other tasks until this one has ended.
+ * The work for one request. A task must not throw, and can yield three things:
+ *
+ * - `undefined` ends the slice.
+ * - A promise makes the task wait for it. The promise must not reject.
+ * - `exclusive` ends the slice, and holds back all other tasks until this one has ended.
  */
 export type Task = Generator<undefined | Promise<void> | 'exclusive', void, void>;
 
-/** The budget of a turn: some 20 ms of work, and 60 ms when each entry is an event of its own. */
+/**
+ * The budget of a turn. It amounts to about 20 ms of work, or 60 ms if each entry needs an event of its own.
+ */
 export const TURN_COST_MAX = 2_048;
 /**
- * Parsing so many bytes costs 1. A busy master thus learns of finished syncs and acks after every 64 KiB, so
- * that parsing, syncing and replicating overlap.
+ * The number of parsed bytes that cost 1. A busy master thus handles finished syncs and acks after every 64
+ * KiB, so that parsing, syncing and replicating overlap.
  */
 export const BYTES_PER_COST = 32;
-/** Charged for a long task's slice, so that neither it nor the short tasks can starve. */
+/**
+ * The cost of a long task's slice. It leaves half of the budget for short tasks, so that neither kind
+ * starves.
+ */
 const LONG_SLICE_COST = TURN_COST_MAX / 2;
-/** The budget of a turn's urgent tasks. It is separate, so that neither they nor the others can starve. */
+/**
+ * The budget for the urgent tasks of a turn. It is separate, so that neither they nor the other tasks starve.
+ */
 const URGENT_COST_MAX = TURN_COST_MAX / 2;
 /** The `arrival` of an urgent job. */
 const URGENT = 0;
 
-/** One for each entry, and one for each 1,024 UTF-16 units of its message. */
+/**
+ * Returns the cost of appending the entries: 1 for each entry, plus 1 for each 1,024 UTF-16 units of its
+ * message.
+ */
 export function costOf(entries: readonly NewEntry[]): number {
   return entries.reduce((cost, { message }) => cost + 1 + (message.length >> 10), 0);
 }
@@ -44,16 +62,18 @@ export function* oneSlice(work: () => void): Task {
   work();
 }
 
+/** A task, together with its state in the scheduler. */
 interface Job {
   readonly task: Task;
   readonly keys: readonly unknown[];
-  /** The job's position among the short jobs. */
+  /** The job's number in the order of arrival, by which the queue of short jobs is sorted. */
   readonly arrival: number;
   kind: 'short' | 'long' | 'exclusive';
-  /** For each key, the next job that has it. */
+  /** The jobs that wait for this one: for each of its keys, the next job with that key. */
   readonly successors: Job[];
-  /** The number of keys that an earlier job still holds. */
+  /** The number of this job's keys that earlier jobs still hold. The job can start when this is 0. */
   heldKeys: number;
+  /** True while the task waits for a promise that it has yielded. */
   isAwaiting: boolean;
 }
 
@@ -62,8 +82,9 @@ function jobOf(task: Task, kind: Job['kind'], arrival = URGENT, keys: Job['keys'
 }
 
 export class Scheduler {
+  /** The short jobs that are ready to run, with the urgent ones first. */
   private readonly short: Job[] = [];
-  /** Exclusive jobs come first. */
+  /** The long and exclusive jobs, with the exclusive ones first. Only the first job runs. */
   private long: Job[] = [];
   private readonly lastByKey = new Map<unknown, Job>();
   private arrivals = 0;
@@ -72,7 +93,10 @@ export class Scheduler {
   private isScheduled = false;
   private isRunning = false;
 
-  /** @param keys distinct; an undefined one is ignored */
+  /**
+   * Runs the task as soon as the budget allows, and after all earlier tasks that share a key with it.
+   * @param keys distinct values, of which an undefined one is ignored
+   */
   run(task: Task, ...keys: unknown[]): void {
     const job = jobOf(task, 'short', ++this.arrivals, keys);
     for (const key of keys) {
@@ -86,7 +110,10 @@ export class Scheduler {
     this.runShort();
   }
 
-  /** For a source that has one task at a time, each of which would otherwise wait for the whole backlog. */
+  /**
+   * Runs the task ahead of the waiting ones. This is for a source that submits one task at a time, because
+   * each of its tasks would otherwise wait for the whole backlog.
+   */
   runUrgently(task: Task): void {
     this.enqueue(jobOf(task, 'short'));
     this.runShort();
@@ -104,8 +131,8 @@ export class Scheduler {
   }
 
   /**
-   * A job that has waited keeps its position. Otherwise each request of a producer would wait out the backlog
-   * anew.
+   * Inserts a job into the queue in order of arrival. A job that has waited for a key or a promise thus keeps
+   * its position. Otherwise each request of a producer would wait for the whole backlog again.
    */
   private enqueue(job: Job): void {
     const at = this.short.findIndex(({ arrival }) => arrival > job.arrival);
@@ -138,6 +165,7 @@ export class Scheduler {
       if (isUrgent ? this.spentUrgently >= URGENT_COST_MAX : spent >= TURN_COST_MAX) return;
       this.runSlice(this.short.shift() as Job);
       if (!isUrgent) continue;
+      // Move the cost of the slice from the ordinary budget to the urgent one.
       this.spentUrgently += this.spent - spent;
       this.spent = spent;
     }
@@ -159,7 +187,10 @@ export class Scheduler {
     this.schedule();
   }
 
-  /** Short tasks pass meanwhile, so the index blocks of many requests are read side by side. */
+  /**
+   * Suspends a job until `ready` resolves. Unless the job is exclusive, short tasks run meanwhile, so the
+   * index blocks of many requests are read concurrently.
+   */
   private await(job: Job, ready: Promise<void>): void {
     job.isAwaiting = true;
     void ready.then(() => {

@@ -1,6 +1,9 @@
 /**
- * Reads the store for the core's decisions (core/admission/): ids and stream heads at once, records
- * later. A failure is a value for the core, and is kept here for the client.
+ * Reads the store for the core's decisions about appends (core/admission/). Ids and stream heads are looked
+ * up synchronously, and records are read asynchronously.
+ *
+ * No lookup throws into the core. The core only learns that the store is `unreadable`, and the error is kept
+ * here for the response to the client.
  */
 import type { NewEntry } from '#protocol/entry';
 import type { LogRecord } from '#protocol/record';
@@ -12,17 +15,22 @@ import type { Check } from '../core/append';
 import { type Refused, refused, type Situation } from '../core/refusals';
 import { RecordBatcher } from './record-batcher';
 
-/** The entries of a turn. Hashing them takes some milliseconds. */
+/**
+ * The number of entries for which one call prefetches index blocks. Hashing them takes a few milliseconds.
+ */
 const PREFETCH_MAX = 4_096;
 
 export class StoreLookups {
-  /** Why the store could not be read; whoever is told `unreadable` gets it. */
+  /** The error of the latest failed read. It is reported to the clients whose answer is `unreadable`. */
   failure: unknown = null;
-  /** That failure was met by the lookup of an id, so an earlier attempt may have been stored. */
+  /**
+   * True if `failure` occurred while an id was being checked, so that an earlier attempt may have been
+   * stored.
+   */
   private isIdUnknown = false;
   private readonly records: RecordBatcher;
 
-  /** @param onDamage a record that a request depends on is damaged */
+  /** @param onDamage called if a lookup finds that the store is damaged */
   constructor(
     private readonly store: LogStore,
     private readonly onDamage: (error: StorageError) => void,
@@ -30,22 +38,22 @@ export class StoreLookups {
     this.records = new RecordBatcher(store);
   }
 
-  /** The store's look-up of ids, as the core wants it: a failure is an answer. */
+  /** Looks up the seq of an id. Returns `unreadable` if the lookup fails. */
   readonly seqOfId: SeqOfId = (id) => this.orUnreadable(() => this.store.seqOfId(id));
 
-  /** As `seqOfId`, for the text of an entry that was trimmed. */
+  /** Checks whether a trimmed entry had this content. Returns `unreadable` if the lookup fails. */
   readonly hadText: HadText = (id, content) => this.orUnreadable(() => this.store.hadText(id, content));
 
-  /** As `seqOfId`, for the newest entry of a stream. */
+  /** Looks up the newest entry of a stream. Returns `unreadable` if the lookup fails. */
   readonly headOf: HeadOf = (stream) =>
     this.orUnreadable(() => this.store.streamAt(stream, Number.MAX_SAFE_INTEGER), false);
 
-  /** Resolves with null when the read failed. */
+  /** Reads the records at these indexes. Resolves with null if a read fails. */
   read(indexes: readonly number[]): Promise<readonly LogRecord[] | null> {
     return Promise.all(indexes.map((index) => this.records.read(index))).then(
       (read) => read.flat(),
       (error: unknown) => {
-        // The core looks again, and finds that the entry was trimmed.
+        // The core then repeats its lookup, and finds that the entry was trimmed.
         if (error instanceof TrimmedError) return [];
         this.recordFailure(error);
         this.isIdUnknown = true;
@@ -54,13 +62,19 @@ export class StoreLookups {
     );
   }
 
-  /** As `LogStore.prefetch`, for the first entries of a request and its checks. */
+  /**
+   * Prefetches the index blocks for the first `PREFETCH_MAX` entries, and for the checks. Returns null if no
+   * block has to be read. The promise never rejects.
+   */
   prefetch(entries: readonly NewEntry[], checks: readonly Check[] = []): Promise<void> | null {
     const isWhole = entries.length <= PREFETCH_MAX && checks.length === 0;
     return this.store.prefetch(isWhole ? entries : [...entries.slice(0, PREFETCH_MAX), ...checks]);
   }
 
-  /** Null unless corruption has made the lookup fail, for good or until a repair. */
+  /**
+   * Returns the refusal for an append whose lookup failed because of corruption: `lost` if the data is gone
+   * for good, and `recovering` if a repair is under way. Returns null for any other failure.
+   */
   refusalOfLoss(situation: Situation): Refused | null {
     const { failure } = this;
     const problem = isLost(failure) ? 'lost' : isRepairing(failure) ? 'recovering' : null;
@@ -80,7 +94,7 @@ export class StoreLookups {
   }
 
   private recordFailure(error: unknown): void {
-    // Reopening the store rebuilds the index.
+    // `onDamage` restarts the role. That reopens the store, which rebuilds the index.
     if (error instanceof StorageError && error.code === 'damaged') this.onDamage(error);
     this.failure = error;
   }

@@ -1,7 +1,11 @@
 /**
- * Submits the units of one request to the core, in order: an event for each run, and another for the rest
- * of a run of which the core took a prefix. A large request is divided among turns of the event loop.
- * Nothing that waits keeps a message, because a client may wait for an hour.
+ * Submits the units of one request to the core, in order.
+ *
+ * A *run* (`UnitRun`) is a series of units with the same parameters, and becomes one `append` event. If the
+ * core takes only a prefix of a run, the rest becomes another event. A large request is divided among several
+ * turns of the event loop.
+ *
+ * A client may wait for an hour, so nothing that waits for an answer may keep a reference to a message.
  */
 import type { WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
@@ -18,32 +22,39 @@ export interface SubmissionParts extends Pick<AppendEventsOptions, 'next' | 'dis
   readonly waiting: WaitingRequests;
   readonly scheduler: Scheduler;
   readonly lookups: Pick<StoreLookups, 'failure' | 'prefetch'>;
-  /** The core has rejected the request, and waits for a read round before it says so. */
+  /**
+   * Returns whether the core has rejected the request, but holds the answer back until a read round
+   * completes.
+   */
   readonly isConfirming: (request: number) => boolean;
-  /** Null: nobody traces the appends. */
+  /** The tracing of appends, or null if it is off. */
   readonly tracing: Pick<MasterTracing, 'begin'> | null;
 }
 
-/** An event for each unit at most doubles the cost of a request. Up to this cost it is never divided. */
+/**
+ * A request up to this cost is never divided. It fits into one turn's budget even if each unit needs an event
+ * of its own, because that at most doubles the cost.
+ */
 const UNDIVIDED_COST_MAX = TURN_COST_MAX / 2;
 
 export class Submission {
-  /** Of all runs. */
+  /** The scheduler's cost of the whole request. */
   readonly cost: number;
-  /** The runs that the core has not been given. The next one is last. */
+  /** The runs that have not been submitted yet, in reverse order. */
   private readonly left: UnitRun[];
-  /** The numbers of its events so far. */
+  /** The request numbers of the events that were submitted so far. */
   private readonly requests: number[] = [];
-  /** The request has `Rlog-Order`: no other append comes between its units. */
+  /** True if the request has `Rlog-Order`. No other append may then come between its units. */
   private readonly isOrdered: boolean;
   /**
-   * A divided request has an order, its own or a private one. So the core appends no unit after one that
-   * it has refused, or lost with a failed write, in an earlier turn. Null: the request takes one turn.
+   * The order under which a divided request is submitted, or null if the request takes one turn. If the
+   * client gave no order, a private one is made up. The order keeps the core from appending a unit after an
+   * earlier turn's unit was refused, or was lost in a failed write.
    */
   private order: RequestOrder | null = null;
   private firstRefusal: Refused | null = null;
 
-  /** @param runs at least one */
+  /** @param runs the request's runs, of which there is at least one */
   constructor(
     private readonly parts: SubmissionParts,
     runs: readonly UnitRun[],
@@ -69,7 +80,7 @@ export class Submission {
     }
   }
 
-  /** Fetches the index blocks that the next turn needs. */
+  /** Prefetches the index blocks that the next turn needs. Returns null if no block has to be read. */
   private prefetch(): Promise<void> | null {
     const { left, parts } = this;
     const next = left.at(-1) as UnitRun;
@@ -93,7 +104,10 @@ export class Submission {
     if (client.hasLeft) this.leave();
   }
 
-  /** Returns the cost of the units that the core took. */
+  /**
+   * Submits one run, and puts back the units that the core did not take. Returns the cost of those that it
+   * took.
+   */
   private submit(run: UnitRun): number {
     const { client } = this;
     const { events, waiting, tracing, dispatch, isConfirming } = this.parts;
@@ -107,6 +121,8 @@ export class Submission {
     this.requests.push(event.request);
     tracing?.begin(event.request, client);
     dispatch(event);
+    // An append that still waits, and not merely to be rejected, has its place in the log. The AMQP append
+    // queue may then submit its next delivery.
     if (client.turn !== undefined && waiting.has(event.request) && !isConfirming(event.request)) client.turn.pass();
     const { count } = wait;
     if (count === unitsIn(run)) return costOf(entries);
@@ -114,7 +130,10 @@ export class Submission {
     return costOf(entries.slice(0, count)) + 1;
   }
 
-  /** A method of its own, so that the closure cannot reach the entries. */
+  /**
+   * Registers the wait for an answer. This is a separate method, so that the closure cannot keep the entries
+   * alive.
+   */
   private wait(request: number, { at, writeConcern, timeoutMs }: UnitRun, count: number): Pick<Wait, 'count'> {
     const params = { writeConcern, timeoutMs, count };
     return this.parts.waiting.add(request, params, (answer, taken) => this.tell(at, taken, answer));
@@ -124,13 +143,17 @@ export class Submission {
     const { listener } = this;
     if (answer.outcome === 'unreadable') return listener.failed(this.parts.lookups.failure);
     if (answer.outcome !== 'refused' || this.isOrdered) return listener.onOutcome(at, count, answer as Outcome);
-    // A unit that the private order refuses gets the refusal that caused it.
+    // The client knows nothing of the private order. So a unit that is refused as `out-of-order` reports the
+    // first refusal instead, which is the cause.
     this.firstRefusal ??= answer;
     const { problem, detail, retryAfterS } = answer.problem === 'out-of-order' ? this.firstRefusal : answer;
     listener.onOutcome(at, count, { ...answer, problem, detail, retryAfterS });
   }
 
-  /** Not a task: that would wait until the core has finished a large append, which leaving cancels. */
+  /**
+   * Ends the waits of a client that has disconnected, over several turns if there are many. This bypasses the
+   * scheduler, where it would wait for the end of the large append that it is meant to cancel.
+   */
   private leave(): void {
     const { waiting } = this.parts;
     for (const request of this.requests.splice(-TURN_COST_MAX)) if (waiting.has(request)) waiting.leave(request);
@@ -142,7 +165,10 @@ function unitsIn({ isBulk, entries }: UnitRun): number {
   return isBulk ? 1 : entries.length;
 }
 
-/** No client's producer has a name with "#". */
+/**
+ * Makes up an order for a divided request. Its producer cannot clash with a client's, whose name cannot
+ * contain "#".
+ */
 function privateOrder(request: number): RequestOrder {
   return { producer: `#${request}`, request: 1, after: 0, isFailStop: false, follows: null };
 }

@@ -1,11 +1,14 @@
-/** Keeps each request until the core answers it or its client leaves, reports its timeout, and measures it. */
+/**
+ * Tracks each append, or wait for a write concern, until the core answers it or its client disconnects. It
+ * tells the core when a request times out, and reports each finished append to the metrics.
+ */
 import { WAIT_MS_MAX } from '#http/wait-signal';
 import type { WriteConcern } from '#protocol/write-concern';
 import type { Outcome } from '../core/append';
 import type { AppendAnswer, MasterEvent } from '../core/events';
 import type { AppendMeter, MeasuredAppends } from '../metrics/append-meter';
 
-/** What a request resolves to when its client has gone; nobody reads it. */
+/** The placeholder outcome for a request whose client has disconnected. It is never sent. */
 export const GONE: Outcome = {
   outcome: 'unresolved',
   problem: 'shutting-down',
@@ -20,9 +23,12 @@ export const GONE: Outcome = {
 
 export interface Wait {
   readonly writeConcern: WriteConcern;
-  /** Null: the client waits without a bound. */
+  /** The client's timeout, or null if the client waits indefinitely. */
   readonly timeoutMs: number | null;
-  /** Number of appends; 0: the client waits for an entry that is in the log. */
+  /**
+   * The number of appends that share the answer, or 0 if the client waits for an entry that is already in the
+   * log.
+   */
   readonly count: number;
 }
 
@@ -40,7 +46,10 @@ export class WaitingRequests {
     private readonly meter: Pick<AppendMeter, 'ended' | 'left'>,
   ) {}
 
-  /** @returns the wait, whose `count` follows `shorten` */
+  /**
+   * Registers a request, and starts its timeout. `tell` is called once, with the answer.
+   * @returns an object whose `count` reflects later calls of `shorten`
+   */
   add(request: number, { writeConcern, timeoutMs, count }: Wait, tell: WaitingRequest['tell']): Pick<Wait, 'count'> {
     const timer =
       timeoutMs === null || timeoutMs > WAIT_MS_MAX
@@ -51,13 +60,15 @@ export class WaitingRequests {
     return waiting;
   }
 
-  /** The request stands for its first `count` appends only. */
+  /** Limits a request to its first `count` appends, because the core has taken only those. */
   shorten(request: number, count: number): void {
     const waiting = this.waiting.get(request);
     if (waiting !== undefined) waiting.count = count;
   }
 
-  /** Monotonic time at which a request arrived, in milliseconds; null: it has its answer. */
+  /**
+   * Returns the monotonic time at which a request arrived, in milliseconds, or null if it no longer waits.
+   */
   arrivedAt(request: number): number | null {
     return this.waiting.get(request)?.startedAt ?? null;
   }
@@ -81,7 +92,7 @@ export class WaitingRequests {
     waiting.tell(answer, waiting.count);
   }
 
-  /** The client has gone. */
+  /** Ends the wait of a request whose client has disconnected. */
   leave(request: number): void {
     this.dispatch({ type: 'giveUp', request, why: 'gone' });
     this.answer(request, GONE);

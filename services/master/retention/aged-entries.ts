@@ -1,31 +1,35 @@
 /**
- * Finds the longest beginning of the log in which every entry is old. Times need not ascend: a master
- * with another clock may have written the next entry. So each entry is read, once, when its time has
- * come.
+ * Finds the longest prefix of the log in which every entry is old enough to expire.
+ *
+ * Timestamps need not ascend, because the next entry may come from a master with a different clock. A binary
+ * search would therefore not work. The entries are scanned in order instead, and each call continues where
+ * the previous one stopped.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { LogReader } from '#http/reading/log-reader';
 import type { Entry } from '#protocol/entry';
 import { entryOf } from '#protocol/record';
 
-/** Entries of so many bytes are parsed in a millisecond or two. */
+/** The size of one read. Its entries are parsed in a millisecond or two. */
 const PIECE_BYTES = 128 * 1024;
-/** One part in so many of the time is spent on it: appends go on beside. */
+/** The scan takes 1 / SHARE of the time, and pauses for the rest so that appends can go on. */
 const SHARE = 4;
-/** What was found by then can be trimmed before the rest is read. */
+/**
+ * The time limit of one call. The entries that were found by then can be trimmed before the rest is scanned.
+ */
 const TURN_MS_MAX = 30_000;
 
-/** Of one log. The entries that it is asked about must be committed. */
+/** An instance serves one log, and must be asked only about committed entries. */
 export class AgedEntries {
-  /** Seq of the first entry that was not found to be old. */
+  /** The seq of the first entry that has not been found to be old. */
   private next = 1;
 
   constructor(private readonly reader: Pick<LogReader, 'read'>) {}
 
   /**
-   * Seq of the first entry from `from` to `to` that is not old, as far as was found within the bound
-   * of a turn; one above `to` when all are. An entry that was old once stays old. Rejects with a
-   * `StorageError`.
+   * Returns the seq of the first entry from `from` to `to` that is not known to be old, or `to + 1` if all
+   * are old. The scan stops early at its time limit. An entry that was once found to be old is not checked
+   * again. Rejects with a `StorageError` if a read fails.
    */
   async endOf(
     { from, to }: { readonly from: number; readonly to: number },
@@ -38,7 +42,7 @@ export class AgedEntries {
       const entries = await this.reader.read({ from: this.next, to, maxBytes: PIECE_BYTES });
       const young = entries.findIndex((entry) => !isOld(entryOf(entry)));
       this.next += young < 0 ? entries.length : young;
-      // Without an entry it was trimmed meanwhile, or is damaged.
+      // An empty read means that the next entry was trimmed meanwhile, or is damaged.
       if (young >= 0 || entries.length === 0) break;
       await pause((SHARE - 1) * (performance.now() - startedAt), undefined, { ref: false });
     }

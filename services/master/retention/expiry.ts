@@ -1,9 +1,12 @@
 /**
- * Decides which entries RETENTION_AGE has expired, and reports clocks that interfere.
+ * Decides which entries have expired under RETENTION_AGE, and warns of wrong clocks that delay the expiry.
  *
- * Entries of the current epoch age on the monotonic clock. Earlier ones age by their timestamps against
- * the voters' time, and expire at the latest one period after this master's election. An entry that is
- * dated after its successors is reported but not skipped: the successors may be the misdated ones.
+ * Entries of the current epoch age on the monotonic clock (commit-ages.ts). For an entry of an earlier epoch,
+ * its timestamp is compared with the voters' time (voter-clocks.ts). Whatever its timestamp, such an entry
+ * expires once this master has led for one retention period.
+ *
+ * An entry that is dated later than the entries after it holds up their expiry. It is reported but not
+ * trimmed, because the wrong timestamps may be theirs.
  */
 import type { LogReader } from '#http/reading/log-reader';
 import type { Entry } from '#protocol/entry';
@@ -14,7 +17,10 @@ import { AgedEntries } from './aged-entries';
 import { CommitAges } from './commit-ages';
 import { SKEW_MS_MAX, type VoterClocks } from './voter-clocks';
 
-/** Segments behind the first young entry that are checked for expired ones, at one read each. */
+/**
+ * The number of segments after the first unexpired entry that are checked for expired entries, at one read
+ * each.
+ */
 const PROBES_MAX = 16;
 
 export interface ExpiryParts {
@@ -25,10 +31,10 @@ export interface ExpiryParts {
 }
 
 interface Verdict {
-  /** Seq of the first entry to keep. */
+  /** The seq of the first entry to keep. */
   readonly young: number;
   readonly warnings: readonly string[];
-  /** That entry is kept only because it is damaged, and so has no known age. */
+  /** True if the entry `young` is kept only because it is damaged, so that its age is unknown. */
   readonly isDamaged?: boolean;
 }
 
@@ -46,13 +52,16 @@ export class Expiry {
     this.commits = new CommitAges(ageMs);
   }
 
-  /** Records the commit position. Entries age from the first call after their commit. */
+  /** Samples the commit position. An entry's age counts from the first sample after its commit. */
   sample(): void {
     const { canTrim, epoch, commit } = this.parts.view;
     if (canTrim) this.commits.sample({ epoch: epoch.epoch, commit }, performance.now());
   }
 
-  /** @param ends the last seq of each segment that could be freed, ascending */
+  /**
+   * Finds the first entry to keep, and the warnings about clocks.
+   * @param ends the last seq of each segment that could be freed, in ascending order
+   */
   async judge(ends: readonly number[]): Promise<Verdict> {
     const { node, view, clocks } = this.parts;
     const voters = view.outline.newestConfiguration().members?.voters ?? [];
@@ -75,6 +84,7 @@ export class Expiry {
     const oldBefore = time - this.ageMs;
     const isFuture = (ts: string) => Date.parse(ts) > time + SKEW_MS_MAX;
     const { restoredAt } = outline;
+    // No entry counts as older than the last restore from a backup.
     if (restoredAt !== null && this.commits.expired === 0 && Date.parse(restoredAt) >= oldBefore) {
       const warnings = isFuture(restoredAt) ? [delayedBy(`the restore is dated ${restoredAt}, in the future`)] : [];
       return { young: from, warnings };
@@ -83,7 +93,7 @@ export class Expiry {
     const young = await this.aged.endOf({ from, to }, isOld);
     const kept = young > to ? null : await this.entryAt(young);
     if (kept === null && young <= to && young >= this.parts.view.first) {
-      // An entry of this epoch ages without its timestamp.
+      // The entry is damaged. That delays nothing if it is from the current epoch, which needs no timestamps.
       const isDamaged = outline.epochAt(outline.indexOf(young) ?? outline.lastIndex) !== epoch.epoch;
       return { young, warnings: [], isDamaged };
     }
@@ -94,6 +104,7 @@ export class Expiry {
     return { young, warnings: isBlocking ? [delayedBy(`${dated}, later than expired entries that follow it`)] : [] };
   }
 
+  /** Returns whether a later segment ends with an expired entry that is dated well before `kept`. */
   private async precedesExpired(
     kept: Entry,
     ends: readonly number[],
@@ -106,14 +117,17 @@ export class Expiry {
     return false;
   }
 
-  /** Null: it was trimmed meanwhile, or is damaged. */
+  /** Reads an entry. Returns null if it was trimmed meanwhile, or is damaged. */
   private async entryAt(seq: number): Promise<Entry | null> {
     const [bytes] = await this.reader.read({ from: seq, to: seq, maxBytes: 1 });
     return bytes === undefined ? null : entryOf(bytes);
   }
 }
 
-/** A damaged entry has no known age, so it is kept like a young one. */
+/**
+ * Turns the read of a damaged entry into an empty result. Its age is unknown, so it is kept like a young
+ * entry.
+ */
 function noneIfRepairing(error: unknown): readonly Uint8Array[] {
   if (isRepairing(error)) return [];
   throw error;

@@ -1,28 +1,37 @@
 /**
- * Finds the last input that a trim removes, so that a consumer which has lost only bookkeeping can
- * continue. It reads backwards from the trim, usually one entry. An entry that it cannot read, or
- * that lies beyond its bounds, counts as input.
+ * Finds the last *input* entry that a trim removes. Every entry is input, except the consumers' bookkeeping:
+ * their positions and fences. The trim records that seq, so that a consumer which has missed only bookkeeping
+ * can continue.
+ *
+ * The search reads backwards from the trim point, and usually needs only one entry. An entry that cannot be
+ * read, or that lies beyond the limits of the search, counts as input.
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
 import { entryWithoutHeadersOf, type LogRecord } from '#protocol/record';
 import { type LogStore, StorageError, TrimmedError } from '#storage/log-store';
 import type { MasterView } from '../core/view';
 
-/** Reads double in size up to this. All of them cover about 50,000 entries, or 16 MiB. */
+/**
+ * The reads double in length up to this number of entries. Together they cover about 50,000 entries, or 16
+ * MiB.
+ */
 const READ_ENTRIES_MAX = 1_024;
 const READ_BYTES = 256 * 1024;
 const READS_MAX = 64;
 
 type View = Pick<MasterView, 'outline' | 'commit' | 'head' | 'firstVisible' | 'lastInput'>;
-/** Not the node's reader, which restarts the node at a damaged record: the trim may be the remedy for it. */
+/**
+ * The search reads the store directly. The node's `LogReader` would restart the node at a damaged record,
+ * although the trim may be the remedy for that damage.
+ */
 type Store = Pick<LogStore, 'readAt'>;
 
-/** The highest seq below `before` that may be input; 0: none. */
+/** Returns the highest seq below `before` that may be input, or 0 if there is none. */
 export async function lastInputBelow(before: number, view: View, store: Store): Promise<number> {
   const { firstVisible: first, lastInput: trimmedInput } = view;
   const { identity } = view.outline;
   let seq = before - 1;
-  // Only committed entries stay the same during the reads.
+  // An uncommitted entry could be replaced during the reads, so it counts as input.
   if (seq > Math.min(view.commit, view.head)) return seq;
   for (let reads = 0; reads < READS_MAX && seq >= first; reads += 1) {
     const length = Math.min(2 ** reads, READ_ENTRIES_MAX, seq - first + 1);

@@ -1,13 +1,15 @@
 /**
- * Trims the log by the settings: RETENTION_ENTRIES and RETENTION_BYTES say how much is kept at least,
- * RETENTION_AGE for how long. The core decides about each trim as about an operator's.
+ * Trims the log periodically, according to the retention settings. The core checks these trims like an
+ * operator's (core/phases/trimming.ts).
  *
- * Entries and bytes are trimmed by whole files of this store, and exactly while a node's disk is full.
- * Age is always exact, and is followed by a purge.
+ * - RETENTION_ENTRIES and RETENTION_BYTES set how much is kept at least. They trim at the boundaries of this
+ *   store's segment files. While any node's disk is full, they trim exactly at the limit instead.
+ * - RETENTION_AGE sets how long entries are kept (expiry.ts). It always trims exactly, and a purge follows.
  *
- * A trim record stays in the log for ever, so retention only moves the trim point, and writes a record
- * ever more seldom, down to four a day: ID_RETENTION needs it, and so do nodes up to 0.3.0. A full disk,
- * or twice the ids that are to be kept, brings the next one forward.
+ * A trim record stays in the log for ever, so retention usually only moves the trim point. It still writes a
+ * record now and then, because ID_RETENTION needs one, and so do nodes of releases up to 0.3.0. The interval
+ * between those records doubles up to a limit. It stays short while a disk is full, or while twice as many
+ * ids are kept as required.
  */
 import type { Trace } from '#amqp/trace';
 import { type LogStore, StorageError } from '#storage/log-store';
@@ -15,25 +17,33 @@ import type { Trim, TrimWay } from '../core/events';
 import type { MasterView } from '../core/view';
 import { Expiry, type ExpiryParts } from './expiry';
 
+/** The interval at which retention checks whether anything is due to be trimmed. */
 const LOOK_MS = 10_000;
-/** The smallest unit of RETENTION_AGE. */
+/** The interval at which the commit position is sampled. A second is the smallest unit of RETENTION_AGE. */
 const SAMPLE_MS = 1_000;
-/** Between two records; it doubles with each. A record also needs a freed file, or so many trimmed entries. */
+/** The interval between two trim records, which doubles with each record. */
 const RECORD_MS = { first: 60_000, longest: 6 * 3_600_000 };
+/** Unless a file was freed, a trim record is written only if it covers at least this many more entries. */
 const RECORD_ENTRIES = 16_384;
-/** 24 MB of index. Fewer are not worth a record of their own. */
+/** The fewest expired ids that justify an early trim record. They take 24 MB of index. */
 const EXPIRED_IDS_MIN = 1_000_000;
-/** A purge rewrites part of a file on every node, so trimmed entries wait for this fraction of RETENTION_AGE. */
+/**
+ * A purge is delayed by RETENTION_AGE / PURGE_SHARE, up to `PURGE_MS_MAX`, because it rewrites part of a file
+ * on every node.
+ */
 const PURGE_SHARE = 10;
 const PURGE_MS_MAX = 3_600_000;
 
-/** What is kept of the log at least; null: everything. If several are set, the smallest part is. */
+/** The retention limits. Null means no limit. If several are set, the one that keeps the least applies. */
 export interface RetentionBounds {
   readonly entries: number | null;
-  /** Of this node's log, with what the store needs beside the entries. */
+  /** The size of this node's log, including the store's overhead. */
   readonly bytes: number | null;
   readonly ageMs: number | null;
-  /** Entries whose ids are known, whether they are kept or not. A trim forgets the ids of older ones. */
+  /**
+   * The number of recent entries whose ids are remembered, even if the entries are trimmed. A trim record
+   * forgets the ids of older trimmed entries.
+   */
   readonly ids: number | null;
 }
 
@@ -45,21 +55,26 @@ interface RetentionParts extends ExpiryParts {
   readonly trim: (before: number, way?: TrimWay) => Promise<Trim>;
 }
 
-/** The retention of one master. */
 export class Retention {
   private timers: readonly NodeJS.Timeout[] = [];
   private isLooking = false;
+  /** The warnings about clocks from the last check. */
   private reported: readonly string[] = [];
   private readonly expiry: Expiry | null;
-  /** Why the core has refused the last trim; null: it has not. */
+  /** The reason why the last trim was blocked, for `/health`. It is null if there is nothing to report. */
   private refusal: string | null = null;
-  /** Seq of the damaged entry at which RETENTION_AGE has stopped; null: there is none. */
+  /** The seq of the damaged entry at which RETENTION_AGE has stopped, or null if there is none. */
   private damaged: number | null = null;
+  /** True if a whole file has become trimmable since the last trim record. */
   private hasFreedFile = false;
   private recordedAt = Number.NEGATIVE_INFINITY;
   private recordMs = RECORD_MS.first / 2;
-  /** The seq below which a purge was announced, and when the next is due. A new master repeats its predecessor's. */
+  /** The seq below which a purge was last announced. */
   private purged = 1;
+  /**
+   * The monotonic time at which the next purge is due, or null if none is pending. It starts at 0, so that a
+   * new master repeats its predecessor's purge at once.
+   */
   private purgeAt: number | null = 0;
 
   constructor(private readonly parts: RetentionParts) {
@@ -77,17 +92,17 @@ export class Retention {
     this.timers = [];
   }
 
-  /** How clocks delay RETENTION_AGE, as sentences. */
+  /** Messages about wrong clocks that delay RETENTION_AGE. */
   get warnings(): readonly string[] {
     return this.parts.view.canTrim ? this.reported : [];
   }
 
-  /** What keeps retention from trimming, as sentences. */
+  /** Messages about whatever blocks retention's trims. */
   get obstacles(): readonly string[] {
     return this.parts.view.canTrim && this.refusal !== null ? [this.refusal] : [];
   }
 
-  /** How corruption delays RETENTION_AGE, as sentences beside those of the store. */
+  /** Messages about damage that delays RETENTION_AGE. `/health` adds them to the store's own `losses`. */
   get losses(): readonly string[] {
     const { damaged } = this;
     if (damaged === null || !this.parts.view.canTrim) return [];
@@ -96,20 +111,21 @@ export class Retention {
     ];
   }
 
-  /** Trims what is due. A refused trim is tried again at the next look. */
+  /** Trims whatever is due. A refused trim is tried again at the next call. */
   async look(): Promise<void> {
     if (this.isLooking || !this.parts.view.canTrim) return;
     this.isLooking = true;
     try {
       await this.trimTo(await this.firstYoung());
     } catch (error) {
-      // The reader has reported it, or the node stops.
+      // A `StorageError` needs no handling here: either the reader has reported it, or the node is stopping.
       if (!(error instanceof StorageError)) throw error;
     } finally {
       this.isLooking = false;
     }
   }
 
+  /** Trims as far as any limit asks for. `young` is the seq of the first entry that RETENTION_AGE keeps. */
   private async trimTo(young: number): Promise<void> {
     const { view, trim } = this.parts;
     const byFiles = this.firstByFiles(young);
@@ -131,7 +147,10 @@ export class Retention {
     return this.purgeAt !== null && now >= this.purgeAt;
   }
 
-  /** Its commit is not awaited: without a quorum, entries go on expiring. */
+  /**
+   * Appends a trim record if one is due. Its commit is not awaited, so that entries keep expiring without a
+   * quorum.
+   */
   private recordIfDue(before: number): void {
     const { view, trim, bounds } = this.parts;
     const { outline, commit, fullNodes } = view;
@@ -148,7 +167,7 @@ export class Retention {
     void trim(before);
   }
 
-  /** Seq of the first entry to keep if only whole files go. */
+  /** Returns the seq of the first entry to keep if only whole files are trimmed. */
   private firstByFiles(young: number): number {
     const { bounds, view } = this.parts;
     let before = view.first;
@@ -160,7 +179,10 @@ export class Retention {
     return before;
   }
 
-  /** Seq of the first entry that RETENTION_ENTRIES and RETENTION_BYTES keep, wherever files end. */
+  /**
+   * Returns the seq of the first entry that RETENTION_ENTRIES and RETENTION_BYTES keep, ignoring file
+   * boundaries.
+   */
   private firstBySize(): number {
     const { bounds, view, store } = this.parts;
     const byEntries = bounds.entries === null ? 0 : view.head - bounds.entries;
@@ -168,7 +190,10 @@ export class Retention {
     return Math.min(Math.max(byEntries, byBytes), view.commit) + 1;
   }
 
-  /** Seq of the first entry that RETENTION_AGE keeps. */
+  /**
+   * Returns the seq of the first entry that RETENTION_AGE keeps. It also logs any change of the clock
+   * warnings.
+   */
   private async firstYoung(): Promise<number> {
     const { view, trace } = this.parts;
     if (this.expiry === null) return view.first;
@@ -183,7 +208,10 @@ export class Retention {
     return young;
   }
 
-  /** The seqs with which the log could begin so that a file is freed, ascending. */
+  /**
+   * The committed trim points that would free a whole file, in ascending order. `next` is the first seq that
+   * would be kept, and `bytesAfter` is the size that would remain.
+   */
   private get candidates(): readonly { readonly next: number; readonly bytesAfter: number }[] {
     const { store, view } = this.parts;
     return store.dropPoints

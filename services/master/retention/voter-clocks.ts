@@ -1,42 +1,51 @@
 /**
- * Tells the time by the clocks of the voters, so that one wrong clock trims nothing: it is the latest
- * time that the clocks of a majority have reached, their lower median. Each message says when it was
- * sent (the AMQP timestamp, in seconds). Its way only makes the sender's clock seem late, and a late
- * clock only delays a trim.
+ * Derives the time from the clocks of the voters, so that a single wrong clock cannot make entries expire
+ * early. The *voters' time* is the lower median of their clocks: the latest time that a majority has reached.
  *
- * A clock that is set makes a step against the monotonic one. After a step of the majority it is not
- * known which of the two times was right. So no time is told until the clocks are back, or until this
- * node starts anew.
+ * A node's clock is read from the AMQP timestamp of its messages, which has whole seconds. The time in
+ * transit can only make that clock seem late, and a late clock only delays a trim.
+ *
+ * A clock that is set makes a *step* against the monotonic clock. If the voters' time makes a step, nobody
+ * knows whether the old or the new time is right. The time is then unknown until the clocks return, or until
+ * this node restarts.
  */
 import type { Voter } from '#protocol/record';
 import { majorityIndex } from '#protocol/voters';
 
-/** Clocks that are kept in order by NTP differ by far less. */
+/**
+ * The largest difference or step of clocks that is tolerated. Clocks that NTP synchronizes differ by far
+ * less.
+ */
 export const SKEW_MS_MAX = 60_000;
 /** The resolution of an AMQP timestamp. */
 const RESOLUTION_MS = 1_000;
 
-/** All times are milliseconds; `now` is that of this node's monotonic clock. */
+/** All times are in milliseconds, and `now` is the time of this node's monotonic clock. */
 export class VoterClocks {
-  /** By how much the clock of each node was ahead of the monotonic one when it was last heard. */
+  /** The offset of each node's wall clock from this node's monotonic clock. */
   private readonly offsets = new Map<string, number>();
-  /** The offsets when the time was last told. A clock that is heard later has made no step. */
+  /**
+   * The offsets when `time` last returned a time, against which steps are measured. A clock that is first
+   * heard later has made no step.
+   */
   private reported: ReadonlyMap<string, number> = new Map();
   private step = 0;
 
-  /** The node's clock showed `time`. */
+  /** Records that the node's wall clock showed `time`. */
   record(node: string, time: number, now: number): void {
     const offset = time - now;
     const lostMs = (this.offsets.get(node) ?? Number.NEGATIVE_INFINITY) - offset;
-    // Rounding and transit make a reading slightly late. Following it would make timestamps jitter.
+    // Rounding and transit make a reading slightly late. Such a reading is ignored, because following it
+    // would make the timestamps jitter.
     if (lostMs < 0 || lostMs > 2 * RESOLUTION_MS) this.offsets.set(node, offset);
   }
 
   /**
-   * The time for a new entry: `own`, or the median of the known clocks if `own` is behind it. It is never
-   * corrected backwards, because delayed messages make correct peers seem late.
+   * Returns the timestamp for a new entry. That is this node's wall clock, `own`, unless it is more than a
+   * second behind the median of the known clocks, which is then used instead. The time is never corrected
+   * backwards, because delayed messages make correct clocks seem late.
    *
-   * @param tie which of the two middle clocks counts when their number is even
+   * @param tie which of the two middle clocks is the median if the number of clocks, including `own`, is even
    */
   stamp(
     { own, now }: { readonly own: number; readonly now: number },
@@ -49,7 +58,7 @@ export class VoterClocks {
     return median - own > RESOLUTION_MS ? Math.round(median) : own;
   }
 
-  /** The voters whose clocks disagree with that of `node`. */
+  /** Returns the voters whose clocks differ from that of `node` by more than `SKEW_MS_MAX`. */
   skewed(voters: readonly Voter[], node: string): readonly { readonly peer: string; readonly aheadMs: number }[] {
     const own = this.offsets.get(node);
     if (own === undefined) return [];
@@ -58,7 +67,7 @@ export class VoterClocks {
       .filter(({ aheadMs }) => Math.abs(aheadMs) > SKEW_MS_MAX);
   }
 
-  /** Null: the clocks of a majority were not heard yet, or have made a step. */
+  /** Returns the voters' time, or null if it has made a step or a majority has not been heard yet. */
   time(voters: readonly Voter[], now: number): number | null {
     const offsetOf = ({ node }: Voter): number => this.offsets.get(node) ?? Number.NEGATIVE_INFINITY;
     const offset = majorityIndex(voters, offsetOf);
@@ -69,7 +78,7 @@ export class VoterClocks {
     return now + offset;
   }
 
-  /** The step because of which there is no time, as last seen; null: none. */
+  /** The step that the last call of `time` found, or null if it was within the tolerance. */
   get stepMs(): number | null {
     return Math.abs(this.step) > SKEW_MS_MAX ? this.step : null;
   }

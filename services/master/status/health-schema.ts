@@ -1,4 +1,7 @@
-/** Defines the bodies of `GET /health` and `GET /members` at a master. Positions are seqs; 0 is "nothing yet". */
+/**
+ * Defines the bodies of `GET /health` and `GET /members` at a master. Positions are seqs, and 0 means that
+ * there is no entry yet.
+ */
 import { z } from 'zod';
 import { type Described, LOG_FORMAT, MISSING_NODE, SHORTAGE, WHOLE } from '#http/openapi/schemas';
 import { GRANTS_HEALTH, MASTER_STATUS, STORE_HEALTH, WIRE_COUNTERS } from '#node/health-fields';
@@ -129,7 +132,7 @@ export const MASTER_HEALTH = z
   })
   .meta({ id: 'Health' });
 
-/** `exposure` is added by the route. */
+/** The body of `GET /health`. `masterHealth` leaves out `exposure`, which the route adds. */
 export type MasterHealth = Described<typeof MASTER_HEALTH>;
 export type MemberHealth = Described<typeof MEMBER>;
 export type Unsurvivable = NonNullable<MasterHealth['unsurvivable']>;

@@ -1,6 +1,7 @@
 /**
- * What a master says of itself in /health and /members: positions, who is up, and what the log
- * would not survive now. It decides nothing; what it shows is the view's.
+ * Builds a master's answers to `/health`, `/members` and `/readyz`: its positions, which members are up, and
+ * which losses the log would not survive. Most facts come from the core's view, and nothing here affects the
+ * log.
  */
 
 import type { Readiness } from '#http/probe-routes';
@@ -28,15 +29,15 @@ interface HealthParts {
   readonly view: MasterView;
   readonly settings: MasterSettings;
   readonly members: readonly MemberHealth[];
-  /** Nodes of a release that knows no log ids. */
+  /** The nodes whose release is too old to know log ids (outdated-nodes.ts). */
   readonly outdated: readonly string[];
-  /** The disk's shortage; null while the disk has enough free space. */
+  /** The disk's shortage of free space, or null while it has enough. */
   readonly shortage: Shortage | null;
-  /** As `LogStore.losses`. */
+  /** Messages about data that corruption has destroyed, and that no repair has restored yet. */
   readonly losses?: readonly string[];
-  /** What keeps the broker, the retention or GRANTS_FILE from their work, as sentences. */
+  /** Warnings about the broker, retention and GRANTS_FILE. */
   readonly hindrances: readonly string[];
-  /** Why it is not known whether policies limit the log's queues; null: it is. */
+  /** The reason why the broker's policies on the log's queues are unknown, or null if they are known. */
   readonly policiesUnknown: string | null;
   /** The counters of the driver and the broker adapter. */
   readonly counted: Omit<MasterHealth['counters'], keyof Counters>;
@@ -55,6 +56,8 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     identity,
     young,
   } = view;
+  // A bootstrap that only lacks a quorum refuses appends with `no-quorum`, so it is reported as read-only and
+  // not as recovering.
   const phase = view.isBootstrapping(now) && !quorum.ok ? 'leader' : view.phaseName;
   const refusal = view.refusal(now);
   const readOnly = refusal !== null || shortage !== null;
@@ -137,9 +140,9 @@ export function memberHealth(view: MasterView, queues: QueueWatch | null, now: n
 }
 
 /**
- * With fewer voters than nodes the log survives fewer lost disks than its number of nodes promises,
- * or other ones: a minority of the nodes may be a majority of the voters. Null: as many voters as
- * nodes.
+ * Returns the smallest loss of disks that the log would not survive, if some nodes are not voters yet. A
+ * minority of the nodes may then be a majority of the voters, so the log is less safe than its size suggests.
+ * Returns null if every node is a voter, or if the log has no voters.
  */
 function unsurvivableLosses({ committedVoters: voters, members, nodes: names }: MasterView): Unsurvivable | null {
   const nodes = nodeCount(members.length);
@@ -165,8 +168,9 @@ function warningsOf(
     warnings.push(
       `LOG_ID=new, but the log already exists: set LOG_ID=${logId}, or a lost disk could bootstrap a second log`,
     );
-  // A master without its disk waits only for a majority of the nodes that its settings name. They omit the
-  // bootstrap node.
+  // A master that has lost its disk waits only for a majority of the nodes that its settings name, so every
+  // member should be named. The node that bootstrapped the log is exempt, because SECONDARIES normally omits
+  // it.
   const unnamed = members.filter(
     (node) => !settings.secondaries.includes(node) && node !== outline.bootstrapVoter?.node,
   );

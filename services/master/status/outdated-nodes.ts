@@ -1,14 +1,14 @@
 /**
- * Nodes of a release that knows no log ids. They are shown to the operator, and what they say is
- * dropped, since it does not say which log they hold. A node leaves the list with its first message
- * of this release.
+ * Tracks the nodes whose release is too old to know log ids, so that `/health` can name them. Their messages
+ * are dropped as malformed, because they do not say which log the sender holds. A node leaves the list with
+ * its first valid message.
  */
 
 import type { Logger } from 'pino';
 import type { Malformed } from '#amqp/wire';
 import { logEvent } from '#process/logger';
 
-/** More than a log has nodes. */
+/** The limit on the length of the list. It is higher than the number of nodes in any real log. */
 const NODES_MAX = 64;
 
 export class OutdatedNodes {
@@ -20,6 +20,7 @@ export class OutdatedNodes {
     return [...this.nodes];
   }
 
+  /** Logs a malformed message. If it comes from an outdated node, the node is listed and logged only once. */
   noteMalformed(what: Malformed): void {
     const { outdatedNode } = what;
     if (outdatedNode === null) logEvent(this.logger, 'warn', 'wire.malformed', what);

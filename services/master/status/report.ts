@@ -1,6 +1,6 @@
 /**
- * Builds what a master says of itself in `GET /state`. It is called some ten times a second while
- * somebody watches, and never otherwise. It decides nothing.
+ * Builds a master's part of `GET /state`, which the console shows. While a client watches, a report is built
+ * about ten times a second, and only its changes are sent. No report is built in the background.
  */
 import { type MasterReport, type ReportedMember, type ReportedWait, WAITS_REPORTED_MAX } from '#node/state/report';
 import { StillClock } from '#node/state/still-clock';
@@ -12,19 +12,22 @@ import type { MasterView } from '../core/view';
 import type { AppendMeter } from '../metrics/append-meter';
 import type { MasterHealth, MemberHealth } from './health-schema';
 
-/** How often a refusal is worded anew: it says how long ago the missing nodes were heard. */
+/**
+ * How long the text of an unchanged refusal is reused. The text says how long ago the missing nodes were
+ * heard, so it would otherwise differ in every report.
+ */
 const REWORDED_MS = 1_000;
 
 interface ReporterParts {
   readonly view: MasterView;
-  /** URL of this node's HTTP adapter. */
+  /** Returns the URL of this node's HTTP API. */
   readonly httpUrl: () => string;
   readonly health: () => MasterHealth;
-  /** @param now milliseconds of the monotonic clock */
+  /** @param now the time in milliseconds of the monotonic clock */
   readonly members: (now: number) => readonly MemberHealth[];
   readonly store: Pick<LogStore, 'read'>;
   readonly appends: Pick<AppendMeter, 'durations'>;
-  /** Monotonic time at which the request arrived; null: it has its answer. */
+  /** Returns the monotonic time at which the request arrived, or null if it no longer waits. */
   readonly arrivedAt: (request: number) => number | null;
 }
 
@@ -80,6 +83,7 @@ export class MasterReporter {
     return this.parts.view.leaderStatus.isLeading ? { node, httpUrl: this.parts.httpUrl() } : null;
   }
 
+  /** Returns why appends are refused, or null if they are accepted. */
   private whyClosed(now: number, { storage }: MasterHealth): MasterReport['closed'] {
     if (storage !== undefined)
       return { reason: 'storage', detail: tooLittleSpace('appends are refused', storage).message, missing: [] };
@@ -110,8 +114,8 @@ export class MasterReporter {
 }
 
 /**
- * Reads when the oldest entry that is not committed was appended. A report does not wait for the
- * disk, which may be what is wrong: the answer is that of the last look.
+ * Reads the timestamp of the oldest uncommitted entry in the background. A report must not wait for the disk,
+ * which may be the very thing that is stuck. It therefore shows the result of the last completed read.
  */
 class OldestEntry {
   private seq = 0;
@@ -123,7 +127,10 @@ class OldestEntry {
     private readonly store: Pick<LogStore, 'read'>,
   ) {}
 
-  /** Milliseconds since 1970; null: every entry is committed, or it is not known yet. */
+  /**
+   * Returns the timestamp in milliseconds since 1970, or null if all entries are committed or no read has
+   * completed.
+   */
   appendedAt(): number | null {
     const { head, commit } = this.view;
     if (commit >= head) return null;
@@ -141,7 +148,7 @@ class OldestEntry {
         if (record !== undefined) this.atMs = Date.parse(entryOf(record.bytes).ts);
         this.seq = seq;
       })
-      // A store that cannot be read says so in /health; the next report looks again.
+      // `/health` reports an unreadable store. The next report tries the read again.
       .catch(() => undefined)
       .finally(() => {
         this.isReading = false;
@@ -153,7 +160,7 @@ function counted({ masterOnly, belowMajority }: ReturnType<typeof exposure>) {
   return { masterOnly, belowMajority };
 }
 
-/** The gravest of what `/health` says in sentences. */
+/** Returns the most serious of the messages in `/health`, or null if there is none. */
 function troubleOf({ broker, waitingFor, unsurvivable, warning }: MasterHealth): string | null {
   if (broker.trouble !== undefined) return `No connection to the broker: ${broker.trouble}`;
   if (waitingFor !== undefined) return `Waiting for ${waitingFor}.`;
