@@ -106,18 +106,18 @@ function statusOf(
   const status: Status = {
     members,
     health: () => {
-      const { shortage, losses: own } = store;
+      const { shortage, losses: storeLosses } = store;
       // Retention notices a repair only at its next check, so its messages are shown only while the store
       // itself reports damage.
-      const losses = own.length === 0 ? own : [...own, ...(retention?.losses ?? [])];
-      const ofRetention = retention === null ? [] : [...retention.warnings, ...retention.obstacles];
-      const ofGrants = settings.http.grants?.warnings ?? [];
-      const hindrances = [...broker.warnings, ...(queues?.warnings ?? []), ...ofRetention, ...ofGrants];
+      const losses = storeLosses.length === 0 ? storeLosses : [...storeLosses, ...(retention?.losses ?? [])];
+      const retentionWarnings = retention === null ? [] : [...retention.warnings, ...retention.obstacles];
+      const grantWarnings = settings.http.grants?.warnings ?? [];
+      const hindrances = [...broker.warnings, ...(queues?.warnings ?? []), ...retentionWarnings, ...grantWarnings];
       const policiesUnknown = queues === null ? 'MANAGEMENT_URL is not set' : queues.unknown;
       const { dropped, malformed } = broker.status();
       const counted = { fetches: driver.fetchesSent, dropped, malformed };
-      const said = { outdated: outdated.names, shortage, losses, hindrances, policiesUnknown, counted };
-      const body = masterHealth({ view, settings, members: members(), ...said }, performance.now());
+      const conditions = { outdated: outdated.names, shortage, losses, hindrances, policiesUnknown, counted };
+      const body = masterHealth({ view, settings, members: members(), ...conditions }, performance.now());
       return { ...body, ...scrubOf(store), grants: grantsFingerprint(settings.http) };
     },
     report: () => ({

@@ -7,7 +7,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { setTimeout as delay, setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import { AmqpError } from '#amqp/error';
 import { type DriverParts, NodeDriver } from '#node/driver';
 import { FetchServer } from '#node/fetch-server';
@@ -78,7 +78,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   private isConfirming = false;
   private isStopped = false;
   /** The timer of the latest `wake` effect. */
-  private alarm: NodeJS.Timeout | undefined;
+  private wakeTimer: NodeJS.Timeout | undefined;
 
   constructor(parts: MasterDriverParts) {
     super(parts);
@@ -96,7 +96,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     this.parts.retention?.stop();
     await this.drain();
     this.isStopped = true;
-    clearTimeout(this.alarm);
+    clearTimeout(this.wakeTimer);
     await super.stop();
   }
 
@@ -239,9 +239,9 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 
   private wakeAfter(ms: number): void {
-    clearTimeout(this.alarm);
+    clearTimeout(this.wakeTimer);
     // Timers count whole milliseconds, and can fire up to one early.
-    this.alarm = setTimeout(() => this.dispatch({ type: 'flush' }), ms + 1);
+    this.wakeTimer = setTimeout(() => this.dispatch({ type: 'flush' }), ms + 1);
   }
 
   /**
@@ -276,7 +276,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     const { to, node, header, lastIndex } = effect;
     const { broker, machine } = this.parts;
     const pauseMs = this.pace.pauseMs(node, performance.now(), lastIndex);
-    if (pauseMs > 0) await pause(pauseMs);
+    if (pauseMs > 0) await delay(pauseMs);
     const answer = await this.fetches.read(effect);
     const isBehind = header.prevIndex + answer.records.length < lastIndex;
     this.pace.keep(machine.view.members);

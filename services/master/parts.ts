@@ -163,18 +163,24 @@ function createBroker({ view, dispatch, tracing, clocks }: Core, context: Contex
 function createStream({ reader, view }: Core, context: Context): CommittedStream | null {
   const { committedStream: bounds } = context.settings;
   const canTrim = (): boolean => view.canTrim;
-  return bounds === null ? null : new CommittedStream({ ...besideParts(context), reader, bounds, canTrim });
+  return bounds === null ? null : new CommittedStream({ ...commonBrokerOptions(context), reader, bounds, canTrim });
 }
 
 /** Creates the consumer of the AMQP append queue, or returns null if APPEND_QUEUE is off. */
 export function createAppendQueue(master: MasterPort, { seqOfId }: StoreLookups, context: Context): AppendQueue | null {
   const { settings } = context;
   if (!settings.appendQueue) return null;
-  return new AppendQueue({ ...besideParts(context), ...settings, grants: settings.http.grants, master, seqOfId });
+  return new AppendQueue({
+    ...commonBrokerOptions(context),
+    ...settings,
+    grants: settings.http.grants,
+    master,
+    seqOfId,
+  });
 }
 
 /** Returns the options that the committed stream and the append queue have in common. */
-function besideParts({ settings, logger, fail }: Context) {
+function commonBrokerOptions({ settings, logger, fail }: Context) {
   return { topology: topologyOf(settings.logName), trace: traceTo(logger), fail };
 }
 

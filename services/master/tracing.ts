@@ -94,8 +94,8 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
     if (event.type === 'loaded' && lastSeq > this.lastSeq)
       this.noteAppended({ request: event.request, requestId: open?.requestId }, lastSeq);
     this.lastSeq = lastSeq;
-    this.noteEnd(event);
-    for (const effect of effects) this.noteBeginning(effect);
+    this.endSpans(event);
+    for (const effect of effects) this.beginSpans(effect);
   }
 
   private noteAppended({ request, requestId: named }: Pick<Append, 'request' | 'requestId'>, last: number): void {
@@ -108,13 +108,13 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
     this.requests.add({ epoch, first: this.lastSeq + 1, last, requestId, span });
   }
 
-  private noteEnd(event: MasterEvent): void {
+  private endSpans(event: MasterEvent): void {
     if (event.type === 'stored' || event.type === 'storeFailed') this.stores.end({ isStored: event.type === 'stored' });
     else if (event.type === 'confirmed' || event.type === 'unconfirmed') this.endPublish(event);
     else if (event.type === 'giveUp' && event.why === 'gone') this.endAppend(event.request, null);
   }
 
-  private noteBeginning(effect: MasterEffect): void {
+  private beginSpans(effect: MasterEffect): void {
     if (effect.do === 'store') this.stores.begin(effect);
     else if (effect.do === 'publish') this.beginPublish(effect.publish);
     else if (effect.do === 'answer') this.endAppend(effect.request, effect.answer);

@@ -74,19 +74,19 @@ type Lines = readonly number[] | undefined;
  */
 export function problemOfOutcome(outcome: Failure, isCommitted: IsCommitted, lines?: Lines): Problem {
   if (isUnmetCondition(outcome)) return unmetConditionProblem(outcome, lines);
-  const named = lines && 'lines' in outcome ? outcome.lines.map((entry) => lines[entry - 1] ?? entry) : undefined;
+  const bodyLines = lines && 'lines' in outcome ? outcome.lines.map((entry) => lines[entry - 1] ?? entry) : undefined;
   switch (outcome.outcome) {
     case 'unsatisfiable':
       return unsatisfiable(outcome);
     case 'id-conflict':
-      if (outcome.removed) return notStored(removedConflict(outcome, named));
-      return notStored(named ? idsConflict(named) : idConflict(outcome));
+      if (outcome.removed) return notStored(removedConflict(outcome, bodyLines));
+      return notStored(bodyLines ? idsConflict(bodyLines) : idConflict(outcome));
     case 'id-reserved':
-      return notStored(named ? idsConflict(named) : invalidRequest([{ path: 'id', message: ID_RESERVED }]));
+      return notStored(bodyLines ? idsConflict(bodyLines) : invalidRequest([{ path: 'id', message: ID_RESERVED }]));
     case 'ids-known':
-      return idsKnown(named ?? outcome.lines, outcome.idsFrom);
+      return idsKnown(bodyLines ?? outcome.lines, outcome.idsFrom);
     case 'too-large':
-      return notStored(tooLargeForBroker(outcome.bytesMax, named));
+      return notStored(tooLargeForBroker(outcome.bytesMax, bodyLines));
     case 'too-many-streams':
       return notStored(TOO_MANY_STREAMS);
     case 'refused':

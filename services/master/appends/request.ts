@@ -88,7 +88,7 @@ export function readSingle(body: unknown, outside: Outside): Single | { readonly
   const { query, headerId } = outside;
   const inBody = bodyFaults(body);
   const faults = [...inBody, ...outside.faults];
-  if (query === null || !inBody.every(isOfEntry)) return { faults };
+  if (query === null || !inBody.every(isEntryFieldFault)) return { faults };
   const given = body as NewEntry & BodyParams;
   const id = given.id ?? query.id ?? headerId ?? null;
   if ((query.id ?? id) !== id || (headerId ?? id) !== id)
@@ -100,13 +100,13 @@ export function readSingle(body: unknown, outside: Outside): Single | { readonly
 /** Merges the parameters of a unit with those of the query. Adds to `faults` where they differ. */
 export function paramsOf(own: BodyParams, { query, defaultWriteConcern }: Outside, faults: RequestFault[]): UnitParams {
   return {
-    writeConcern: agreed('w', own.w, query?.w, faults) ?? defaultWriteConcern,
-    timeoutMs: bounded(agreed('timeoutMs', own.timeoutMs, query?.timeoutMs, faults)),
-    expectedSeq: agreed('expectedSeq', own.expectedSeq, query?.expectedSeq, faults) ?? null,
+    writeConcern: agreedValue('w', own.w, query?.w, faults) ?? defaultWriteConcern,
+    timeoutMs: clampedTimeout(agreedValue('timeoutMs', own.timeoutMs, query?.timeoutMs, faults)),
+    expectedSeq: agreedValue('expectedSeq', own.expectedSeq, query?.expectedSeq, faults) ?? null,
   };
 }
 
-function bounded(timeoutMs: number | undefined): number | null {
+function clampedTimeout(timeoutMs: number | undefined): number | null {
   return typeof timeoutMs === 'number' ? Math.min(timeoutMs, WAIT_MS_MAX) : null;
 }
 
@@ -132,12 +132,12 @@ export function isValidBody(body: object): boolean {
   return fieldFaults(body).length === 0 && paramFaults(body).length === 0;
 }
 
-function isOfEntry({ path }: RequestFault): boolean {
+function isEntryFieldFault({ path }: RequestFault): boolean {
   return Object.hasOwn(FIELD_RULES, path);
 }
 
 /** Returns the value from the body or the query. Adds to `faults` if both have a value and the two differ. */
-function agreed<Value>(path: string, own: Value, inQuery: Value, faults: RequestFault[]): Value {
+function agreedValue<Value>(path: string, own: Value, inQuery: Value, faults: RequestFault[]): Value {
   if (own !== undefined && inQuery !== undefined && own !== inQuery)
     faults.push({ path, message: `${SAME_RULE}: body and query` });
   return own ?? inQuery;

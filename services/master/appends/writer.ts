@@ -24,7 +24,7 @@ export class Writer {
    * The `rlog-writer` header alone, or undefined if the grant has no name. All entries without other headers
    * share this object.
    */
-  private readonly mark: Headers;
+  private readonly writerHeader: Headers;
 
   constructor(
     readonly grant: Grant,
@@ -35,7 +35,7 @@ export class Writer {
      */
     private readonly onDenied: (problem: Problem) => void = () => undefined,
   ) {
-    this.mark = grant.name === null ? undefined : { [WRITER_HEADER]: grant.name };
+    this.writerHeader = grant.name === null ? undefined : { [WRITER_HEADER]: grant.name };
   }
 
   /** Returns the entry to store, with its writer set, or the problem that refuses it. */
@@ -48,10 +48,10 @@ export class Writer {
     }
     // A log of format 2 cannot store headers, so the entry gets no writer.
     if (isPlainContent(entry) && this.reader.outline.format === 2) return entry;
-    const headers = this.marked(entry.headers);
+    const headers = this.withWriter(entry.headers);
     // The writer counts against the limits on headers, because the secondaries check those limits on the
     // stored entry.
-    const fault = headers === this.mark ? null : headersFault(headers);
+    const fault = headers === this.writerHeader ? null : headersFault(headers);
     if (fault === null) return Object.assign(newEntryOf(entry, id), { headers });
     return refusalOf(invalidRequest([{ path: 'headers', message: `${fault}, including ${WRITER_HEADER}` }]), entry);
   }
@@ -83,12 +83,12 @@ export class Writer {
     return problem;
   }
 
-  private marked(headers: Headers): Headers {
-    if (headers === undefined) return this.mark;
-    if (this.mark === undefined) return withoutWriter(headers);
+  private withWriter(headers: Headers): Headers {
+    if (headers === undefined) return this.writerHeader;
+    if (this.writerHeader === undefined) return withoutWriter(headers);
     // The prototype is preserved. In a large body, headers may have none, so that V8 creates no hidden
     // classes for them (services/master/http/append/bulk-request.ts).
-    return Object.assign(Object.create(Object.getPrototypeOf(headers)), headers, this.mark);
+    return Object.assign(Object.create(Object.getPrototypeOf(headers)), headers, this.writerHeader);
   }
 }
 

@@ -39,7 +39,7 @@ interface Observed {
   readonly out: readonly MasterEffect[];
 }
 
-type Shown = Pick<MasterView, 'leadership' | 'lastSeq' | 'head' | 'commit' | 'ackedBy'>;
+type View = Pick<MasterView, 'leadership' | 'lastSeq' | 'head' | 'commit' | 'ackedBy'>;
 
 /** The advances of each stage during one leadership. */
 class Positions {
@@ -52,7 +52,7 @@ class Positions {
   readonly committed: Milestones;
   readonly acked = new Map<string, Milestones>();
   /** The last seq of each batch that waits for the broker's confirm, by batch id. */
-  readonly underWay = new Map<number, number>();
+  readonly unconfirmed = new Map<number, number>();
 
   /** @param before the seq of the log's last entry when the leadership began */
   constructor(
@@ -90,7 +90,7 @@ export class EntryHistory {
   }
 
   /** Records a step of the machine. `view` shows the state after the step. */
-  observe(step: Observed, view: Shown): void {
+  observe(step: Observed, view: View): void {
     if (view.leadership !== this.leadership) {
       this.leadership = view.leadership;
       this.positions = new Positions(view.lastSeq, this.capacity);
@@ -142,27 +142,27 @@ export class EntryHistory {
     if (slot >= 0) requestIds[slot] = this.requestIdOf(event);
   }
 
-  private recordEvent({ now, event }: Observed, view: Shown): void {
-    const { stored, confirmed, underWay } = this.positions;
+  private recordEvent({ now, event }: Observed, view: View): void {
+    const { stored, confirmed, unconfirmed } = this.positions;
     if (event.type === 'stored') stored.reach(view.head, now);
     else if (event.type === 'wire') {
       const { message } = event;
       if (message.type === 'ack' || message.type === 'heartbeat')
         this.positions.ackedBy(message.node).reach(view.ackedBy(message.node), now);
     } else if (event.type === 'confirmed' || event.type === 'unconfirmed') {
-      const seq = underWay.get(event.publish) ?? 0;
-      underWay.delete(event.publish);
+      const seq = unconfirmed.get(event.publish) ?? 0;
+      unconfirmed.delete(event.publish);
       if (event.type === 'confirmed') confirmed.reach(seq, now);
     }
   }
 
-  private recordEffect(effect: MasterEffect, now: number, view: Shown): void {
-    const { published, committed, underWay } = this.positions;
+  private recordEffect(effect: MasterEffect, now: number, view: View): void {
+    const { published, committed, unconfirmed } = this.positions;
     if (effect.do === 'visible') committed.reach(view.commit, now);
     else if (effect.do === 'publish') {
       const { id, records } = effect.publish;
       const seq = records.at(-1)?.seq ?? 0;
-      underWay.set(id, seq);
+      unconfirmed.set(id, seq);
       published.reach(seq, now);
     }
   }

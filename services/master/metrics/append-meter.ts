@@ -34,12 +34,12 @@ interface ConcernCounts {
 /** Measures the appends since this node last took the master's role. */
 export class AppendMeter {
   private readonly concerns = new Map<WriteConcern, ConcernCounts>();
-  private readonly usual: ConcernCounts;
+  private readonly defaultConcern: ConcernCounts;
 
-  /** @param usual the default write concern, which has a series even before the first append */
-  constructor(usual: WriteConcern) {
-    this.usual = this.concernOf(usual);
-    this.usual.outcomes.set('acknowledged', 0);
+  /** @param defaultConcern the default write concern, which has a series even before the first append */
+  constructor(defaultConcern: WriteConcern) {
+    this.defaultConcern = this.concernOf(defaultConcern);
+    this.defaultConcern.outcomes.set('acknowledged', 0);
   }
 
   /**
@@ -71,7 +71,7 @@ export class AppendMeter {
    */
   get durations(): readonly Series<'rlog_append_duration_seconds'>[] {
     return [...this.concerns.values()]
-      .filter((each) => each === this.usual || each.durations.count > 0)
+      .filter((each) => each === this.defaultConcern || each.durations.count > 0)
       .map(({ w, durations: value }) => ({ labels: { w }, value }));
   }
 

@@ -9,7 +9,7 @@ import type { MemberHealth } from '../status/health-schema';
 import type { AppendMeter } from './append-meter';
 
 /** The sources of the metrics. */
-interface MasterParts {
+interface MetricSources {
   readonly view: MasterView;
   readonly members: readonly MemberHealth[];
   /** The exposure, or null if the log cannot be read now. */
@@ -36,7 +36,7 @@ interface MasterParts {
 /**
  * Returns the current values of the metrics. A standby hears no members, so it reports nothing about them.
  */
-export function masterReadings(parts: MasterParts): RoleReadings {
+export function masterReadings(parts: MetricSources): RoleReadings {
   const { view, broker, appends, batches, fetches, now } = parts;
   const { firstVisible: first, head, commit, counters, elections, link, phaseName, commitQuorum, voters } = view;
   const isStandby = phaseName === 'standby';
@@ -102,8 +102,8 @@ function statuses(
     members.map(({ id, status, differsAt }) => [id, differsAt === undefined ? status : 'Differs']),
   );
   for (const { id } of foreign) found.set(id, 'Foreign');
-  return [...found].flatMap(([member, now]) =>
-    STATUSES.map((status) => ({ labels: { member, status }, value: Number(status === now) })),
+  return [...found].flatMap(([member, current]) =>
+    STATUSES.map((status) => ({ labels: { member, status }, value: Number(status === current) })),
   );
 }
 

@@ -10,7 +10,7 @@
 /** The longest delay. A member that is slow by itself needs no throttling. */
 const PAUSE_MS_MAX = 50;
 /** The delay as a multiple of the round trip. With 3, catching up runs at a quarter of its possible speed. */
-const PAUSE_SHARE = 3;
+const PAUSE_FACTOR = 3;
 
 /** The latest answer to a member's fetch. */
 interface Answered {
@@ -28,7 +28,7 @@ export class CatchUpPace {
   pauseMs(node: string, now: number, lastIndex: number): number {
     const last = this.answered.get(node);
     if (last === undefined || !last.isBehind || lastIndex === last.lastIndex) return 0;
-    return Math.min(PAUSE_SHARE * (now - last.at), PAUSE_MS_MAX);
+    return Math.min(PAUSE_FACTOR * (now - last.at), PAUSE_MS_MAX);
   }
 
   recordAnswered(node: string, answered: Answered): void {

@@ -35,7 +35,8 @@ export class MasterLines implements StepObserver<MasterEvent, MasterEffect> {
   }
 
   private noteAcked(peer: string): void {
-    const [before, seq] = [this.acked.get(peer) ?? 0, this.view.ackedBy(peer)];
+    const before = this.acked.get(peer) ?? 0;
+    const seq = this.view.ackedBy(peer);
     if (seq > before) this.log.write('replication.acknowledged', { first: before + 1, seq }, { peer });
     if (seq === 0) this.acked.delete(peer);
     else this.acked.set(peer, seq);

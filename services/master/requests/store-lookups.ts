@@ -77,18 +77,18 @@ export class StoreLookups {
    */
   refusalOfLoss(situation: Situation): Refused | null {
     const { failure } = this;
-    const problem = isLost(failure) ? 'lost' : isRepairing(failure) ? 'recovering' : null;
-    if (problem === null) return null;
+    if (!isLost(failure) && !isRepairing(failure)) return null;
+    const problem = isLost(failure) ? 'lost' : 'recovering';
     const refusal = refused(problem, `Nothing was appended: ${(failure as StorageError).message}.`, situation);
     return this.isIdUnknown ? { ...refusal, stored: 'unknown' } : refusal;
   }
 
-  private orUnreadable<T>(look: () => T, isOfId = true): T | 'unreadable' {
+  private orUnreadable<T>(look: () => T, isIdLookup = true): T | 'unreadable' {
     try {
       return look();
     } catch (error) {
       this.recordFailure(error);
-      this.isIdUnknown = isOfId;
+      this.isIdUnknown = isIdLookup;
       return 'unreadable';
     }
   }

@@ -85,7 +85,8 @@ export class Submission {
     const { left, parts } = this;
     const next = left.at(-1) as UnitRun;
     if (left.length === 1) return parts.lookups.prefetch(next.entries, next.checks);
-    let [start, cost] = [left.length, 0];
+    let start = left.length;
+    let cost = 0;
     while (start > 0 && cost < TURN_COST_MAX) cost += costOf((left[--start] as UnitRun).entries);
     const runs = left.slice(start).reverse();
     const checks = runs.flatMap((run) => run.checks ?? []);

@@ -11,13 +11,13 @@ import type { Entry } from '#protocol/entry';
 import { entryOf } from '#protocol/record';
 
 /** The size of one read. Its entries are parsed in a millisecond or two. */
-const PIECE_BYTES = 128 * 1024;
+const READ_BYTES = 128 * 1024;
 /** The scan takes 1 / SHARE of the time, and pauses for the rest so that appends can go on. */
 const SHARE = 4;
 /**
  * The time limit of one call. The entries that were found by then can be trimmed before the rest is scanned.
  */
-const TURN_MS_MAX = 30_000;
+const SCAN_MS_MAX = 30_000;
 
 /** An instance serves one log, and must be asked only about committed entries. */
 export class AgedEntries {
@@ -36,10 +36,10 @@ export class AgedEntries {
     isOld: (entry: Entry) => boolean,
   ): Promise<number> {
     this.next = Math.max(this.next, from);
-    const endsAt = performance.now() + TURN_MS_MAX;
+    const endsAt = performance.now() + SCAN_MS_MAX;
     while (this.next <= to && performance.now() < endsAt) {
       const startedAt = performance.now();
-      const entries = await this.reader.read({ from: this.next, to, maxBytes: PIECE_BYTES });
+      const entries = await this.reader.read({ from: this.next, to, maxBytes: READ_BYTES });
       const young = entries.findIndex((entry) => !isOld(entryOf(entry)));
       this.next += young < 0 ? entries.length : young;
       // An empty read means that the next entry was trimmed meanwhile, or is damaged.

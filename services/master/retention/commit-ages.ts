@@ -38,7 +38,8 @@ export class CommitAges {
     if (epoch !== this.epoch) {
       // The old samples are dropped, because a forced epoch may reuse seqs that were committed.
       this.epoch = epoch;
-      [this.commits, this.times] = [[], []];
+      this.commits = [];
+      this.times = [];
       this.expired = 0;
     }
     if (now - (this.times.at(-1) ?? Number.NEGATIVE_INFINITY) >= this.spacingMs) {

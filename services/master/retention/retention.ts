@@ -135,7 +135,10 @@ export class Retention {
     const result = before > view.first || purge ? await trim(before, { isUnrecorded: true, purge }) : null;
     this.refusal = result === null ? null : refusalIn(result);
     if (result !== null && result.outcome !== 'done') return;
-    if (purge) [this.purged, this.purgeAt] = [before, null];
+    if (purge) {
+      this.purged = before;
+      this.purgeAt = null;
+    }
     this.recordIfDue(before);
   }
 
@@ -158,9 +161,10 @@ export class Retention {
     const now = performance.now();
     const ids = bounds.ids ?? Number.POSITIVE_INFINITY;
     const expiredIds = Math.min(before, commit + 1 - ids) - outline.idsFromAt(outline.lastIndex);
-    const isPressing = fullNodes.length > 0 || expiredIds >= Math.max(ids, EXPIRED_IDS_MIN);
-    const isDue = now - this.recordedAt >= (isPressing ? RECORD_MS.first : this.recordMs);
-    if (unrecorded < (this.hasFreedFile ? 1 : RECORD_ENTRIES) || !isDue) return;
+    const isUrgent = fullNodes.length > 0 || expiredIds >= Math.max(ids, EXPIRED_IDS_MIN);
+    const isDue = now - this.recordedAt >= (isUrgent ? RECORD_MS.first : this.recordMs);
+    const isWorthRecording = unrecorded >= (this.hasFreedFile ? 1 : RECORD_ENTRIES);
+    if (!isWorthRecording || !isDue) return;
     this.hasFreedFile = false;
     this.recordedAt = now;
     this.recordMs = Math.min(2 * this.recordMs, RECORD_MS.longest);

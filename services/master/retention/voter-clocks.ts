@@ -34,10 +34,10 @@ export class VoterClocks {
   /** Records that the node's wall clock showed `time`. */
   record(node: string, time: number, now: number): void {
     const offset = time - now;
-    const lostMs = (this.offsets.get(node) ?? Number.NEGATIVE_INFINITY) - offset;
+    const behindMs = (this.offsets.get(node) ?? Number.NEGATIVE_INFINITY) - offset;
     // Rounding and transit make a reading slightly late. Such a reading is ignored, because following it
     // would make the timestamps jitter.
-    if (lostMs < 0 || lostMs > 2 * RESOLUTION_MS) this.offsets.set(node, offset);
+    if (behindMs < 0 || behindMs > 2 * RESOLUTION_MS) this.offsets.set(node, offset);
   }
 
   /**

@@ -69,12 +69,12 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
   const outdated = [...new Set([...parts.outdated, ...fenced])];
   const warnings = [...warningsOf(view, settings), ...hindrances];
   if (fenced.length > 0) warnings.push(`${fenced.map(nodeLabel).join(', ')}: ${OUTDATED}`);
-  const isWell =
+  const isHealthy =
     members.every((member) => member.status === 'Healthy') &&
     view.isConfigurationComplete &&
     foreign.length + outdated.length + full.length + losses.length === 0 &&
     warnings.length === 0;
-  const status = statusOf(phase, readOnly, isWell);
+  const status = statusOf(phase, readOnly, isHealthy);
   const { votersUp, committedVoters: voters } = view;
   return {
     node: settings.nodeId,
@@ -185,8 +185,8 @@ function shownForeign({ id, log, lastSeq }: ReturnType<MasterView['foreign']>[nu
   return { id, log: log === null ? null : logIdOf(log), lastSeq };
 }
 
-function statusOf(phase: MasterView['phaseName'], readOnly: boolean, isWell: boolean): MasterHealth['status'] {
+function statusOf(phase: MasterView['phaseName'], readOnly: boolean, isHealthy: boolean): MasterHealth['status'] {
   if (phase !== 'leader') return phase;
   if (readOnly) return 'read-only';
-  return isWell ? 'ok' : 'degraded';
+  return isHealthy ? 'ok' : 'degraded';
 }

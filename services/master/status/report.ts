@@ -16,7 +16,7 @@ import type { MasterHealth, MemberHealth } from './health-schema';
  * How long the text of an unchanged refusal is reused. The text says how long ago the missing nodes were
  * heard, so it would otherwise differ in every report.
  */
-const REWORDED_MS = 1_000;
+const REFUSAL_CACHE_MS = 1_000;
 
 interface ReporterParts {
   readonly view: MasterView;
@@ -34,7 +34,7 @@ interface ReporterParts {
 export class MasterReporter {
   private readonly clock = new StillClock();
   private readonly oldest: OldestEntry;
-  private closed: { readonly at: number; readonly said: MasterReport['closed'] } = { at: 0, said: null };
+  private closed: { readonly at: number; readonly value: MasterReport['closed'] } = { at: 0, value: null };
 
   constructor(private readonly parts: ReporterParts) {
     this.oldest = new OldestEntry(parts.view, parts.store);
@@ -88,13 +88,13 @@ export class MasterReporter {
     if (storage !== undefined)
       return { reason: 'storage', detail: tooLittleSpace('appends are refused', storage).message, missing: [] };
     const refusal = this.parts.view.refusal(now);
-    const former = this.closed;
+    const cached = this.closed;
     const missing = refusal?.missing.map(({ id }) => id) ?? [];
-    const said = refusal === null ? null : { reason: refusal.problem, detail: refusal.detail, missing };
-    const isSame = said?.reason === former.said?.reason && `${missing}` === `${former.said?.missing ?? []}`;
-    if (isSame && now - former.at < REWORDED_MS) return former.said;
-    this.closed = { at: now, said };
-    return said;
+    const value = refusal === null ? null : { reason: refusal.problem, detail: refusal.detail, missing };
+    const isSame = value?.reason === cached.value?.reason && `${missing}` === `${cached.value?.missing ?? []}`;
+    if (isSame && now - cached.at < REFUSAL_CACHE_MS) return cached.value;
+    this.closed = { at: now, value };
+    return value;
   }
 
   private memberOf(member: MemberHealth, now: number): ReportedMember {
@@ -134,11 +134,11 @@ class OldestEntry {
   appendedAt(): number | null {
     const { head, commit } = this.view;
     if (commit >= head) return null;
-    if (this.seq !== commit + 1 && !this.isReading) this.look(commit + 1);
+    if (this.seq !== commit + 1 && !this.isReading) this.startRead(commit + 1);
     return this.atMs;
   }
 
-  private look(seq: number): void {
+  private startRead(seq: number): void {
     const index = this.view.outline.indexOf(seq);
     if (index === null) return;
     this.isReading = true;
