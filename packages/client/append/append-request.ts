@@ -1,4 +1,10 @@
-/** One `POST /messages` in flight: gathered appends, each in a line, or one bulk append. */
+/**
+ * Sends one `POST /messages` for the appender (appender.ts), and hands each append its part of the response.
+ * The request carries either several appends as NDJSON lines, or one bulk append as its whole body.
+ *
+ * If the request stays silent, the client hedges (transport/hedge.ts): it sends a *copy* while the *original*
+ * stays open. This file decides whether the copy may store entries, and when its answer wins.
+ */
 import type { BulkReceipt, Receipt } from '../answers';
 import { cutOffError, errorOf, isRefusal, MovedError, type Problem, RlogError } from '../errors';
 import type { Attempt } from '../transport/attempt';
@@ -11,50 +17,64 @@ import { isRetriable } from '../transport/retries';
 import { type Held, heldOf } from './holds';
 import type { Outcome, PendingAppend } from './pending-append';
 
-/** A refused line has no `Retry-After`. */
+/** The pause before a line that got a 503 is retried. Unlike a response, a line has no `Retry-After`. */
 const REFUSED_PAUSE_MS = 1_000;
 
-/** The parameter `atomic`. Masters of earlier releases refuse a request with `lines` as a whole. */
+/**
+ * The form of a request, which is the value of its parameter `atomic`:
+ *
+ * - `true`: the whole body is one bulk append.
+ * - `false`: each line is a separate append of one entry.
+ * - `lines`: each line is a separate append, and may be a bulk append. A master of an earlier release refuses
+ *   such a request as a whole.
+ */
 export type Form = 'true' | 'false' | 'lines';
 
 export type OrderHeaders = Readonly<Record<string, string>>;
 
-/** What a request needs from its appender. */
+/** The parts of the appender that a request uses. */
 export interface Producer {
   /** The headers `Rlog-Order` and `Rlog-Holds`. */
   readonly order: OrderHeaders;
-  /** Gets the answer to each append, in order. */
+  /** Receives the outcome of each append, in order. */
   readonly tell: (append: PendingAppend, outcome: Outcome) => void;
+  /** Returns whether the request may be hedged now. */
   readonly mayCopy: () => boolean;
-  /** @param mayAppend no line of this request forbids the copy to store what the original has not */
+  /**
+   * Returns the order headers for a copy of the request.
+   * @param mayAppend whether the request's own lines allow the copy to store what the original has not stored
+   */
   readonly orderOfCopy: (mayAppend: boolean) => OrderHeaders;
 }
 
 export class AppendRequest {
-  /** Of the body, in UTF-16 units. */
+  /** The length of the appends' text, in UTF-16 code units. */
   readonly length: number;
-  /** Number of appends that have their answer. */
+  /** The number of appends that have been answered. These are the first of `appends`. */
   answered = 0;
-  /** Of the master's head, from the answer to a fail-stop request; null: it has none. */
+  /**
+   * The resume token of the master's last entry. It is null unless a response has had `Rlog-Token`, which
+   * only fail-stop requests get.
+   */
   head: Held | null = null;
-  /** A node has forwarded it to the master. */
+  /** Whether a node has forwarded the request to the master. */
   isForwarded = false;
-  /** The master has refused a later request, because this one had not arrived. */
+  /** Whether the master has refused a later request because this request had not arrived. */
   wasOvertaken = false;
-  /** It has waited behind another request, and is not hedged before this time. */
+  /** The time before which the request is not hedged, because it has waited behind another request. */
   excusedUntil = 0;
-  /** When the copy was sent whose answer has won; null: none has. */
+  /** The time at which the winning copy was sent, or null if no copy has won. */
   replacedAt: number | null = null;
-  /** Of the original's answer. */
+  /** The number of lines that were read from the original's response. */
   private linesRead = 0;
 
   constructor(
-    /** Position among the requests of its client, from 1. */
+    /** The request's number in `Rlog-Order`. Each appender counts from 1. */
     readonly number: number,
     readonly appends: readonly [PendingAppend, ...PendingAppend[]],
     readonly form: Form,
     readonly attempt: Attempt,
-    /** When the request was sent, by the client's clock (transport/clock.ts). */
+    /** The time at which the request was sent, by the client's clock (transport/clock.ts). */
     readonly sentAt: number,
     private readonly isImport: boolean = false,
   ) {
@@ -71,13 +91,19 @@ export class AppendRequest {
     return unanswered > 1 || this.first.lineCount > 1 || (this.form === 'lines' && this.first.content.isBulk);
   }
 
-  /** Whether the error may be due to the token of another append: the master checks all for each line. */
+  /**
+   * Returns whether the error may be due to the resume token of another append in this request. The master
+   * checks all tokens of `Rlog-Holds` for each line, so one lost entry fails them all.
+   */
   isRefusedForOthers({ content }: PendingAppend, error: RlogError): boolean {
     if (!isRefusal(error, 'other-history') && !isRefusal(error, 'predecessor-lost')) return false;
     return this.appends.some(({ content: { holds } }) => holds !== undefined && holds.text !== content.holds?.text);
   }
 
-  /** @returns the failure of the request, which applies to the unanswered appends; null: there are none */
+  /**
+   * Sends the request, and passes the outcomes to `producer.tell` as they arrive.
+   * @returns the failure of the request, which applies to its unanswered appends, or null if it did not fail
+   */
   async send(nodes: Nodes, producer: Producer): Promise<RlogError | null> {
     const { order, tell, mayCopy } = producer;
     for (const append of this.appends) append.sent(this.attempt);
@@ -108,7 +134,10 @@ export class AppendRequest {
     }
   }
 
-  /** The function takes the outcome of the next line, and returns whether it was wanted. */
+  /**
+   * Records the headers of a response, and returns a function that passes the outcome of the next line to its
+   * append. That function returns false if the request is aborted, or if all appends have been answered.
+   */
   private takerOf(
     { baseUrl, headers }: Reply,
     { lastWrite }: Nodes,
@@ -129,12 +158,18 @@ export class AppendRequest {
     };
   }
 
-  /** Only new entries win at once: a repeated one may be the original's, whose receipt is then on its way. */
+  /**
+   * Sends a copy of the request, and returns its answer together with a grace period for the original.
+   *
+   * The copy wins at once only if all its entries are new. A repeated entry may have been stored by the
+   * original, whose receipt is then on its way.
+   */
   private async copy(spec: RequestSpec, copy: Attempt, nodes: Nodes, producer: Producer): Promise<CopyAnswer<string>> {
-    // Only the end of the original's answer is missing.
+    // All appends have been answered, and only the end of the original's response is missing.
     if (this.answered === this.appends.length) return { graceMs: GRACE_MS.none, take: () => spec.baseUrl ?? '' };
     const sentAt = nodes.clock.now();
-    // A line whose condition has failed could meet it now, and be stored behind the lines that follow it.
+    // If the original has refused a line for its condition, that condition could hold by now. The copy would
+    // then store the line after the lines that follow it, and so break the call order.
     const hasSeveral = this.appends.length > 1 || this.first.lineCount > 1;
     const mayAppend = this.linesRead === 0 && !(hasSeveral && this.mayHaveCondition);
     for (const { call } of this.appends) call.hedged();
@@ -160,8 +195,11 @@ export class AppendRequest {
   }
 
   /**
-   * After `out-of-order`, the master lacks the entry and no copy can store it, so the calls are sent anew.
-   * But it also lacks one whose condition it has refused.
+   * Returns the answer of a copy that has failed, or null if that failure is not final.
+   *
+   * `out-of-order` means that the master lacks the entry and that no copy can store it, so the calls are sent
+   * in a new request. However, the master also lacks an entry whose condition it has refused. If the request
+   * may have a condition, the original therefore gets time to deliver that refusal.
    */
   private failedCopy(error: unknown): CopyAnswer<never> | null {
     if (!isRefusal(error, 'out-of-order')) return refusedCopy(error);
@@ -173,7 +211,10 @@ export class AppendRequest {
     return this.appends.some((append) => append.mayHaveCondition);
   }
 
-  /** An import skips what an earlier one has stored, also if it was erased since. */
+  /**
+   * Returns the receipt of a repeated append if an import conflicts only with an erased entry, and otherwise
+   * null. An import skips what an earlier import has stored, even if that was erased since.
+   */
   private receiptIfErased(append: PendingAppend, error: unknown): Receipt | BulkReceipt | null {
     if (!this.isImport || !isRefusal(error, 'id-conflict') || error.problem.erased !== true) return null;
     const { seq, first = seq, last = seq } = error.problem;
@@ -192,7 +233,8 @@ export class AppendRequest {
     const { leftMs } = this.first.call;
     const hasOneDeadline =
       leftMs > Number.MAX_SAFE_INTEGER / 2 || this.appends.every((append) => this.lagOf(append) === 0);
-    // A line that timed out before its deadline would be resent, and all later requests with it.
+    // If the deadlines differ, each line gets its own timeout. A line that timed out before its deadline
+    // would be resent, and all later requests with it.
     const timed = (append: PendingAppend): string =>
       `{"timeoutMs":${Math.max(0, Math.ceil(leftMs) + this.lagOf(append))},${append.line.slice(1)}`;
     const lines = (): string => this.appends.map(hasOneDeadline ? ({ line }) => line : timed).join('\n');
@@ -213,8 +255,8 @@ export class AppendRequest {
   }
 
   /**
-   * How much later than the first append this one times out. Rounded down, because the
-   * master decides consecutive lines with one timeout together.
+   * Returns how many milliseconds later than the first append this append times out. The result is rounded
+   * down to a step, because the master handles consecutive lines together if their timeouts are equal.
    */
   private lagOf({ deadline }: PendingAppend): number {
     const stepMs = ATTEMPT_MS_MIN / 2;
@@ -226,13 +268,16 @@ function isTransient(line: Outcome): line is RlogError {
   return line instanceof RlogError && isRetriable(line);
 }
 
-/** In the form of a line's answer. */
+/** Reads the response to a request of the form `true`, and gives it the shape of one line's answer. */
 async function bulkAnswerOf(reply: Reply): Promise<Problem> {
   const epoch = Number(reply.headers.get('Rlog-Position')?.split(':')[1]);
   return { ...(await reply.json<BulkReceipt>()), ...(epoch > 0 && { epoch }), status: reply.status };
 }
 
-/** Turns `parsed` itself into the receipt: a copy would cost more than its parsing. */
+/**
+ * Returns the receipt or the error for one line's answer. The receipt is `parsed` itself, changed in place,
+ * because copying it would cost more than parsing it.
+ */
 function outcomeOf(parsed: unknown, baseUrl: string): Outcome {
   const answer = Object(parsed) as Problem;
   const { status } = answer;

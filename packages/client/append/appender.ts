@@ -1,17 +1,22 @@
 /**
- * Sends the appends of one producer so that they are stored in call order, and gathers concurrent ones
- * into one request (gathering.ts).
+ * Sends the appends of one producer so that they are stored in call order, and gathers concurrent appends
+ * into one request (gathering.ts). A *producer* is a client or one of its writers. Each call has these
+ * states:
  *
- *     queued     → in flight   when the previous request has ended or has waited for a while, or when
- *                             the next one is complete
- *     in flight  → settled     it got a final answer
+ *     queued     → in flight   when the previous request has ended or has waited for a while (the *hold*),
+ *                              or when the next request is complete
+ *     in flight  → settled     when the call gets a final answer
  *                → queued      after a transient failure, together with all later calls (go-back-N)
  *
- * Requests overlap so that an append that waits for an absent node blocks no other. To keep the order,
- * they are numbered, and each names the last one that is still in flight (`Rlog-Order`). A master that
- * has not accepted that one refuses with `out-of-order` (Kafka: the idempotent producer).
+ * Requests overlap, so that an append that waits for an absent node does not block the others. To keep their
+ * order, the requests are numbered, and each names its *predecessor*, the last request that is still in
+ * flight (`Rlog-Order`). A master that has not accepted the predecessor refuses with `out-of-order`. Kafka's
+ * idempotent producer works in the same way.
  *
- * A silent request is hedged. Its copy has a new number, so the master refuses a late original.
+ * A silent request is hedged. Its copy has a higher number, so the master refuses an original that arrives
+ * late.
+ *
+ * The appender of a writer is *fail-stop*: it stores no entry after one that has failed or was lost.
  */
 import type { BulkReceipt, Receipt } from '../answers';
 import {
@@ -73,36 +78,60 @@ const SLOW_LINK_LENGTH_PER_MS = 20;
 const LOST_AFTER_MS = 1_000;
 
 export class Appender {
-  /** Names the producer, and makes its generated ids unique. */
+  /** The producer's name in `Rlog-Order`. It is also the prefix that makes the generated ids unique. */
   private readonly name = `c_${randomName()}`;
   private readonly gathering = new Gathering();
-  /** Both in call order. */
+  /** The calls that wait to be sent, in call order. */
   private queue: PendingAppend[] = [];
+  /** The requests that were sent and have not ended, in call order. */
   private inFlight: AppendRequest[] = [];
+  /**
+   * The appender's counters:
+   *
+   * - `ids`, `calls` and `requests` are the last numbers that were given out.
+   * - `lastOriginal` is the number of the newest request that is not a copy.
+   * - `overdue` counts the requests that were given up as lost since the last delivery. Each doubles the
+   *   silence that is tolerated.
+   * - `atFailure` is the value of `requests` at the last failure that was counted against a node.
+   */
   private readonly counts = { ids: 0, calls: 0, requests: 0, lastOriginal: 0, overdue: 0, atFailure: 0 };
   private lastResult: 'none' | 'delivered' | 'failed' = 'none';
   private failedAt = Number.NEGATIVE_INFINITY;
-  /** All calls from number `since` on have this `w`. */
+  /** The `w` of the newest call. All calls from number `since` on have this `w`. */
   private latestW: { readonly w: AppendOptions['w']; readonly since: number } = { w: undefined, since: 0 };
-  /** A call has failed since `prune`, which otherwise need not scan a long queue for each request. */
+  /**
+   * Whether a call has failed since the last `prune`. The flag saves a scan of a long queue for each request.
+   */
   private needsPruning = false;
+  /** The end of the backoff after a failure. No request leaves before this time. */
   private pausedUntil = 0;
-  /** The request whose oldest call has set the pause. Its other calls would add one after each node. */
+  /**
+   * The number of the request whose oldest call has set the backoff. Its other calls must not set the backoff
+   * again, or the appender would pause after each node that it tries.
+   */
   private pausedBy: number | null = null;
+  /** Whether `wake` has scheduled a call of `advance`. */
   private isDue = false;
   private timer: Timer | undefined;
-  /** Fail-stop: the earliest call that failed, and the newest entry that was acknowledged. */
+  /**
+   * The number of the last call that may still be stored, and the error for all later calls. It is null until
+   * a call of a fail-stop appender fails.
+   */
   private stop: { readonly order: number; readonly error: RlogError } | null = null;
+  /** The newest entry that was acknowledged. Only a fail-stop appender tracks it. */
   private newest: Position | null = null;
-  /** Fail-stop: the newest acknowledged entry whose token is known. */
+  /**
+   * The resume token of the newest acknowledged entry whose token is known. Only a fail-stop appender tracks
+   * it.
+   */
   private held: Held | undefined;
 
   constructor(
     private readonly nodes: Nodes,
     private readonly own: OwnEntries,
-    /** No entry is stored after one that failed or was lost. Requests then never overlap. */
+    /** Whether no entry may be stored after one that has failed or was lost. Requests then never overlap. */
     private readonly isFailStop: boolean = false,
-    /** The entries come from an export: `WriterOptions.importing`. */
+    /** Whether the entries come from an export (`WriterOptions.importing`). */
     private readonly isImport: boolean = false,
   ) {}
 
@@ -117,7 +146,7 @@ export class Appender {
     return this.enqueue(content, [id], id === options.id).receipt as Promise<Receipt>;
   }
 
-  /** @param token a resume token: the entries are appended only to a log that holds it */
+  /** @param token a resume token. If it is given, the entries are appended only to a log that holds it. */
   appendMany(lines: readonly BulkLine[], options: AppendOptions, token?: string): Promise<BulkReceipt> {
     const holds = token === undefined ? undefined : heldOf(token);
     if (holds === null) throw new TypeError(`"${token}" is not a resume token`);
@@ -135,7 +164,10 @@ export class Appender {
     );
   }
 
-  /** Only for fail-stop order, under which the acknowledged entries are a prefix. */
+  /**
+   * Appends each entry separately. Only a fail-stop appender may do so, because `PendingAppend` relies on the
+   * acknowledged entries being a prefix of the list.
+   */
   appendEach(entries: readonly NewEntry[], options: AppendOptions): Promise<EachReceipt> {
     if (entries.some(isCheck)) throw new TypeError('appendEach takes no check: it guards the entries of an appendMany');
     const { body, ids, hasGivenId } = this.encode(entries);
@@ -144,7 +176,10 @@ export class Appender {
     return lines.receipt.then(() => lines.summary);
   }
 
-  /** Fail-stop: the caller's latest call was rejected before it was queued. Earlier ones continue. */
+  /**
+   * Stops a fail-stop appender because a call was rejected before it could be queued. The earlier calls
+   * continue, and all later calls fail.
+   */
   stopAfterQueued(cause: unknown): void {
     this.stop ??= { order: this.counts.calls, error: stoppedBy(cause) };
   }
@@ -177,7 +212,8 @@ export class Appender {
 
   private enqueue(content: AppendContent, ids: readonly string[], hasGivenId: boolean): PendingAppend {
     const { signal } = content.options;
-    // Found later, it would reject a call that is queued.
+    // An invalid signal is rejected first. Otherwise `call.watch` would throw when the append is already
+    // queued.
     if (signal && typeof signal.addEventListener !== 'function') throw new TypeError('signal must be an AbortSignal');
     const call = this.nodes.newCall({ effect: 'idempotent', isTimedByNode: true, ids, hasGivenId }, content.options);
     this.counts.calls += 1;
@@ -201,17 +237,18 @@ export class Appender {
     this.stop = { order: append.order, error: stoppedBy(error) };
   }
 
+  /** Schedules `advance`, unless it is scheduled already. */
   private wake(): void {
     if (this.isDue) return;
     this.isDue = true;
-    // Callers who continue together are gathered.
+    // The wait for the end of this turn lets callers that resume in the same turn share a request.
     void this.nodes.clock.during(nextTurn() ?? Promise.resolve()).then(() => {
       this.isDue = false;
       this.advance();
     });
   }
 
-  /** Sends what is due, and sets the timer for the rest. */
+  /** Sends the calls that are due, and sets the timer for the rest. */
   private advance(): void {
     this.nodes.clock.clearTimer(this.timer);
     this.timer = undefined;
@@ -222,13 +259,18 @@ export class Appender {
         this.timer = this.nodes.clock.setTimer(() => this.advance(), Math.min(waitMs, APPEND_HOLD_MS));
         return;
       }
+      // A call that is sent again must stay ahead of all later calls, so their requests are recalled
+      // (go-back-N).
       const { order } = next;
       this.recall(({ first }) => first.order > order);
       void this.send(this.gather());
     }
   }
 
-  /** Drops the calls and requests that nobody waits for. */
+  /**
+   * Drops the calls and requests that nobody waits for. After a stop, it first fails the later calls in the
+   * queue.
+   */
   private prune(): void {
     const { stop } = this;
     if (stop !== null) for (const append of this.queue) if (append.order > stop.order) this.fail(append, stop.error);
@@ -242,19 +284,26 @@ export class Appender {
     return this.inFlight.findLast(({ appends }) => appends.some(({ isSettled }) => !isSettled));
   }
 
+  /** Returns the time at which the request that begins with `next` may leave, by the client's clock. */
   private dueAt(next: PendingAppend): number {
     const last = this.predecessor;
     if (last === undefined) return this.pausedUntil;
     if (this.isFailStop) return Number.POSITIVE_INFINITY;
-    // A request to a stalled master could overtake the one before it, and would cost the master a refusal.
+    // A request to a stalled master could overtake its predecessor, and the master would spend work on
+    // refusing it.
     if (this.isMasterSilent) return this.nodes.clock.now() + APPEND_HOLD_MS;
-    // Later requests are about to fail too, and their answers tell more than a recall.
+    // `next` is being retried while later requests are in flight. Those are about to fail too, and their
+    // answers say more than a recall would, so they get some time to arrive.
     if (last.first.order > next.order) return Math.max(this.pausedUntil, this.failedAt + APPEND_HOLD_MS);
     if (this.mayOverlap(last)) return this.pausedUntil;
-    // Calls with the same `w` could not be acknowledged sooner, so they do not compete for the link.
+    // Calls with the same `w` could not be acknowledged before the predecessor anyway. They assume a slower
+    // link and wait longer, so that they do not compete with its upload.
     const hasSameW = this.latestW.since <= last.first.order;
     const rate = hasSameW ? SLOW_LINK_LENGTH_PER_MS : USUAL_LINK_LENGTH_PER_MS;
     const overdueMs = this.overdueMs(last);
+    // After a failure, the call backs off for as long as the predecessor had then been in flight, up to
+    // `overdueMs`. If the predecessor was overtaken and the master may be overloaded, the call waits for all
+    // of `overdueMs`.
     const awaitsEvidence = hasSameW && last.wasOvertaken && overdueMs > LOST_AFTER_MS;
     const backedOff = this.failedAt + (awaitsEvidence ? overdueMs : Math.min(this.failedAt - last.sentAt, overdueMs));
     return Math.max(this.pausedUntil, this.heldUntil(last, next) + last.length / rate, backedOff);
@@ -265,7 +314,12 @@ export class Appender {
     return cluster.silentMs(cluster.pick('master', now), now) >= PROMPT_RESPONSE_MS_MAX;
   }
 
-  /** A call is held once, not once for each blocked request before it, unless requests may overtake. */
+  /**
+   * Returns the end of the hold of `next` behind the request `last`.
+   *
+   * A call is normally held once, and not once for each blocked request before it. If requests may overtake
+   * each other, the hold counts from the moment when `last` was sent.
+   */
   private heldUntil(last: AppendRequest, next: PendingAppend): number {
     const [oldest = last] = this.inFlight;
     const mayOvertake = last.sentAt - this.failedAt < APPEND_HOLD_MS || this.gathering.window <= 1;
@@ -303,7 +357,7 @@ export class Appender {
     );
   }
 
-  /** Abandons these requests, and queues their open calls again. */
+  /** Aborts the matching requests, and queues their unsettled calls again. */
   private recall(isRecalled: (request: AppendRequest) => boolean): void {
     for (const request of this.inFlight.filter(isRecalled)) {
       request.attempt.abort();
@@ -312,20 +366,26 @@ export class Appender {
     }
   }
 
-  /** No request is acknowledged before an earlier one with its `w`, so only the oldest of them is hedged. */
+  /**
+   * Returns the oldest request in flight that has the same `w` as the given request. Only that request is
+   * hedged, because no request is acknowledged before an earlier request with its `w`.
+   */
   private oldestLike({ first: { content } }: AppendRequest): AppendRequest | undefined {
     return this.inFlight.find(({ first }) => first.waitsLike(content.options));
   }
 
+  /** Removes a request from `inFlight`, and queues its unsettled calls again. */
   private retire(request: AppendRequest): void {
     this.inFlight = this.inFlight.filter((other) => other !== request);
+    // The next request with this `w` was silent because it waited behind this request, so it is not hedged at
+    // once.
     const next = this.oldestLike(request);
     if (next !== undefined && next.number > request.number) next.excusedUntil = this.nodes.clock.now() + LOST_AFTER_MS;
     const open = request.appends.filter(({ isSettled }) => !isSettled);
     if (open.length > 0) this.queue = [...open, ...this.queue].sort((a, b) => a.order - b.order);
   }
 
-  /** Settles each append of the request or queues it again; never rejects. */
+  /** Sends a request, and then settles each of its appends or queues it again. Never rejects. */
   private async send(request: AppendRequest): Promise<void> {
     const after = this.predecessor;
     const failures: RlogError[] = [];
@@ -337,7 +397,8 @@ export class Appender {
         return;
       }
       if (isNodeSpecific(outcome)) failures.push(outcome);
-      // The refusal is due to another line, so it costs no retry.
+      // An `out-of-order` is normally due to an earlier request or line, so it does not count against this
+      // call's retry budget. It counts only for the first line of a request without a predecessor.
       if (!isOutOfOrder(outcome) || (after === undefined && append === request.first && !append.hasAdvanced))
         this.retryOrFail(append, outcome, request);
     };
@@ -359,15 +420,19 @@ export class Appender {
     if (failures[0] === undefined) this.recordDelivered();
     else this.recordFailure(failures[0], request, after);
     this.retire(request);
-    // Those that were as silent have probably taken the same way.
+    // If a copy has won, the later requests that were sent before the copy have probably taken the same bad
+    // route as the original. They are sent again.
     const { replacedAt } = request;
     if (replacedAt !== null) this.recall(({ number, sentAt }) => number > request.number && sentAt < replacedAt);
     this.wake();
   }
 
   /**
-   * Only the newest request's copy may append: the master would take another's higher number as proof of the
-   * requests in between. Any other follows a number that is never sent, so it only waits for what is stored.
+   * Returns the order headers for a copy of `request`.
+   *
+   * Only the copy of the newest request may store entries. The master would take the higher number of another
+   * request's copy as proof that it has accepted the requests in between. Such a copy therefore names a
+   * predecessor that is never sent, so that it can only wait for entries that are already stored.
    */
   private orderOfCopy(request: AppendRequest, after: AppendRequest | undefined, mayAppend: boolean): OrderHeaders {
     this.counts.requests += 2;
@@ -376,6 +441,10 @@ export class Appender {
     return this.orderOf(request.appends, number, number - 1);
   }
 
+  /**
+   * Builds the headers `Rlog-Order` and `Rlog-Holds` for the request with this number and the predecessor
+   * `after`.
+   */
   private orderOf(appends: readonly PendingAppend[], number: number, after: number | undefined): OrderHeaders {
     const parts = [`producer=${this.name}`, `request=${number}`];
     if (after !== undefined) parts.push(`after=${after}`);
@@ -384,7 +453,7 @@ export class Appender {
     holds.add(this.held);
     for (const { content } of appends) holds.add(content.holds);
     const { tokens } = holds;
-    // All that a master of an earlier release compares.
+    // A master of an earlier release ignores `Rlog-Holds`, and compares only this seq and epoch.
     const follows = this.newest ?? tokens[0];
     if (follows !== undefined && follows.seq > 0) parts.push(`seq=${follows.seq}`, `epoch=${follows.epoch}`);
     const text = tokens.map(({ text }) => text).join(', ');
@@ -400,22 +469,27 @@ export class Appender {
     for (const { call } of [...this.queue, ...this.inFlight.flatMap(({ appends }) => appends)]) call.retries.reset();
   }
 
-  /** Fail-stop: later requests are accepted only by a log that holds this entry. */
+  /**
+   * Records an acknowledged entry of a fail-stop appender. Later requests name the newest such entry, so only
+   * a log that holds it accepts them.
+   */
   private follow(receipt: Receipt | BulkReceipt | null, { head }: AppendRequest): void {
     if (!this.isFailStop || receipt?.epoch === undefined) return;
     const position = this.own.positionOf(receipt);
     if (position.seq <= (this.newest?.seq ?? 0)) return;
     this.newest = position;
-    // A repeated entry may be of an earlier epoch. The token of seq 0 still names the log.
+    // A repeated entry may belong to an earlier epoch than `head`, and then its token cannot be derived. The
+    // previous token stays in that case. If there is none, a token with seq 0 at least names the log.
     this.held = heldAt(position, head) ?? this.held ?? heldAt({ seq: 0, epoch: head?.epoch }, head) ?? undefined;
   }
 
+  /** Fails the append if it may not be retried, and otherwise starts the backoff before the next request. */
   private retryOrFail(append: PendingAppend, error: RlogError, { number }: AppendRequest): void {
     if (append.isSettled) return;
     const pauseMs = append.call.pauseAfter(error);
     const now = this.nodes.clock.now();
     if (pauseMs === null) return this.fail(append, error);
-    // A timeout that came too early for this call is no reason to delay the others.
+    // A node's timeout that came before this call's deadline is no reason to delay the other calls.
     if (this.pausedUntil > now || error instanceof TimeoutError || this.pausedBy === number) return;
     this.pausedUntil = now + pauseMs;
     this.pausedBy = number;
@@ -437,20 +511,28 @@ export class Appender {
     if (request.number <= this.counts.atFailure) return;
     this.counts.atFailure = this.counts.requests;
     this.nodes.recordFailure(request.attempt);
-    // Queued calls share the outage; otherwise each request's worth would wait out a budget of its own.
+    // The outage also counts against the retry budgets of the queued calls. Otherwise each request's worth of
+    // calls would wait out a budget of its own, one after the other.
     const cause = request.first.call.causeOf(error);
     const unsent = new UnreachableError(`not sent, as the appends before it fail: ${cause.message}`, false, { cause });
     for (const append of this.queue) if (append.call.retries.isSpentAfter(error)) this.fail(append, unsent);
   }
 
-  /** Without evidence, the request is probably queued at an overloaded master, and would be again (evidence.ts). */
+  /**
+   * Returns how long a request may stay unknown to the master before it counts as lost. The time is longer
+   * unless the master has promptly answered a probe (transport/evidence.ts). Without that evidence, the
+   * request is probably queued at an overloaded master, where a new request would be queued too.
+   */
   private overdueMs({ sentAt }: AppendRequest): number {
     return isMasterPrompt(this.nodes.cluster, sentAt, this.nodes.clock.now())
       ? LOST_AFTER_MS
       : SLOW_LINK_FACTOR * LOST_AFTER_MS;
   }
 
-  /** The master does not know `request`: it is still on its way, was lost, or waits at a former master. */
+  /**
+   * Handles a predecessor that the master does not know. That request is still on its way, was lost, or waits
+   * at a former master. Once it is overdue, it is recalled together with all earlier requests.
+   */
   private recallOverdue(request: AppendRequest): void {
     request.wasOvertaken = true;
     const silenceMsMax =
@@ -470,10 +552,10 @@ function isOutOfOrder(error: RlogError): boolean {
   return error instanceof RefusedError && error.kind === 'out-of-order';
 }
 
-/** 24 hex digits. `crypto.randomUUID` is faster, and missing on pages without TLS. */
+/** Returns 24 random hex digits. `crypto.randomUUID` is the faster source, but pages without TLS lack it. */
 export function randomName(): string {
   const uuid = crypto.randomUUID?.();
-  // Without the digits for version and variant.
+  // The slices leave out the groups that contain the UUID's version and variant.
   if (uuid !== undefined) return uuid.slice(0, 8) + uuid.slice(9, 13) + uuid.slice(24);
   const bytes = crypto.getRandomValues(new Uint8Array(12));
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');

@@ -1,6 +1,8 @@
 /**
- * Reads the arguments of the calls that append. The master judges the values that reach it. Those that
- * `JSON.stringify` would drop or change, such as a Map or a Date, never would, and are refused here.
+ * Checks and copies the arguments of the calls that append.
+ *
+ * The master validates the values that reach it. A value that `JSON.stringify` would drop or change, such as
+ * a Map or a Date, would never reach it intact, so the client rejects such values here.
  */
 import type { Names } from '../options';
 import { type BulkLine, isCheck } from './check-lines';
@@ -18,13 +20,19 @@ export const APPEND: Names<AppendOptions> = {
 };
 
 const FIELDS = ['message', 'id', 'stream', 'type', 'headers', 'expectedVersion', 'position', 'check'] as const;
-/** The master takes null for absent, and JSON writes NaN as null. Without these, a write loses its guard. */
+/**
+ * The members that must not be null. The master treats null as absent, so the append would lose its
+ * condition. JSON also writes NaN as null, which is why `membersFault` rejects numbers that are not finite.
+ */
 const GUARDS: ReadonlySet<string> = new Set(['expectedSeq', 'expectedVersion', 'position', 'check']);
 
-/** Copies the lines. @throws TypeError for one that JSON would not carry as it is */
+/**
+ * Returns a copy of each line, and turns a string into an entry with that message.
+ * @throws TypeError if JSON would not carry a line unchanged
+ */
 export function linesOf<Line extends BulkLine>(messages: readonly (string | Line)[]): (Line | NewEntry)[] {
   if (!Array.isArray(messages)) throw new TypeError('appendMany takes a list of messages; append takes one');
-  // Unlike `map`, it visits the holes of a sparse array.
+  // Unlike `map`, `Array.from` visits the holes of a sparse array.
   return Array.from(messages, (each: string | Line, at) => {
     if (typeof each === 'string') return { message: each };
     if (typeof each !== 'object' || each === null)
@@ -36,13 +44,16 @@ export function linesOf<Line extends BulkLine>(messages: readonly (string | Line
   });
 }
 
-/** Why JSON would not carry the object as it is; null: it would. */
+/** Returns the reason why the entry cannot be sent unchanged as JSON, or null if it can. */
 export function entryFault(entry: NewEntry): string | null {
   const { message } = entry;
   return typeof message === 'string' ? membersFault(entry) : `message must be a string, not ${kindOf(message)}`;
 }
 
-/** A spread alone would drop the getters of a class, and with them a stream or a condition. */
+/**
+ * Returns a shallow copy of a line. A spread alone would drop the getters of a class instance, and with them
+ * a stream or a condition.
+ */
 export function copyOf<Line extends object>(line: Line): Line {
   const copy: Record<string, unknown> = { ...(line as object) };
   if (Object.getPrototypeOf(line) !== Object.prototype)
@@ -50,6 +61,9 @@ export function copyOf<Line extends object>(line: Line): Line {
   return copy as Line;
 }
 
+/**
+ * Returns the reason why a member of the object cannot be sent unchanged as JSON, or null if all members can.
+ */
 export function membersFault(members: object): string | null {
   for (const name in members) {
     const value = (members as Record<string, unknown>)[name];
@@ -69,12 +83,12 @@ function isScalar(value: unknown): boolean {
   return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean' || value === null;
 }
 
-/** Whether JSON gives the object's own members. */
+/** Returns whether `JSON.stringify` writes the value as an object with the value's own members. */
 function isRecord(value: unknown): value is object {
   return kindOf(value) === 'Object' && typeof (value as { toJSON?: unknown }).toJSON !== 'function';
 }
 
-/** `undefined`, `number`, `Map` … */
+/** Returns the name of a value's type, such as `undefined`, `number` or `Map`. */
 function kindOf(value: unknown): string {
   if (value === null) return 'null';
   return typeof value === 'object' ? Object.prototype.toString.call(value).slice('[object '.length, -1) : typeof value;

@@ -1,22 +1,35 @@
-/** Defines the lines of a bulk append that guard it and write nothing. */
+/** Defines *checks*: the lines of a bulk append that test a stream's version and write nothing. */
 import { isRefusal, RefusedError } from '../errors';
 import type { NewEntry } from './pending-append';
 
-/** The unit is appended only if `stream` has this version, counting earlier lines; 0: never written. */
+/**
+ * A line of a bulk append that writes nothing. The other lines are appended only if `stream` has the
+ * `expectedVersion`.
+ */
 export interface CheckLine {
   readonly stream: string;
+  /**
+   * The version that `stream` must have, counting the earlier lines of this append. 0 means never written.
+   */
   readonly expectedVersion: number;
   readonly check: true;
 }
 
+/** A line of a bulk append: an entry or a check. */
 export type BulkLine = NewEntry | CheckLine;
 
-/** Also true of an invalid check, which the master refuses with the cause. */
+/**
+ * Returns whether the line is meant as a check. An invalid check counts too, so that the master refuses it
+ * and names the cause.
+ */
 export function isCheck(line: BulkLine): line is CheckLine {
   return (line as Partial<CheckLine>).check !== undefined;
 }
 
-/** Whether a master refused these lines because its release has no checks: it takes them for invalid entries. */
+/**
+ * Returns whether a master has refused these lines because its release does not support checks. Such a master
+ * reports a check as an invalid entry.
+ */
 export function lacksChecks(error: unknown, lines: readonly BulkLine[]): error is RefusedError {
   if (!isRefusal(error, 'invalid-request') || !Array.isArray(error.problem.errors)) return false;
   return error.problem.errors.some((fault) => {
@@ -27,7 +40,7 @@ export function lacksChecks(error: unknown, lines: readonly BulkLine[]): error i
 
 export const WITHOUT_CHECKS = 'the master runs a release without check lines; upgrade every node';
 
-/** The same refusal, with its cause and the remedy. */
+/** Returns a copy of the refusal whose detail says that the master lacks checks and needs an upgrade. */
 export function withUpgradeAdvice({ problem, stored, ids }: RefusedError): RefusedError {
   return new RefusedError({ ...problem, detail: WITHOUT_CHECKS }).withStored(stored, ids);
 }

@@ -1,10 +1,11 @@
 /**
- * Decides which queued appends form the next request, in which form, and whether it may overlap the
- * requests in flight.
+ * Decides for the appender (appender.ts) which queued appends form the next request, which `Form` that
+ * request has, and whether it may overlap the requests in flight.
  *
- * A small bulk append travels as one line (`atomic=lines`), and so does every request that overlaps
- * another. A master of an earlier release refuses that form as a whole. It can therefore neither split a
- * unit nor let a request overtake, and for a while it gets bulk appends alone and no early requests.
+ * A small bulk append that shares a request travels as one line (`atomic=lines`). A request that overlaps
+ * another has that form too, unless it is one large bulk append. A master of an earlier release refuses the
+ * form as a whole, so it can neither split a bulk append nor let such a request overtake another. For a while
+ * after that refusal, each bulk append is sent alone, and no request leaves before its hold has passed.
  */
 
 import { RefusedError, type RlogError } from '../errors';
@@ -13,23 +14,23 @@ import { Holds } from './holds';
 import type { PendingAppend } from './pending-append';
 import { RequestSize } from './request-size';
 
-/** Of one request. */
+/** The maximum number of lines in a gathered request. */
 const LINES_MAX = 1_000;
-/** Of one line: the limit of a node. */
+/** The maximum number of entries in one line, which is a limit of the nodes. */
 const LINE_ENTRIES_MAX = 1_000;
 /**
- * While at most so many calls are in flight, the queue leaves at once. More are a sign of a busy log, where a
- * request for each call would lengthen the wait of all. Queued calls do not count: after a burst they would
- * wait for every response, instead of the first.
+ * While at most this many calls are in flight, the queued calls leave at once. More calls are a sign of a
+ * busy log, where a request for each call would lengthen everybody's wait. Queued calls do not count, because
+ * after a burst they would then wait for every response instead of only the first.
  */
 const OVERLAPPED_CALLS_MAX = 3;
-/** Of a new client, in requests. */
+/** The `window` of a new client, in requests. */
 const INITIAL_WINDOW = 6;
 /** While this many requests are in flight, the next one is held, however far the window has grown. */
 const OVERLAPPING_REQUESTS_MAX = 64;
 /**
- * An overlapping request, or a unit that travels as one line, has at most the size limit divided by this
- * number. A larger one would be overtaken.
+ * An overlapping request, or a bulk append that travels as one line, has at most the size limit divided by
+ * this number. A larger request would be overtaken by the next.
  */
 const OVERLAP_SIZE_DIVISOR = 16;
 /**
@@ -45,18 +46,26 @@ const UPGRADE_CHECK_INTERVAL_MS = 10_000;
 
 export class Gathering {
   readonly size: RequestSize = new RequestSize();
-  /** So many requests may be in flight in close succession. It grows with each answer, as in slow start. */
+  /**
+   * The number of requests that may be in flight before the next request is held. It grows with each
+   * response, as in TCP's slow start. A forwarded request makes it negative, so that it takes many responses
+   * to recover.
+   */
   window: number = INITIAL_WINDOW;
+  /** The time until which the master is assumed to refuse `atomic=lines`, by `performance.now()`. */
   private oldMasterUntil = 0;
 
-  /** Whether the master is not known to refuse `atomic=lines`. */
+  /**
+   * Whether requests may use `atomic=lines`. It is false for a while after a master has refused that form.
+   */
   get takesLines(): boolean {
     return this.oldMasterUntil <= performance.now();
   }
 
   /**
-   * The number of appends at the start of `queue` that form a request, at least one.
-   * @param isEager later requests may overlap this one, so it is kept short
+   * Returns how many appends at the start of `queue` form the next request, which is at least one. If only a
+   * part of an `appendEach` fits, that part forms the request alone.
+   * @param isEager whether later requests may overlap this request, which is then kept short
    */
   countOf(queue: readonly PendingAppend[], isEager: boolean): number {
     const first = queue[0] as PendingAppend;
@@ -84,7 +93,11 @@ export class Gathering {
     return hasUnits ? 'true' : 'false';
   }
 
-  /** Whether the next request should leave while `last` is in flight: waiting would add little to it. */
+  /**
+   * Returns whether the next request should leave while `last` is in flight. It should if the window and the
+   * size limit allow it, and if waiting gains little: few calls are in flight, the next call cannot share a
+   * request with those of `last`, or the next request is already full.
+   */
   mayOverlap(queue: readonly PendingAppend[], inFlight: readonly AppendRequest[], last: AppendRequest): boolean {
     if (inFlight.length >= this.window) return false;
     const next = queue[0] as PendingAppend;
@@ -95,13 +108,19 @@ export class Gathering {
     return sent <= OVERLAPPED_CALLS_MAX || !next.canShareWith(last.first) || this.countOf(queue, true) < queue.length;
   }
 
-  /** Forwarded requests take different paths and overtake each other, which resends all later ones. */
+  /**
+   * Adapts the window to how a request has reached the master. Forwarded requests take different paths and
+   * overtake each other, and each overtaking makes the appender resend all later requests.
+   */
   recordWay(isForwarded: boolean, isOvertaken: boolean): void {
     if (isForwarded) this.window = -DIRECT_REQUESTS_MIN;
     else this.window = isOvertaken ? Math.min(this.window, 1) : this.window + 1;
   }
 
-  /** @returns true when the refusal is due to the size or form of the request, and its appends fit another */
+  /**
+   * Adapts later requests if the failure is a refusal of the request's size or form.
+   * @returns true if it is such a refusal, and the appends can be sent again in another request
+   */
   learnFrom(failure: RlogError | null, request: AppendRequest): boolean {
     if (!(failure instanceof RefusedError)) return false;
     if (failure.status === 413 && request.canShrink) this.size.recordRefused(request.length);
@@ -111,6 +130,9 @@ export class Gathering {
     return true;
   }
 
+  /**
+   * Returns whether the append can travel in lines beside other appends, instead of needing a whole request.
+   */
   private isLine({ content }: PendingAppend, takesLines: boolean): boolean {
     if (!content.isBulk) return true;
     return (
@@ -121,6 +143,7 @@ export class Gathering {
   }
 }
 
+/** Returns whether the master has refused the value of the parameter `atomic`. */
 function isOfForm({ status, problem: { errors } }: RefusedError): boolean {
   return status === 400 && Array.isArray(errors) && errors.some((error) => Object(error).path === 'atomic');
 }

@@ -1,11 +1,13 @@
 /**
- * Collects the resume tokens that one request requires of the log (`Rlog-Holds`). A log that holds an
- * entry holds the earlier ones of the same reign, so the furthest token of each reign stands for the
- * others.
+ * Parses resume tokens, and collects those that one request sends in `Rlog-Holds`. The master accepts the
+ * request only if its log *holds* the entry of each token, so a restored or replaced log refuses it.
+ *
+ * A log that holds an entry also holds the earlier entries of the same reign. The token with the highest seq
+ * of each reign therefore stands for the others.
  */
 import type { Position } from '../position';
 
-/** A resume token, taken apart. */
+/** A parsed resume token. */
 export interface Held {
   readonly text: string;
   readonly seq: number;
@@ -15,23 +17,29 @@ export interface Held {
 }
 
 const TOKEN = /^([0-9]+)-([0-9a-z]+)\.[0-9a-z]+\.([\w~]*\.[\w~]*)$/;
-/** The limit of a master. */
+/** The maximum number of tokens that a master accepts in one request. */
 const TOKENS_MAX = 64;
-/** Of the header; proxies take 8 KiB. */
+/** Once the header is longer than this, it takes no token of a further reign. Proxies accept 8 KiB. */
 const LENGTH_MAX = 4_000;
 
-/** A page may not send `Rlog-Holds` to a node of an earlier release at another origin (CORS). */
+/**
+ * Returns the name of the header that carries the tokens. A browser uses `Last-Event-ID`, because the CORS
+ * rules of earlier releases do not allow `Rlog-Holds`.
+ */
 export function holdsHeader(): string {
   return 'location' in globalThis && 'origin' in globalThis ? 'Last-Event-ID' : 'Rlog-Holds';
 }
 
-/** Null when the text is not a resume token. */
+/** Parses a resume token. Returns null if the text is not a token. */
 export function heldOf(text: string): Held | null {
   const [, seq, epoch = '', origin] = TOKEN.exec(text) ?? [];
   return origin === undefined ? null : { text, seq: Number(seq), epoch: Number.parseInt(epoch, 36), origin };
 }
 
-/** The token of an entry, from another token of its log; null unless both are of one epoch. */
+/**
+ * Derives the token of an entry from another token of the same log, by replacing the seq. Returns null unless
+ * both belong to the same epoch.
+ */
 export function heldAt({ seq, epoch }: Position, other: Held | null): Held | null {
   if (other === null || other.epoch !== epoch) return null;
   return { ...other, seq, text: other.text.replace(/^[0-9]+/, String(seq)) };
@@ -41,7 +49,7 @@ export class Holds {
   private readonly byOrigin = new Map<string, Held>();
   private length = 0;
 
-  /** Returns false, and adds nothing, when the header has no room for the token. */
+  /** Adds a token, if one is given. Returns false, and adds nothing, if the header has no room for it. */
   add(held: Held | undefined): boolean {
     if (held === undefined) return true;
     const known = this.byOrigin.get(held.origin);
@@ -53,7 +61,7 @@ export class Holds {
     return true;
   }
 
-  /** The furthest comes first. */
+  /** The tokens for the header, with the highest seq first. */
   get tokens(): readonly Held[] {
     return [...this.byOrigin.values()].sort((a, b) => b.seq - a.seq);
   }

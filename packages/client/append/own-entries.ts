@@ -1,25 +1,27 @@
 /**
- * Remembers which entries a client has appended, so that `waitFor(seq)` and `read({ minSeq })` are
- * about those entries even when the caller kept only the seq.
+ * Remembers the epoch and id of the entries that a client has recently appended.
+ *
+ * A failover can give a seq to another entry. With this record, `waitFor(seq)` and `read({ minSeq })` refer
+ * to the client's own entry even if the caller has kept only the seq.
  */
 import type { BulkReceipt, Receipt } from '../answers';
 import { RefusedError, RlogError, TimeoutError } from '../errors';
 import type { EntryRef, Position } from '../position';
 
 /**
- * Entries in one generation; the previous generation is kept too. A failover drops only the newest
- * entries, and two generations take about 15 MB.
+ * The number of entries after which a new generation begins. Only the current and the previous generation are
+ * kept, and together they take about 15 MB. That is enough, because a failover drops only the newest entries.
  */
 const GENERATION_SIZE = 65_536;
 
 interface OwnEntry extends Position {
-  /** `waitFor` has told the caller that it is committed or lost. */
+  /** Whether `waitFor` has told the caller that the entry is committed or lost. */
   isReported: boolean;
-  /** An earlier append had this seq, and its caller may still ask for it. */
+  /** Whether an earlier append had the same seq, and its caller may still ask for it. */
   readonly isAmbiguous: boolean;
 }
 
-/** What a receipt, or the problem of an append that timed out, says about its seqs. */
+/** The members of a receipt, or of a failed append's problem, that say which seqs the append got. */
 type Placement = Partial<Pick<Receipt, 'seq' | 'epoch' | 'repeated'> & Pick<BulkReceipt, 'first' | 'last'>>;
 
 /** The entries of one append. */
@@ -30,13 +32,18 @@ interface EntryRun {
   readonly repeated: boolean | undefined;
 }
 
-/** Most appends get higher seqs than all before, and are never asked for. They cost one `EntryRun` each. */
+/**
+ * A set of remembered entries that is forgotten as a whole. Most appends get higher seqs than all earlier
+ * appends, and are never looked up. Such an append costs only one `EntryRun`.
+ */
 class Generation {
-  /** Number of entries. */
+  /** The number of entries. */
   size = 0;
-  /** Ascending. */
+  /** The appends whose seqs were higher than all earlier seqs, in ascending order. */
   readonly runs: EntryRun[] = [];
-  /** Those that were asked for, or did not ascend. They take precedence. */
+  /**
+   * The entries that were looked up, or whose seqs did not ascend, by seq. They take precedence over `runs`.
+   */
   readonly entries = new Map<number, OwnEntry>();
 
   find(seq: number): OwnEntry | undefined {
@@ -55,7 +62,7 @@ class Generation {
 }
 
 function entryOf({ first, ids, epoch, repeated }: EntryRun, at: number, isAmbiguous: boolean): OwnEntry {
-  // The lines of a repeated bulk append may be from several epochs.
+  // The entries of a repeated bulk append may belong to several epochs, and `epoch` is only the last entry's.
   const known = repeated === true && at < ids.length - 1 ? undefined : epoch;
   return { seq: first + at, epoch: known, id: ids[at], isReported: false, isAmbiguous };
 }
@@ -65,20 +72,25 @@ export class OwnEntries {
   private previous = new Generation();
   private highestSeq = 0;
 
-  /** Records the seqs that an append with these ids is given. Call it before others await `outcome`. */
+  /**
+   * Records the seqs that an append with these ids gets. Call this before anybody else awaits `outcome`, so
+   * that the seqs are known when the caller continues.
+   */
   track(ids: readonly string[], outcome: Promise<Receipt | BulkReceipt>): void {
     outcome.then(
       (receipt) => this.record(ids, receipt),
       (error: unknown) => {
         const problem = error instanceof TimeoutError || error instanceof RefusedError ? error.problem : null;
-        // With `acks` the seq is that of this append, and not of an entry that it conflicts with.
+        // Only a problem with `acks` names the seq of this append. Otherwise the seq is that of a conflicting
+        // entry.
         if (problem?.acks !== undefined) this.record(ids, problem as Placement);
       },
     );
   }
 
   /**
-   * Of two appends with one seq, a bare seq names the later one.
+   * Returns the position that `ref` names. A bare seq of a remembered append gets that entry's epoch and id.
+   * If two appends got the seq, it names the later one.
    * @throws TypeError for an object without a seq
    */
   positionOf(ref: EntryRef): Position {
@@ -95,7 +107,10 @@ export class OwnEntries {
     throw new RlogError(message, 'unknown');
   }
 
-  /** The caller knows the final state of this entry, so a later append may take over its seq. */
+  /**
+   * Notes that the caller knows the entry's final state. A later append can then get its seq without
+   * ambiguity.
+   */
   markReported({ seq, id }: Position): void {
     const entry = this.find(seq);
     if (entry !== undefined && entry.id === id) entry.isReported = true;

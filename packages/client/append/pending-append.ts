@@ -1,7 +1,9 @@
 /**
- * One call that appends and has not settled. It has one line in a request, or for `appendEach` one for each
- * entry. Lines are acknowledged in order, and an attempt sends only those that remain. Their ids stay the
- * same over all attempts, so that they are appended at most once.
+ * Defines the options of an append, and `PendingAppend`, which tracks one call until it settles.
+ *
+ * A call has one line in a request, except that `appendEach` has a line for each entry. Lines are
+ * acknowledged in order, and an attempt sends only the lines that remain. The ids stay the same over all
+ * attempts, so each entry is appended at most once.
  */
 import type { BulkReceipt, Receipt, WriteConcern } from '../answers';
 import { RlogError } from '../errors';
@@ -11,47 +13,65 @@ import type { Held } from './holds';
 
 /** The optional fields of a new entry. All but `id` need a log of format 3. */
 export interface EntryFields {
-  /** Left out: a unique one. Give your own to be able to repeat the append after a crash. */
+  /**
+   * The idempotency key, of up to 128 characters. By default the client generates a unique id. Pass your own
+   * id if you want to repeat the append safely after your process restarts.
+   */
   readonly id?: string | undefined;
+  /** The name of the stream to which the entry belongs. */
   readonly stream?: string | undefined;
+  /** The kind of event, in up to 128 printable characters. */
   readonly type?: string | undefined;
+  /** Up to 32 headers with lower-case names, and 8 KiB in all. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** Append only if `stream` has this version, counting earlier lines; 0: never written. */
+  /**
+   * The version that `stream` must have, or else the append fails with a `ConflictError`. 0 means never
+   * written. In a bulk append, the earlier lines count.
+   */
   readonly expectedVersion?: number | undefined;
-  /** The last seq that the consumer named by `stream` has processed; needs `expectedVersion`. */
+  /** The last seq that the consumer named by `stream` has processed. It requires `expectedVersion`. */
   readonly position?: number | undefined;
 }
 
-/** A line of a bulk append. */
+/** An entry to append, as `appendMany` takes it. */
 export interface NewEntry extends EntryFields {
   readonly message: string;
 }
 
+/** The options of `append`. */
 export interface AppendOptions extends BulkOptions, EntryFields {}
 
-/** What a caller may ask of any append. */
+/** The options of `appendMany`, which `append` takes too. */
 export interface BulkOptions extends CallOptions {
-  /** Left out: the DEFAULT_W of the master. */
+  /**
+   * How many nodes must hold an entry before the call resolves. For an append, the default is the master's
+   * setting DEFAULT_W.
+   */
   readonly w?: WriteConcern | undefined;
-  /** Append only if the head of the log is this seq. */
+  /**
+   * The seq that the log's last entry must have, or 0 for an empty log. Otherwise the append fails with
+   * `wrong-expected-seq`.
+   */
   readonly expectedSeq?: number | undefined;
 }
 
 export interface AppendContent {
-  /** NDJSON: a line for each entry or check. */
+  /** The NDJSON text, with a line for each entry or check. */
   readonly body: string;
+  /** Whether the lines form one atomic append. Otherwise each line is a separate append. */
   readonly isBulk: boolean;
-  /** Number of lines. */
+  /** The number of lines in `body`. */
   readonly count: number;
   readonly options: AppendOptions;
-  /** Of a bulk append: it is refused unless the log holds this token. */
+  /** A resume token that the log must hold, or else the master refuses. Only a bulk append can have one. */
   readonly holds?: Held | undefined;
 }
 
-/** The separate appends of one call, all done. */
+/** The result of a successful `appendEach`. */
 export interface EachReceipt {
+  /** The number of entries, including the repeated ones. */
   readonly count: number;
-  /** Entries whose id was in the log already. */
+  /** The number of entries whose id was already in the log. */
   readonly repeated: number;
   /** The highest seq of the entries. */
   readonly last: number;
@@ -59,32 +79,46 @@ export interface EachReceipt {
 
 export type Outcome = Receipt | BulkReceipt | RlogError;
 
-/** A bulk append shares the request of another whose deadline is at most so far from its own. */
+/**
+ * A bulk append with another `timeoutMs` can share a request only if the deadlines are at most this far
+ * apart.
+ */
 const DEADLINES_APART_MS_MAX = 50;
-/** How the receipt of a new entry ends. A cut answer cannot end so, because quotes in a text are escaped. */
+/**
+ * The last characters of a new entry's receipt. A truncated line cannot end like this by chance, because
+ * quotes inside a JSON string are escaped.
+ */
 const CREATED = ',"status":201}';
 
 export class PendingAppend {
   readonly receipt: Promise<Receipt | BulkReceipt>;
   readonly calledAt: number = performance.now();
   isSettled = false;
-  /** It was refused for a token that may be another call's, so it shares a request only with its own. */
+  /**
+   * Whether the call was refused for a resume token that may be another call's. It then shares a request only
+   * with calls that have the same token.
+   */
   isSuspect = false;
-  /** The part of the body that the next request carries, and its number of lines there. */
+  /** The part of the body that the next request carries. */
   private offered: string;
+  /** The number of lines that the call has in the next request. A bulk append counts as one line. */
   lineCount: number;
   private acknowledged = 0;
   private repeated = 0;
-  /** Where the first line without a receipt begins in the body. */
+  /** The offset in the body at which the first line without a receipt begins. */
   private start = 0;
-  /** A string is a receipt that was not parsed yet. */
+  /** The receipt with the highest seq so far. A string is a receipt that has not been parsed yet. */
   private highest: Receipt | string | null = null;
+  /**
+   * The progress of the current attempt: its answered lines, `acknowledged` at its start, and its first
+   * error.
+   */
   private attempt = { answers: 0, acknowledgedBefore: 0, error: null as RlogError | null };
   private resolve!: (receipt: Receipt | BulkReceipt) => void;
   private reject!: (error: RlogError) => void;
 
   constructor(
-    /** Position among the calls of its client. */
+    /** The call's number among the calls of its appender, counted from 1. */
     readonly order: number,
     readonly content: AppendContent,
     readonly call: Call,
@@ -98,12 +132,12 @@ export class PendingAppend {
     });
   }
 
-  /** On the clock of `calledAt`; infinite without a timeout. */
+  /** The time at which the call times out, by `performance.now()`. It is infinite without `timeoutMs`. */
   get deadline(): number {
     return this.calledAt + (this.content.options.timeoutMs ?? Number.POSITIVE_INFINITY);
   }
 
-  /** The call as one line of a request. */
+  /** The call's text in a request of separate appends. It is one line, except for `appendEach`. */
   get line(): string {
     const { body, isBulk, options } = this.content;
     if (!isBulk) return this.offered;
@@ -111,23 +145,25 @@ export class PendingAppend {
     return `{"entries":[${body.replaceAll('\n', ',')}]${condition}}`;
   }
 
-  /** Of the entries that the next request carries, in UTF-16 units. */
+  /** The length of the text that the next request carries, in UTF-16 code units. */
   get length(): number {
     return this.offered.length;
   }
 
-  /** Also true of a header with such a name. */
+  /**
+   * Whether the text has `expectedSeq` or `expectedVersion`. A header with such a name is a false positive.
+   */
   get mayHaveCondition(): boolean {
     return /"expected(Seq|Version)":/.test(this.line);
   }
 
-  /** Of separate appends: the receipt with the highest seq so far. */
+  /** The receipt with the highest seq so far. It is null before the first receipt, and for a bulk append. */
   get newest(): Receipt | null {
     if (typeof this.highest === 'string') this.highest = JSON.parse(this.highest) as Receipt;
     return this.highest;
   }
 
-  /** Whether the attempt under way has acknowledged a part of the call. */
+  /** Whether a part of the call has been acknowledged in the current attempt. */
   get hasAdvanced(): boolean {
     return this.acknowledged > this.attempt.acknowledgedBefore;
   }
@@ -136,7 +172,7 @@ export class PendingAppend {
     return { count: this.content.count, repeated: this.repeated, last: this.newest?.seq ?? 0 };
   }
 
-  /** Of the entries that have no receipt. */
+  /** The ids of the entries that have no receipt yet. */
   get openIds(): readonly string[] {
     return this.ids.slice(this.acknowledged);
   }
@@ -145,7 +181,10 @@ export class PendingAppend {
     return (this.content.isBulk ? 1 : this.content.count) - this.acknowledged;
   }
 
-  /** Prepares the next attempt. Returns false if it leaves a part of the call for a later request. */
+  /**
+   * Chooses the lines for the next attempt: as many as fit into the limits, and at least one. Returns false
+   * if a part of the call is left for a later request.
+   */
   fitInto(lengthMax: number, linesMax: number): boolean {
     const rest = this.content.body.slice(this.start);
     [this.offered, this.lineCount] = [rest, this.linesLeft];
@@ -163,8 +202,9 @@ export class PendingAppend {
   }
 
   /**
-   * Takes a receipt unparsed, unless it is the last one: parsing all would cost as much as sending the
-   * lines.
+   * Acknowledges a new entry without parsing its receipt, because parsing all receipts would cost as much as
+   * sending the lines. Returns false if the answer must be parsed and passed to `take`: it is the call's last
+   * answer in this request, it is not a new entry's receipt, or an earlier line has failed.
    */
   skims(answer: string): boolean {
     const { attempt } = this;
@@ -174,22 +214,29 @@ export class PendingAppend {
     return true;
   }
 
-  /** Takes the answer to a line. `more`: the request has more of them; `unfinished`: a later one has. */
+  /**
+   * Records the answer to the call's next line.
+   * @returns `more` if this request has further lines of the call, `unfinished` if a later request must carry
+   * the rest, and otherwise the outcome of the attempt
+   */
   take(outcome: Outcome): Outcome | 'more' | 'unfinished' {
     const { attempt } = this;
     if (this.content.isBulk) return outcome;
     attempt.answers += 1;
     if (outcome instanceof RlogError) attempt.error ??= outcome;
     else if (attempt.error === null) this.acknowledge(outcome as Receipt);
-    // A master of an earlier release continues after a refused line.
+    // A master of an earlier release continues after a refused line, so the call may have stored entries.
     else if (!outcome.repeated) this.call.returned(null);
     if (attempt.answers < this.lineCount) return 'more';
     return attempt.error ?? (this.linesLeft > 0 ? 'unfinished' : outcome);
   }
 
   /**
-   * A line that waits delays the answers behind it, so only lines that wait alike share a request. Each
-   * update has a timeout of its own: the time that its reads have left.
+   * Returns whether the two calls may share a request. A line that waits delays the answers behind it, so the
+   * calls need the same `w` and the same timeout.
+   *
+   * For a bulk append, a similar deadline is enough. Otherwise updates could not share a request, because the
+   * timeout of each is the time that its reads have left over.
    */
   canShareWith(other: PendingAppend): boolean {
     const { isBulk, options, holds } = this.content;
@@ -208,6 +255,7 @@ export class PendingAppend {
     this.resolve(receipt);
   }
 
+  /** Rejects the call. The error's `ids` are only those of the entries that were not acknowledged. */
   fail(error: RlogError): void {
     const whole = this.call.errorFor(error);
     this.settle();

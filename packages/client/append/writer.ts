@@ -1,4 +1,7 @@
-/** Builds a writer: the calls of a fail-stop appender. */
+/**
+ * Builds the `Writer` that `RlogClient.writer` returns. Each writer has its own fail-stop appender
+ * (appender.ts).
+ */
 import type { BulkReceipt, Receipt } from '../answers';
 import { checked, type Names } from '../options';
 import type { Nodes } from '../transport/nodes';
@@ -8,23 +11,36 @@ import type { BulkLine } from './check-lines';
 import type { OwnEntries } from './own-entries';
 import type { AppendOptions, BulkOptions, EachReceipt, NewEntry } from './pending-append';
 
-/** Appends with fail-stop order: see `RlogClient.writer`. */
+/**
+ * Appends a sequence without gaps: the log always holds a prefix of a writer's calls.
+ *
+ * After a call is rejected, all later calls reject with an `AbortedError`. If the log has lost an
+ * acknowledged entry or was replaced, the next call rejects with `predecessor-lost`.
+ */
 export interface Writer {
+  /** Appends a message after the writer's earlier calls, and resolves once `w` nodes hold it. */
   append(message: string, options?: AppendOptions): Promise<Receipt>;
+  /**
+   * Appends the messages as one bulk append after the writer's earlier calls, and resolves once `w` nodes
+   * hold them.
+   */
   appendMany(messages: readonly (string | BulkLine)[], options?: BulkOptions): Promise<BulkReceipt>;
   /**
-   * Appends each message separately, as `append` would, at a fraction of the cost. The `ids` of an
-   * error are those of the entries that were not acknowledged.
+   * Appends each message separately, as `append` would, but with far less CPU time. The call stops at the
+   * first failure. The error's `ids` are those of the entries that were not acknowledged.
    */
   appendEach(messages: readonly (string | NewEntry)[], options?: EachOptions): Promise<EachReceipt>;
 }
 
+/** The options of `Writer.appendEach`. */
 export type EachOptions = Pick<AppendOptions, 'w' | 'signal'>;
 
+/** The options of `RlogClient.writer`. */
 export interface WriterOptions {
   /**
-   * The entries come from an export, so what it adds to them does not count against MAX_BODY_BYTES. Those
-   * that this log has erased count as repeated.
+   * Whether the entries come from an export. The default is false. If it is true, the fields that an export
+   * adds do not count against the master's MAX_BODY_BYTES. An entry that this log has stored and then erased
+   * is skipped, and counts as repeated.
    */
   readonly importing?: boolean | undefined;
 }
@@ -35,7 +51,7 @@ const EACH: Names<EachOptions> = { w: true, signal: true };
 export function writerOf(nodes: Nodes, own: OwnEntries, writerOptions: WriterOptions): Writer {
   const { importing } = checked('writer', writerOptions, WRITER);
   const appender = new Appender(nodes, own, true, importing);
-  // It stops the appender at once, so that a call in the same turn is already too late.
+  // An invalid call stops the appender synchronously, so that even a later call in the same turn is rejected.
   const guarded = <Result>(call: () => Promise<Result>): Promise<Result> => {
     try {
       return call();
