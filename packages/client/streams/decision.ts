@@ -1,4 +1,8 @@
-/** Turns what `decide` returned into a unit that is appended only if the streams are unchanged. */
+/**
+ * Turns the output of an update's `decide` into the lines of an atomic append, which succeeds only if the
+ * streams that were read are unchanged. The first line for each such stream gets an `expectedVersion`, and a
+ * stream without a line gets a check.
+ */
 import type { Entry } from '../answers';
 import { randomName } from '../append/appender';
 import { copyOf, membersFault } from '../append/arguments';
@@ -6,32 +10,44 @@ import { type BulkLine, isCheck } from '../append/check-lines';
 import type { NewEntry } from '../append/pending-append';
 
 export interface Decision {
-  /** The entries, then the checks. Empty if there is no entry. */
+  /**
+   * The lines that `decide` returned, followed by the added checks. The list is empty if there is no entry.
+   */
   readonly lines: readonly BulkLine[];
-  /** Each has its id and stream. */
+  /** The lines that are not checks. Each has its `id` and `stream`. */
   readonly entries: readonly NewEntry[];
-  /** The append proves the version of every stream that was read. */
+  /** Whether the append tests the version of every stream that was read. */
   readonly isChecked: boolean;
 }
 
-/** Names a stream that was read, on an entry that carries an update's id outside those streams. */
+/**
+ * The header that marks an update's entry if the update writes to none of the streams that it has read. Its
+ * value is the first of those streams, so that a repetition of the update can recognise the entry.
+ */
 const UPDATE_OF = 'update-of';
 
-/** Whether an entry with the id of an update of these streams is that update's, and no other append's. */
+/**
+ * Returns whether an entry that has an update's id was written by an update of these streams, and not by an
+ * unrelated append with the same id.
+ */
 export function isUpdateOf({ stream = '', headers }: Entry, streams: readonly string[]): boolean {
   return streams.includes(stream) || streams.includes(headers?.[UPDATE_OF] ?? '');
 }
 
 interface DecisionParams {
-  /** Of the update. The first entry of a stream that was read carries it, or else the first entry. */
+  /** The update's id. It goes to the first entry in a stream that was read, or else to the first entry. */
   readonly id: string;
+  /** Whether the caller has chosen the id, so that a later call may repeat it. */
   readonly isIdGiven: boolean;
-  /** Of the streams that were read. */
+  /** The version of each stream that was read. */
   readonly versions: ReadonlyMap<string, number>;
   readonly allowUnchecked: boolean;
 }
 
-/** @throws TypeError */
+/**
+ * @throws TypeError if a line lacks its stream, has an id, or contradicts the version that was read, or if
+ * all lines are checks
+ */
 export function decisionOf(
   output: readonly BulkLine[],
   { id, isIdGiven, versions, allowUnchecked }: DecisionParams,

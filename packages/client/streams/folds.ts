@@ -1,9 +1,13 @@
 /**
- * Folds the streams of an update into states, all up to one commit, so that a decision never sees half
- * of an atomic append. Every read holds the token of the reads before it, so the states are of one history.
+ * Reads the streams of an update (update.ts), and folds each into a state. All streams are read up to the
+ * same commit, so a decision never sees half of an atomic append. Each read requires the log to hold the
+ * resume token of the reads before it, so the states belong to one history.
  *
- * The first read is plain: it costs no round through the broker, and may lack entries. `confirm` reads
- * the rest linearizably. Both get all streams with one request, and read them one by one if that fails.
+ * The first read (`load`) is *plain*, which means not linearizable. It saves a round trip through the broker,
+ * but may miss entries. `confirm` reads the rest linearizably.
+ *
+ * Both try to get the streams together from `GET /stream-pages`, and read them one by one if that fails. For
+ * a single stream, `confirm` uses the ordinary read at once.
  */
 import type { Entry } from '../answers';
 import { abortedError, isRefusal, SilenceError } from '../errors';
@@ -15,34 +19,41 @@ import { tagOf } from '../values/json-text';
 import { aheadError, foreignError, recordFolded, type Snapshot, trimmedError } from './snapshot';
 import type { StreamLog } from './stream-log';
 
-/** A stream as far as it was read. */
+/** The state of one stream, as far as the stream has been read. */
 export interface Fold<State> {
   readonly stream: string;
   state: State;
   version: number;
-  /** The last entry that was read. */
+  /** The last entry that was read, or undefined if none was. */
   last: Position | undefined;
-  /** Names the log up to its last entry: the token of its snapshot, then of its reads. */
+  /**
+   * A resume token that covers the stream's last folded entry, or null if none is known. It comes from the
+   * snapshot at first, and then from the reads.
+   */
   token: string | null;
-  /** No node has been found to hold the token of its snapshot yet. */
+  /** Whether `token` is a snapshot's token that no node has yet been found to hold. */
   isUnproven: boolean;
 }
 
+/** The streams of an update, and the callbacks that fold them. */
 export interface Folding<State> {
   readonly streams: readonly string[];
   readonly snapshots: ReadonlyMap<string, Snapshot<State>>;
-  /** The caller works with snapshots, so it wants the states after the update. */
+  /**
+   * Whether the caller has passed `start`. It works with snapshots then, and wants the states after the
+   * update.
+   */
   readonly keepsStates: boolean;
   readonly initial: (stream: string) => Awaitable<State>;
   readonly evolve: (state: State, entry: Entry) => Awaitable<State>;
-  /** Makes of an entry what `evolve` gets. */
+  /** Converts an entry of the log into the entry that `evolve` gets. */
   readonly decode: (entry: Entry) => Awaitable<Entry>;
 }
 
-/** What bounds the waits of an update. */
+/** The signal and the deadline that limit the waits of an update. */
 export interface Bounds {
   signal(): AbortSignal | undefined;
-  /** The options of the next request. */
+  /** Returns the options for the next request. */
   request(): CallOptions;
   /** Awaits a callback until the update's deadline or signal. */
   callback<T>(pending: PromiseLike<T>): Promise<T>;
@@ -54,26 +65,32 @@ interface MasterEnd {
   readonly head: number;
 }
 
-/** What `confirm` has found. */
+/** The result of `confirm`. */
 export interface News {
+  /** Whether the read has found further entries. */
   readonly hasChanged: boolean;
-  /** The plain read may have lacked an entry that was acknowledged before it. */
+  /** Whether the plain read may have missed an entry that was acknowledged before that read. */
   readonly wasStale: boolean;
 }
 
 export class Folds<State> {
-  /** The states include every entry that was acknowledged before the update began. */
+  /** Whether the states are known to include every entry that was acknowledged before the update began. */
   isConfirmed = false;
-  /** The log has an entry with the update's id. */
+  /** Whether this update's entry has been found in the log, by its id. */
   hasOwnEntry = false;
-  /** `evolve` is known to return promises. */
+  /** Whether `evolve` is known to return promises. */
   isAsync: boolean;
-  /** A log that holds this token has everything that was folded. Null if no node has given one. */
+  /** A resume token that covers everything that was folded, or null if no node has returned one. */
   token: string | null = null;
   readonly all: Fold<State>[] = [];
-  /** Null unless the node that served the plain read said that it is the master. */
+  /**
+   * The end of the log at the plain read, or null unless the node that served it said that it is the master.
+   */
   private masterEnd: MasterEnd | null = null;
-  /** Has ended the last shared request, and is left to the ordinary read that follows. */
+  /**
+   * The silence that ended the last shared request. The ordinary read that follows counts it against its
+   * retry budget.
+   */
   private silence: SilenceError | undefined;
 
   constructor(
@@ -93,7 +110,7 @@ export class Folds<State> {
     return new Map(this.all.map(({ stream, version }) => [stream, version]));
   }
 
-  /** Gives each stream its first state. */
+  /** Gives each stream its first state, from its snapshot or from `initial`. */
   async begin(): Promise<void> {
     const { streams, snapshots, initial } = this.folding;
     for (const stream of streams) {
@@ -103,29 +120,36 @@ export class Folds<State> {
     }
   }
 
-  /** The first read. It is linearizable after all if the node cannot serve it, or is behind. */
+  /**
+   * Does the first read. If the plain read fails or its node is behind, the streams are read linearizably.
+   */
   async load(): Promise<void> {
     if (await this.readTogether('master')) return;
     await this.readEach();
     this.isConfirmed = true;
   }
 
+  /** Reads linearizably what the states lack, and folds it in. */
   async confirm(): Promise<News> {
     const { isConfirmed, masterEnd } = this;
     const news = { hasChanged: false, wasStale: false };
     const onEntry = ({ seq, epoch }: Entry): void => {
       news.hasChanged = true;
-      // Only what that very master wrote after the read is known to be later.
+      // An entry is known to be newer than the plain read only if the same master wrote it after that read.
       const isLater = masterEnd !== null && epoch === masterEnd.epoch && seq > masterEnd.head;
       news.wasStale ||= !isConfirmed && !isLater;
     };
-    // One stream needs no common commit, and an ordinary read has the retries.
+    // A single stream needs no common commit, and an ordinary read has the advantage that it retries.
     if (this.all.length === 1 || !(await this.readTogether('linearizable', onEntry))) await this.readEach(onEntry);
     this.isConfirmed = true;
     return news;
   }
 
-  /** @returns false when only some streams were advanced, or none */
+  /**
+   * Reads all streams up to one commit with `GET /stream-pages`. If they need several requests, the later
+   * requests ask for the commit of the first.
+   * @returns false if some or all streams were not read, so that the caller must read them one by one
+   */
   private async readTogether(source: PageParams['source'], onEntry?: OnEntry): Promise<boolean> {
     const { all } = this;
     let held = this.token;
@@ -146,7 +170,8 @@ export class Folds<State> {
         this.masterEnd = { epoch: Number(headers.get('Rlog-Epoch')), head: Number(headers.get('Rlog-Head')) };
       params = { source: 'master', at };
       held = headers.get('Rlog-Position');
-      // Before any further read, which has to be of the same history as all of these pages.
+      // The tokens are recorded first, because any further read must belong to the same history as all these
+      // pages.
       for (const page of pages) this.hold(page?.token ?? null);
       for (const page of pages) {
         const fold = all[done++] as Fold<State>;
@@ -154,6 +179,8 @@ export class Folds<State> {
         fold.isUnproven = false;
         fold.token = page.token ?? fold.token;
         await this.foldIn(fold, page.entries, onEntry);
+        // A page may be incomplete. Further pages are requested while they bring entries, and an ordinary
+        // read gets the rest.
         for (let { length } = page.entries; length > 0 && fold.version < page.version; ) {
           const start = { stream: fold.stream, fromVersion: fold.version + 1, holds: holdsOf(fold, held) };
           const more = await this.log.pages([start], params, this.bounds.request());
@@ -169,6 +196,7 @@ export class Folds<State> {
     return true;
   }
 
+  /** Reads the streams linearizably one by one, all up to the commit of the first read. */
   private async readEach(onEntry?: OnEntry): Promise<void> {
     let end: number | null = null;
     for (const fold of this.all) {
@@ -177,10 +205,13 @@ export class Folds<State> {
     }
   }
 
-  /** Folds the entries up to seq `end`, read linearizably. Returns the commit of the read. */
+  /**
+   * Reads one stream linearizably, and folds its entries up to seq `end`, or all of them if `end` is null.
+   * Returns the commit of the read.
+   */
   private async readStream(fold: Fold<State>, end: number | null, onEntry?: OnEntry): Promise<number> {
     const { stream, last, version } = fold;
-    // Nodes of earlier releases lack `fromVersion`, so only a snapshot uses it.
+    // Nodes of earlier releases lack `fromVersion`, so it is used only to continue from a snapshot.
     const start = last === undefined && version > 0 ? { fromVersion: version + 1 } : { from: (last?.seq ?? 0) + 1 };
     const options = { ...this.bounds.request(), stream, ...start, minSeq: last, linearizable: true };
     const range = this.log.range(options, holdsOf(fold, this.token));
@@ -218,12 +249,13 @@ export class Folds<State> {
     }
   }
 
+  /** Makes `token` the token that later requests require, unless the current token has a higher seq. */
   private hold(token: string | null): void {
     if (token !== null && (this.token === null || seqOf(token) >= seqOf(this.token))) this.token = token;
   }
 }
 
-/** Takes what `evolve` has returned for the entry with this version. */
+/** Stores the state that `evolve` has returned for the entry with this version. */
 export function advance<State>(fold: Fold<State>, state: State, version: number): void {
   if (state === fold.state) recordFolded(state, version);
   fold.state = state;
@@ -231,7 +263,10 @@ export function advance<State>(fold: Fold<State>, state: State, version: number)
 
 type OnEntry = (entry: Entry) => void;
 
-/** The tokens that a node must hold to continue a fold, after the reads that `read` names. */
+/**
+ * Returns the tokens that a node must hold to continue a fold: `read`, which is the token of the earlier
+ * reads, and the snapshot's token while that is unproven.
+ */
 function holdsOf({ isUnproven, token }: Fold<unknown>, read: string | null): string[] {
   return [read, isUnproven && token !== read ? token : null].filter((each) => each !== null);
 }

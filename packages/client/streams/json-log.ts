@@ -1,4 +1,7 @@
-/** The views of a client that append and read JSON values. In the log, `message` stays a string. */
+/**
+ * Implements the *views* that `RlogClient.json` and `RlogClient.events` return. A view wraps the client, and
+ * appends and reads JSON values. In the log, `message` stays a string.
+ */
 import type { BulkReceipt, Entry, Receipt } from '../answers';
 import type { CheckLine } from '../append/check-lines';
 import type { AppendOptions, BulkOptions, NewEntry } from '../append/pending-append';
@@ -16,32 +19,41 @@ import type { JsonEntry, NewJsonEntry, ValueCodec } from '../values/value-codec'
 import type { Codec, UpdateOptions } from './update';
 import type { UpdateResult } from './update-result';
 
-/** The view of `RlogClient.json`. Readers get a `Value`, and writers give an `Input`. */
+/**
+ * The view that `RlogClient.json` returns. You append an `Input` and read a `Value`. The two differ if the
+ * schema transforms its input.
+ */
 export type JsonLog<Value, Input = Value> = ValueLog<
   JsonEntry<Value>,
   NewJsonEntry<Input>,
   [value: Input, options?: AppendOptions]
 >;
 
-/** The view of `RlogClient.events`. `Events` and `Inputs` map each type to its value. */
+/**
+ * The view that `RlogClient.events` returns. `Events` maps each event type to the value that you read, and
+ * `Inputs` maps it to the value that you append.
+ */
 export type EventLog<Events, Inputs = Events> = ValueLog<EventEntry<Events>, NewEvent<Inputs>, EventArguments<Inputs>>;
 
+/** The names of the event types in `Events`. */
 export type Types<Events> = keyof Events & string;
 
-/** An entry whose `type` narrows its `value`. */
+/** An entry whose `type` narrows its `value`, such as `EventEntry<{ paid: Paid; closed: Closed }>`. */
 export type EventEntry<Events> = {
   [Type in Types<Events>]: JsonEntry<Events[Type]> & { readonly type: Type };
 }[Types<Events>];
 
+/** An event to append, whose `value` must fit its `type`. */
 export type NewEvent<Events> = {
   [Type in Types<Events>]: NewJsonEntry<Events[Type]> & { readonly type: Type };
 }[Types<Events>];
 
+/** The arguments of an event view's `append`: a value, and options with the `type` that fits the value. */
 export type EventArguments<Events> = {
   [Type in Types<Events>]: [value: Events[Type], options: AppendOptions & { readonly type: Type }];
 }[Types<Events>];
 
-/** What a view uses of its client. */
+/** The methods of the client that a view uses. */
 export interface TextLog {
   append(message: string, options: AppendOptions): Promise<Receipt>;
   appendMany(entries: readonly (NewEntry | CheckLine)[], options?: BulkOptions): Promise<BulkReceipt>;
@@ -51,13 +63,19 @@ export interface TextLog {
   consume(name: string, options: ConsumeOptions, handler: Handler): Consumer;
 }
 
-/** What all views of a client share. */
+/** The parts that all views of a client share. */
 export interface ViewParts {
   readonly order: CallOrder;
   update<State>(options: UpdateOptions<State, readonly string[]>, codec: Codec): Promise<UpdateResult<State>>;
 }
 
-/** Its methods are those of `RlogClient`, with `value` in place of `message`. */
+/**
+ * A view of the log that appends and reads JSON values. Its methods are those of `RlogClient`, with `value`
+ * in place of `message`.
+ *
+ * Appending a value that JSON cannot represent, or that the schema refuses, fails with a `TypeError`. An
+ * invalid value in the log throws only when you access the entry's `value`.
+ */
 export class ValueLog<Read extends Entry, Line extends object, Appended extends [unknown, AppendOptions?]> {
   constructor(
     private readonly client: TextLog,
@@ -65,6 +83,7 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     private readonly codec: ValueCodec,
   ) {}
 
+  /** Appends a value as JSON, and resolves once `w` nodes hold it. See `RlogClient.append`. */
   async append(...[value, options = {}]: Appended): Promise<Receipt> {
     if (typeof options !== 'object' || options === null)
       throw new TypeError(`append takes its options as an object, not ${options}`);
@@ -75,6 +94,9 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     });
   }
 
+  /**
+   * Appends the entries atomically, and resolves once `w` nodes hold them. See `RlogClient.appendMany`.
+   */
   async appendMany(entries: readonly (Line | CheckLine)[], options: BulkOptions = {}): Promise<BulkReceipt> {
     if (!Array.isArray(entries)) throw new TypeError('appendMany takes a list of entries, each with a value');
     if (typeof options !== 'object' || options === null)
@@ -84,13 +106,14 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
   }
 
   /**
-   * Checks values as `append` does, and resolves with their entries, which any consumer's handler may
-   * return.
+   * Validates the values as `append` does, and resolves with their entries without appending them. The
+   * handler of any consumer may return these entries, even if that consumer belongs to another view.
    */
   async encode(entries: readonly (Line | CheckLine)[]): Promise<(NewEntry | CheckLine)[]> {
     return this.codec.encode(entries);
   }
 
+  /** Yields the existing entries, each with its parsed `value`. See `RlogClient.read`. */
   read<const Type extends string = string>(
     options: ReadOptions & OfStreams & OfTypes<Read, Type>,
   ): AsyncGenerator<Selected<Read, Type> & InStream, void>;
@@ -102,6 +125,7 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     return onAbandon(this.valuesOf(entries), () => entries.return());
   }
 
+  /** Follows the log, and gives each entry its parsed `value`. See `RlogClient.tail`. */
   tail(options?: UnfilteredTailOptions): AsyncGenerator<TailEvent<Read>, void>;
   tail<const Type extends string = string>(
     options: FilteredTailOptions & OfTypes<Read, Type>,
@@ -111,12 +135,16 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     return onAbandon(this.eventsOf(events), () => events.return());
   }
 
+  /** Runs a command against streams of JSON values. See `RlogClient.update`. */
   async update<State, const Streams extends readonly string[]>(
     options: UpdateOptions<State, Streams, Read & InStream, Line>,
   ): Promise<UpdateResult<State, Streams[number]>> {
     return this.parts.update(options as unknown as UpdateOptions<State, readonly string[]>, this.codec);
   }
 
+  /**
+   * Starts a consumer whose handler gets and returns entries with a `value`. See `RlogClient.consume`.
+   */
   consume<const Type extends string = string>(
     name: string,
     options: ConsumeOptions<RetryOptions<Read & InStream, Line>> & OfStreams & OfTypes<Read, Type>,
@@ -141,6 +169,7 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     return this.client.consume(name, mapped ?? given, this.onValues(handler, 'a handler'));
   }
 
+  /** Starts a subscription whose handler gets entries with a `value`. See `RlogClient.subscribe`. */
   subscribe<const Type extends string = string>(
     options: SubscribeOptions & OfStreams & OfTypes<Read, Type>,
     handler: Subscriber<Selected<Read, Type> & InStream>,
@@ -157,8 +186,10 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
   }
 
   /**
-   * A callback on messages, from one on values. A line that it returns may have a `message` instead.
-   * @param takesUnknown it also gets entries of a type that a strict view rejects
+   * Wraps a callback that works with values, so that the client can call it with messages. A line that the
+   * callback returns may have a `message` instead of a `value`.
+   * @param name the callback's name in error messages
+   * @param takesUnknown whether the callback also gets entries of a type that a strict view rejects
    */
   private onValues<Context>(
     callback: (entries: readonly never[], context: Context) => HandlerOutput<Line | NewEntry>,

@@ -1,7 +1,11 @@
 /**
- * Judges the conflict of a callback that claims a stream with `expectedVersion: 0`. It may have looked that
- * version up, so it runs again once its client shows the stream. If it then makes the same claim, no retry
- * can help. Other versions may come from a projection that lags, and get all attempts.
+ * Detects a conflict that no retry can resolve, so that an update or a consumer does not use up its attempts.
+ *
+ * A callback may claim a stream with `expectedVersion: 0`, for example to reserve a unique name. After a
+ * conflict, the callback runs again once its client shows the stream, because it may have looked that version
+ * up. If it then makes the same claim, the conflict is final.
+ *
+ * Any other expected version may come from a projection that lags, so such a conflict gets all attempts.
  */
 import type { BulkLine } from '../append/check-lines';
 import { type ConflictError, TimeoutError } from '../errors';
@@ -19,6 +23,10 @@ export class OwnConflicts {
 
   constructor(private readonly log: StreamLog) {}
 
+  /**
+   * Remembers the conflict if its line expected version 0, after waiting until a node shows the conflicting
+   * entry.
+   */
   async record(error: ConflictError, lines: readonly BulkLine[], { signal, timeoutMs }: CallOptions): Promise<void> {
     const { stream, seq: minSeq } = error;
     this.last = null;
@@ -35,7 +43,10 @@ export class OwnConflicts {
     }
   }
 
-  /** The last conflict, if these lines would meet it again. */
+  /**
+   * Returns the remembered conflict if these lines have the same conditions on its stream, and otherwise
+   * null.
+   */
   repeatedBy(lines: readonly BulkLine[]): ConflictError | null {
     const { last } = this;
     return last !== null && conditionsOn(last.error.stream, lines) === last.conditions ? last.error : null;

@@ -1,28 +1,49 @@
-/** Checks and copies the snapshots from which an update starts, and explains why one does not fit its stream. */
+/**
+ * Checks and copies the snapshots from which an update (update.ts) starts, and builds the errors for a
+ * snapshot that does not fit its stream.
+ */
 import { heldOf } from '../append/holds';
 import { RefusedError } from '../errors';
 import { withoutInput } from '../read/tail';
 import { hasPrivateFields, tagOf } from '../values/json-text';
 
-/** The state of a stream after its first `version` entries. */
+/**
+ * The state of a stream after its first `version` entries. Save the `snapshots` of an update's result, and
+ * pass them as `start` to a later update.
+ */
 export interface Snapshot<State> {
   readonly state: State;
   readonly version: number;
-  /** Names the log of those entries. Without it, a snapshot of another log may go unnoticed. */
+  /**
+   * The resume token that `update` returned with the snapshot, which identifies the log's history. Without
+   * the token, a snapshot from another log may go unnoticed.
+   */
   readonly token?: string | null | undefined;
 }
 
+/**
+ * The snapshots from which an update starts, by stream. A stream without a snapshot is read from its start.
+ */
 export type Start<State> = Readonly<Record<string, Snapshot<State> | null | undefined>>;
 
-/** The states of snapshots that could not be copied, and the version that each has reached in place. */
+/**
+ * The snapshot states that could not be copied, each with the version to which `evolve` may have changed it
+ * in place. Reusing such a state with its old version would fold the same entries twice.
+ */
 const shared = new WeakMap<object, number>();
 
-/** `evolve` has returned the state that it was given, and so may have changed it. */
+/**
+ * Notes that `evolve` has returned the state that it was given, and so may have changed that state in place.
+ */
 export function recordFolded(state: unknown, version: number): void {
   if (shared.has(state as object)) shared.set(state as object, version);
 }
 
-/** Copies, because `evolve` may change a state in place. @throws TypeError */
+/**
+ * Validates `start`, and returns its snapshots by stream. The states are copied, because `evolve` may change
+ * a state in place.
+ * @throws TypeError if a snapshot is invalid, or does not belong to one of `streams`
+ */
 export function snapshotsIn<State>(start: Start<State>, streams: readonly string[]): Map<string, Snapshot<State>> {
   if (tagOf(start) !== 'Object') throw new TypeError('start must be an object: { [stream]: { state, version } }');
   const snapshots = new Map<string, Snapshot<State>>();
@@ -53,7 +74,11 @@ export function snapshotsIn<State>(start: Start<State>, streams: readonly string
   return snapshots;
 }
 
-/** Unlike `structuredClone` it keeps classes. Objects with private state cannot be copied, and are shared. */
+/**
+ * Returns a deep copy that, unlike a `structuredClone`, keeps the classes of objects. An object with private
+ * state cannot be copied, and is shared instead.
+ * @param copies the copies made so far, by original, which preserve cycles
+ */
 function copyOf(value: unknown, copies: Map<object, object>): unknown {
   if (typeof value !== 'object' || value === null) return value;
   const known = copies.get(value);
@@ -74,7 +99,10 @@ function copyOf(value: unknown, copies: Map<object, object>): unknown {
   return Object.setPrototypeOf(copy, Object.getPrototypeOf(value) as object | null);
 }
 
-/** An object of the same built-in kind, without members; null if there is none. */
+/**
+ * Returns an object of the same built-in kind for `copyOf` to fill, or null if the value cannot be copied. A
+ * date or a typed array already has its content.
+ */
 function shellOf(value: object): object | null {
   if (hasPrivateFields(value)) return null;
   if (ArrayBuffer.isView(value)) return structuredClone(value);
@@ -86,7 +114,10 @@ function shellOf(value: object): object | null {
   return tag === 'Date' ? new Date((value as Date).getTime()) : null;
 }
 
-/** A node's `trimmed`, with the remedy that an update has. @param version up to which the stream is folded */
+/**
+ * Returns a node's `trimmed` refusal with the advice to pass a newer snapshot.
+ * @param version the version up to which the stream is folded
+ */
 export function trimmedError({ problem }: RefusedError, stream: string, version: number): RefusedError {
   const lowest =
     typeof problem.firstVersion === 'number' ? `version ${problem.firstVersion - 1} or later` : 'a later version';
@@ -94,12 +125,13 @@ export function trimmedError({ problem }: RefusedError, stream: string, version:
   return new RefusedError({ ...problem, detail, stream });
 }
 
-/** A node's `other-history` for the token of a snapshot. */
+/** Returns a node's `other-history` refusal of a snapshot's token, with advice on what to pass instead. */
 export function foreignError({ problem }: RefusedError, stream: string): RefusedError {
   const detail = `the snapshot of "${stream}" is of a log that was since restored or replaced; omit its token if this log has all entries up to its version, and otherwise do so with an older snapshot, or use none`;
   return new RefusedError({ ...problem, detail, stream });
 }
 
+/** Returns the error for a snapshot whose version is higher than its stream's. */
 export function aheadError(
   stream: string,
   versions: { readonly snapshot: number; readonly log: number },

@@ -1,25 +1,30 @@
 /**
- * Lets one client's updates of a stream run one after the other, in call order, so that they do not
- * conflict with each other. Turns only save work: the conditional append keeps an update correct.
+ * Runs one client's updates of a stream one after the other, in call order, so that they do not conflict with
+ * each other. An update's *turn* is its time at the head of that queue. Turns only save work, because the
+ * conditional append keeps an update correct without them.
  *
- * An update queues for all its streams in one step, so two updates never wait for each other.
+ * An update queues for all its streams in one step, so two updates cannot deadlock.
  */
 
-/** Resolves when an update and all before it have ended their turns; with true if the log is unavailable. */
+/**
+ * Resolves when an update and all updates before it have ended their turns. The value is true if the log is
+ * unavailable, and an earlier update's outage resolves it at once.
+ */
 type Ended = Promise<boolean>;
 
 export interface Turn {
-  /** Resolves when the turn begins; null: it has begun. */
+  /** A promise that resolves when the turn begins, or null if the turn has begun at once. */
   readonly begun: Promise<unknown> | null;
   /**
-   * Lets the next updates begin. Later calls do nothing.
-   * @param isOutage all waiting updates begin, or each would wait out a retry budget of its own in turn
+   * Lets the next updates begin. Only the first call has an effect.
+   * @param isOutage whether the log is unavailable. All waiting updates then begin at once, because otherwise
+   * each would wait out a retry budget of its own in turn.
    */
   end(isOutage?: boolean): void;
 }
 
 export class StreamTurns {
-  /** The newest turn of each stream that has one. */
+  /** The end of the newest turn of each stream that has an update running or waiting. */
   private readonly last = new Map<string, Ended>();
 
   take(streams: readonly string[]): Turn {

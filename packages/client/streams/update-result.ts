@@ -1,9 +1,10 @@
 /**
- * Forms the result of an update, whose states include the entries that it has appended.
+ * Builds the result of an update (update.ts), whose states include the entries that the update has appended.
  *
- * Without `start`, a synchronous `evolve` gets those entries when the states are first accessed, so a
- * program that never asks for them sees no further call of it. A failure to fold is thrown by that access,
- * because an update that is stored must not reject.
+ * If the caller has not passed `start` and `evolve` is synchronous, those entries are folded only when the
+ * states are first accessed. A program that never asks for the states thus sees no further call of `evolve`.
+ *
+ * If folding fails, the access to the states throws. The update itself must not reject, because it is stored.
  */
 import type { BulkReceipt, Entry } from '../answers';
 import { heldAt, heldOf } from '../append/holds';
@@ -14,28 +15,47 @@ import { withWriter } from '../writer-header';
 import { advance, type Bounds, type Fold, type Folds } from './folds';
 import type { Snapshot } from './snapshot';
 
+/** The outcome of an update, without its states. */
 export interface UpdateSummary {
-  /** Null when `decide` returned nothing, or the id was found in the log. */
+  /**
+   * The receipt of the append. It is null if `decide` returned nothing, and can be null for a repeated
+   * update.
+   */
   readonly receipt: BulkReceipt | null;
-  /** An earlier call or attempt had stored this update. */
+  /** Whether an earlier call or attempt had already stored this update. */
   readonly repeated: boolean;
+  /** The number of conflicts that counted against `attempts`. */
   readonly conflicts: number;
 }
 
+/** The result of `update`. */
 export interface UpdateResult<State = unknown, Stream extends string = string> extends UpdateSummary {
-  /** Of each of `streams`, after the update. Accessing it throws if `evolve` fails on the update's own entries. */
+  /**
+   * The state of each stream after the update, including the appended entries. Accessing it throws if the
+   * update is stored but its entries could not be folded, as when `evolve` fails on them.
+   */
   readonly states: { readonly [Name in Stream]: State };
+  /** The version of each stream after the update. */
   readonly versions: { readonly [Name in Stream]: number };
-  /** The states and versions in the form of `start`. */
+  /**
+   * The snapshot of each stream after the update, which you can save and pass as `start` to a later update.
+   * Accessing it throws whenever accessing `states` does.
+   */
   readonly snapshots: { readonly [Name in Stream]: Snapshot<State> };
 }
 
-/** The result of an update whose entries, if any, were read like all others. */
+/**
+ * Returns the result of an update that has appended nothing, or whose entries have already been read and
+ * folded.
+ */
 export function resultOf<State>(summary: UpdateSummary, folds: Folds<State>): UpdateResult<State> {
   return withStates(summary, folds, () => undefined);
 }
 
-/** The result of an update that is stored, though its streams could not be folded up to it. */
+/**
+ * Returns the result of an update that is stored, but whose streams could not be folded up to its entries.
+ * Accessing its `states`, `versions` or `snapshots` throws.
+ */
 export function unfoldedResult<State>(summary: UpdateSummary, cause: unknown): UpdateResult<State> {
   const get = (): never => {
     throw unfoldedError(cause);
@@ -50,7 +70,7 @@ interface Appended<State> {
   readonly bounds: Bounds;
 }
 
-/** The result of an update that has just appended `entries`. Never rejects. */
+/** Returns the result of an update that has just appended `entries`. Never rejects. */
 export async function appendedResult<State>(
   summary: UpdateSummary & { readonly receipt: BulkReceipt },
   { entries, folds, bounds }: Appended<State>,
@@ -92,7 +112,10 @@ export async function appendedResult<State>(
   return withStates(summary, folds, finish);
 }
 
-/** @param finish brings the states up to their versions; it is called at most once */
+/**
+ * Builds a result whose `states` and `snapshots` are computed at their first access.
+ * @param finish folds the entries that the states still lack. It is called at most once.
+ */
 function withStates<State>(summary: UpdateSummary, folds: Folds<State>, finish: () => void): UpdateResult<State> {
   const byStream = <T>(pick: (fold: Fold<State>) => T): Record<string, T> =>
     Object.fromEntries(folds.all.map((fold) => [fold.stream, pick(fold)]));
@@ -121,12 +144,13 @@ function withStates<State>(summary: UpdateSummary, folds: Folds<State>, finish: 
       return folded().snapshots;
     },
   };
-  // A program that logs or sends its result, and has not asked for the states, must not expose them.
+  // A program that has not passed `start` may log or send the result as JSON, which must not expose the
+  // states.
   const toJSON = { value: () => ({ ...summary, versions }) };
   return folds.folding.keepsStates ? result : Object.defineProperties(result, { toJSON });
 }
 
-/** The entry as a node will send it. */
+/** Returns an appended entry as a read would return it, so that it can be folded without reading it back. */
 function storedEntry(entry: NewEntry, place: { at: number; version: number }, receipt: BulkReceipt): Entry {
   const { id, stream, type, position, message } = entry;
   const { first, count, epoch, ts, writer } = receipt;
@@ -147,7 +171,10 @@ function storedEntry(entry: NewEntry, place: { at: number; version: number }, re
   return Object.assign(JSON.parse(JSON.stringify(fields)) as Entry, { message });
 }
 
-/** A master of an earlier release does not tell the time of a bulk append, and a guess would falsify the state. */
+/**
+ * Makes the access to a missing `ts` throw. A master of an earlier release does not report the time of a bulk
+ * append, and a guessed time would falsify the state.
+ */
 function guarded(entry: Entry): Entry {
   const get = (): never => {
     throw new Error('this master does not tell the ts of an append; upgrade it');
@@ -155,7 +182,9 @@ function guarded(entry: Entry): Entry {
   return entry.ts === undefined ? Object.defineProperty(entry, 'ts', { get }) : entry;
 }
 
+/** Throws because `evolve` has returned a promise inside a getter, which cannot await it. */
 function refusePromise(pending: PromiseLike<unknown>): never {
+  // The handler prevents an unhandled rejection.
   pending.then(undefined, () => undefined);
   throw new TypeError('evolve returned a promise; declare it as an async function, or pass start');
 }

@@ -1,13 +1,16 @@
 /**
- * Reads streams, decides, and appends only if they are unchanged; after a conflict it reads what is new
- * and decides again (optimistic concurrency control).
+ * Implements `update`: it reads streams, calls `decide`, and appends only if the streams are unchanged. After
+ * a conflict, it reads the new entries and decides again (optimistic concurrency control).
  *
- * The first read is plain, because an append that passes its conditions proves that read. Every other
- * outcome of a decision is confirmed by a linearizable read first, and is dropped if that finds more.
+ * The first read is not linearizable, because an append that passes its conditions proves that the read was
+ * current. A decision may lack that proof: it appends nothing, throws, is refused, or leaves a stream
+ * unchecked. A linearizable read then confirms the states, and the decision is dropped if that read finds
+ * more entries.
  *
- * In every attempt, one entry carries the update's id. An attempt that was stored without an answer is
- * therefore found by the next read, or makes the next append fail. The reads miss that entry if a
- * snapshot covers it or its stream is not read, so an update that appends nothing also looks up its id.
+ * In every attempt, one entry carries the update's id. If an attempt was stored but its response was lost,
+ * the next read finds that entry, or the next append fails on the id. The reads miss the entry if a snapshot
+ * covers it, or if its stream is not read. So an update that may be stored also looks up its id before it
+ * ends without an append.
  */
 import type { Entry } from '../answers';
 import { randomName } from '../append/appender';
@@ -28,28 +31,43 @@ import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog, type WithoutId
 import type { StreamTurns, Turn } from './stream-turns';
 import { appendedResult, resultOf, type UpdateResult, unfoldedResult } from './update-result';
 
+/**
+ * The options of `update`. The callbacks may be async. `timeoutMs` is one deadline for the whole update.
+ * Without it, each request gets the client's `retryMs`, but at least 5 s.
+ */
 export interface UpdateOptions<State, Streams extends readonly string[], Read = Entry, Written = NewEntry>
   extends CallOptions {
+  /** The names of the streams to read. The list needs at least one name, and no name twice. */
   readonly streams: Streams;
-  /** Snapshots by stream, such as the `snapshots` of an earlier result. Only later entries are read. */
+  /**
+   * Snapshots by stream, such as the `snapshots` of an earlier result. A snapshot replaces `initial`, and
+   * only the entries after its version are read.
+   */
   readonly start?: Start<State> | undefined;
-  /** The state of a stream without entries. */
+  /** Returns the state of a stream before its first entry. */
   readonly initial: (stream: string) => Awaitable<State>;
+  /** Returns the state of a stream after one more entry. */
   readonly evolve: (state: State, entry: Read) => Awaitable<State>;
   /**
-   * Gets the states in the order of `streams`, and must not change them. Returns the entries to append;
-   * their `stream` defaults to the only one. It runs again after each conflict, and when the states
-   * turn out to be outdated.
+   * Returns the entries to append, or nothing. It gets the states in the order of `streams`, and must not
+   * change them. The entries have no `id`, and may omit `stream` if the update has only one stream.
+   *
+   * `decide` runs again after each conflict. It also runs again if the states turn out to be stale, even if
+   * it threw.
    */
   readonly decide: (states: { readonly [At in keyof Streams]: State }) => Output<WithoutId<Written> | CheckLine>;
   /**
-   * Makes the update idempotent across calls. Ids are unique in the whole log, so combine the service's name
-   * with the id of the request that it serves.
+   * The idempotency key. If an update with this id is already stored, the call appends nothing and its result
+   * has `repeated: true`. Ids are unique in the whole log, so combine your service's name with the id of the
+   * request that it serves.
    */
   readonly id?: string | undefined;
-  /** How often to decide before a `ConflictError` is thrown; 25 when left out. */
+  /** The number of conflicts after which the update rejects with a `ConflictError`. The default is 25. */
   readonly attempts?: number | undefined;
-  /** Does not check the streams that a decision does not write. They may have changed meanwhile. */
+  /**
+   * Whether the append may succeed although a stream that `decide` has only read has changed meanwhile. The
+   * default is false, so a change to any of `streams` is a conflict.
+   */
   readonly allowUnchecked?: boolean | undefined;
 }
 
@@ -76,15 +94,22 @@ const UPDATE: Names<Options<unknown>> = {
   timeoutMs: true,
 };
 
-/** A callback that takes longer loses its turn. It may itself wait for an update of the same stream. */
+/**
+ * If a callback takes longer than this, the update ends its turn (stream-turns.ts). The callback may itself
+ * be waiting for an update of the same stream, which would otherwise be a deadlock.
+ */
 const CALLBACK_MS_MAX = 1_000;
 
-/** One call of `update`. */
+/** The state of one call of `update`. */
 export class Update<State> {
   private readonly id: string;
   private readonly folding: Folding<State>;
   private readonly folds: Folds<State>;
   private readonly startedAt = performance.now();
+  /**
+   * Whether an earlier call with the caller's id, or an earlier attempt of this call, may have stored the
+   * update.
+   */
   private mayBeStored: boolean;
   private conflicts = 0;
   private readonly ownConflicts: OwnConflicts;
@@ -105,7 +130,7 @@ export class Update<State> {
     },
   };
 
-  /** @throws TypeError */
+  /** @throws TypeError for invalid options */
   constructor(
     private readonly log: StreamLog,
     private readonly options: Options<State>,
@@ -141,7 +166,8 @@ export class Update<State> {
     try {
       await folds.begin();
       if (turn.begun !== null) await log.wait(turn.begun, this.call);
-      // Later updates do not wait out this one's longer deadline.
+      // The turn ends after the usual timeout, so that later updates need not wait out this update's longer
+      // deadline.
       if ((timeoutMs ?? 0) > log.requestTimeoutMs) timer = setTimeout(() => turn.end(true), log.requestTimeoutMs);
       await folds.load();
       return await this.attempt();
@@ -167,7 +193,10 @@ export class Update<State> {
     return resultOf({ receipt: null, repeated: true, conflicts: this.conflicts }, folds);
   }
 
-  /** Null: the states were outdated and are current now, or the update is stored already. */
+  /**
+   * Calls `decide`, and returns its decision. Returns null if the decision is dropped, because the states
+   * were stale and have been refreshed, or because the update is already stored.
+   */
   private async decide(): Promise<Decision | null> {
     const { id, decide, allowUnchecked = false } = this.options;
     let decision: Decision;
@@ -190,6 +219,10 @@ export class Update<State> {
     return decision.lines.length === 0 && this.mayBeStored && (await this.wasStored()) ? null : decision;
   }
 
+  /**
+   * Confirms the states with a linearizable read unless that was done before, and returns whether they
+   * changed.
+   */
   private async wasOutdated(): Promise<boolean> {
     return !this.folds.isConfirmed && (await this.folds.confirm()).hasChanged;
   }
@@ -198,11 +231,17 @@ export class Update<State> {
     return this.isOwn(await this.log.findId(this.id, this.bounds.request()));
   }
 
-  /** Whether the entry with the id is this update's. If so, the streams are folded up to it. */
+  /**
+   * Returns whether the entry that was found under the id is this update's. If so, the streams are folded up
+   * to it.
+   * @param isErasedRetry whether the master has said that the append matches an entry that was erased
+   */
   private async isOwn(found: FoundId, isErasedRetry = false): Promise<boolean> {
     const { streams, snapshots } = this.folding;
-    // Without a snapshot, the reads would have failed for a trimmed entry of these streams.
+    // An entry that was trimmed can belong to these streams only if a snapshot covers it. Otherwise the reads
+    // would have failed.
     const mayBeCovered = [...snapshots.values()].some(({ version }) => version > 0);
+    // A generated id cannot belong to another append.
     const isCertain = isErasedRetry || this.options.id === undefined;
     if (found === null || (found === 'foreign' && !isCertain)) return false;
     if (!(isCertain || (typeof found === 'string' ? mayBeCovered : isUpdateOf(found, streams)))) return false;
@@ -211,7 +250,10 @@ export class Update<State> {
     return true;
   }
 
-  /** Null: the streams were read again, for another decision. */
+  /**
+   * Appends a decision, and returns the update's result. Returns null if the append was refused and the
+   * streams were read again, so that `attempt` must continue.
+   */
   private async append({ lines, entries }: Decision): Promise<UpdateResult<State> | null> {
     const { conflicts, folds, bounds } = this;
     if (lines.length === 0) return resultOf({ receipt: null, repeated: false, conflicts }, folds);
@@ -239,11 +281,17 @@ export class Update<State> {
     }
   }
 
-  /** The master also knows an id whose entry is not committed. That entry will be found, or be gone. */
+  /**
+   * Handles an append that was refused because its id is known. Returns if the entry is this update's, or if
+   * the update should try again, and otherwise throws `error`.
+   *
+   * The master also knows the id of an uncommitted entry, which the lookup does not show. The update then
+   * retries, because that entry will either be committed and found, or be discarded.
+   */
   private async afterKnownId(error: unknown): Promise<void> {
     const { attempts = ATTEMPTS, signal } = this.options;
     const found = await this.log.findId(this.id, this.bounds.request());
-    // An erasure also removes the header by which `isUpdateOf` knows an entry of another stream.
+    // An erasure also removes the header by which `isUpdateOf` recognises an entry in another stream.
     if (await this.isOwn(found, isRefusal(error, 'id-conflict') && error.problem.erased === true)) return;
     this.conflicts += 1;
     if (found !== null || !isRefusal(error, 'id-conflict') || this.conflicts >= attempts) throw error;
@@ -251,7 +299,10 @@ export class Update<State> {
     await this.folds.confirm();
   }
 
-  /** A conflict that is due to a stale plain read does not count. */
+  /**
+   * Backs off and reads the new entries, or throws `error` after the last attempt. A conflict does not count
+   * as an attempt if the first read may have been stale.
+   */
   private async afterConflict(error: ConflictError, lines: readonly BulkLine[]): Promise<void> {
     const { attempts = ATTEMPTS, signal, streams } = this.options;
     const { folds } = this;
@@ -264,7 +315,10 @@ export class Update<State> {
     this.conflicts += 1;
   }
 
-  /** The signal, and the time that remains if there is a deadline. */
+  /**
+   * The caller's signal, and the remaining time if there is a deadline.
+   * @throws TimeoutError if the deadline has passed
+   */
   private get call(): CallOptions {
     const { signal, timeoutMs } = this.options;
     if (timeoutMs === undefined) return { signal };
@@ -276,7 +330,9 @@ export class Update<State> {
 
 const ID_REFUSALS = ['id-conflict', 'ids-known', 'ids-expired'] as const;
 
-/** The master has refused what was decided, as invalid or too large. */
+/**
+ * Returns whether the master has refused the decision's lines for good, for example as invalid or too large.
+ */
 function isAboutLines(error: unknown): boolean {
   return error instanceof RefusedError && error.stored === false && error.status < 500 && !isRetriable(error);
 }
