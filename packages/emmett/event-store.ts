@@ -1,14 +1,11 @@
 /**
- * `replicated-log/emmett`: an event store for Emmett (https://event-driven-io.github.io/emmett).
+ * Implements `replicated-log/emmett`, an event store for Emmett (https://event-driven-io.github.io/emmett).
  *
- *     const store = getRlogEventStore(new RlogClient({ urls }));
- *     await CommandHandler({ evolve, initialState })(store, 'cart-7', decide);
+ * Each event is an entry. Its `data` is the entry's JSON value, and its `metadata` is JSON in a header.
+ * Emmett's stream position is the entry's version, and its global position is the seq.
  *
- * An event is an entry: `data` is its JSON value, and `metadata` is JSON in a header. A stream position
- * is a version, and a global position is a seq. Reads are linearizable, and appends use `w=majority`.
- *
- * Emmett's ES and CommonJS modules have separate error classes, so this file is built in both formats.
- * It therefore knows the client's errors by their members, not by their classes.
+ * Emmett's ES and CommonJS modules have separate error classes, so this file is built in both formats. It
+ * therefore recognises the client's errors by their members, not by their classes.
  */
 
 import {
@@ -37,15 +34,27 @@ import type { ConflictError, Entry, NewEntry, RefusedError, RlogClient } from '#
 import { checked } from '#client/options';
 import { parseStored, undecodable } from '#client/values/value-codec';
 
+/**
+ * The metadata of an event that was read. `streamPosition` is its entry's version, and `globalPosition` is
+ * its seq.
+ */
 export type Metadata = ReadEventMetadataWithGlobalPosition;
 
+/** The options of `getRlogEventStore`. */
 export interface RlogEventStoreOptions {
-  /** Deadline of each request, in ms; 30,000 when left out. */
+  /** The timeout of each request, in milliseconds. The default is 30,000. */
   readonly timeoutMs?: number | undefined;
 }
 
+/** An Emmett `EventStore` that keeps its events in a replicated log. */
 export interface RlogEventStore extends EventStore<Metadata> {
-  /** Without events it only checks the version, and `lastEventGlobalPosition` is that of the stream's last event. */
+  /**
+   * Appends the events atomically, and resolves once a majority of the nodes holds them. With an empty list,
+   * it only checks the version, and `lastEventGlobalPosition` is that of the stream's last event.
+   * @throws ExpectedVersionConflictError if the stream does not have the `expectedStreamVersion`
+   * @throws ConflictError instead, if an earlier attempt of this call may be stored. Emmett does not retry
+   * after this error.
+   */
   appendToStream<Written extends Event, Stored extends Event = Written>(
     streamName: string,
     events: Written[],
@@ -54,17 +63,28 @@ export interface RlogEventStore extends EventStore<Metadata> {
 }
 
 const METADATA_HEADER = 'emmett-metadata';
-/** The log assigns these. An event that was read has them, and may be appended again. */
+/**
+ * The metadata that a store assigns when it records an event. An event that was read has these members and
+ * may be appended again, so they are not stored.
+ */
 const RECORDED = ['streamName', 'streamPosition', 'globalPosition', 'checkpoint'];
 /** The client's default `retryMs`. */
 const TIMEOUT_MS = 30_000;
 
-/** @throws TypeError */
+/**
+ * Returns an Emmett event store that keeps its events in the client's log. Its reads are linearizable, and
+ * its appends use `w=majority`.
+ *
+ *     const store = getRlogEventStore(new RlogClient({ urls }));
+ *     await CommandHandler({ evolve, initialState })(store, 'cart-7', decide);
+ *
+ * @throws TypeError if `client` is not an `RlogClient`, or an option is invalid
+ */
 export function getRlogEventStore(client: RlogClient, options: RlogEventStoreOptions = {}): RlogEventStore {
   if (typeof client?.json !== 'function') throw new TypeError('getRlogEventStore takes an RlogClient');
   const { timeoutMs = TIMEOUT_MS } = checked('getRlogEventStore', options, { timeoutMs: true });
   const store = new Store(client, timeoutMs);
-  // Own members, because Emmett's wrappers spread a store.
+  // The methods are own members, because Emmett's wrappers copy a store with a spread.
   return {
     readStream: store.readStream.bind(store),
     aggregateStream: store.aggregateStream.bind(store),
@@ -88,7 +108,10 @@ class Store implements RlogEventStore {
     return { currentStreamVersion: current, events, streamExists: current > 0n };
   }
 
-  /** `currentStreamVersion` is that of the state, so that a decision on a part of the stream conflicts. */
+  /**
+   * Folds the events into a state. `currentStreamVersion` is the version of that state, and not of the
+   * stream. A decision that is based on only a part of the stream therefore gets a conflict.
+   */
   async aggregateStream<State, Read extends Event, Stored extends Event = Read>(
     streamName: string,
     { evolve, initialState, read = {} }: AggregateStreamOptions<State, Read, Metadata, Stored>,
@@ -112,7 +135,8 @@ class Store implements RlogEventStore {
       stream,
       expectedVersion: at === 0 ? expectedVersion : undefined,
     }));
-    // A stream never ceases to exist, so that condition needs no atomic check.
+    // A stream never ceases to exist, so `STREAM_EXISTS` can be checked before the append instead of
+    // atomically.
     if (lines.length === 0 || expected === STREAM_EXISTS) {
       const { version, seq } = await client.streamInfo(stream, { linearizable: true, timeoutMs });
       assertExpectedVersionMatchesCurrent(BigInt(version), expected, 0n);
@@ -121,15 +145,15 @@ class Store implements RlogEventStore {
     const receipt = await client.appendMany(lines, { w: 'majority', timeoutMs }).catch(async (error: unknown) => {
       const { kind, stored, version, ids = [] } = error as ConflictError;
       if (kind !== 'wrong-expected-version') throw error;
-      // Emmett retries after its conflict error, which is safe only if no earlier attempt is stored, or
-      // can be.
+      // Emmett retries the command after its own conflict error. That is safe only if no earlier attempt of
+      // this append is stored, and none can still be stored.
       const isLost =
         stored === false || (await this.isTaken(stream, (expectedVersion ?? 0) + 1, ids).catch(() => false));
       if (!isLost) throw error;
       throw new ExpectedVersionConflictError(BigInt(version), expected ?? NO_CONCURRENCY_CHECK);
     });
     const known = expectedVersion === undefined ? receipt.versions?.[stream] : expectedVersion + lines.length;
-    // A master of an earlier release does not tell the version.
+    // A master of an earlier release does not report the version, so the last entry is read back.
     const version = known ?? (await client.get(receipt, { timeoutMs }))?.version;
     if (version === undefined) throw new Error(`the events are stored in "${stream}", but their version is unknown`);
     return appended({ version, seq: receipt.last }, version === lines.length);
@@ -140,8 +164,8 @@ class Store implements RlogEventStore {
   }
 
   /**
-   * Hands over the events from version `from` to version `to`, both inclusive.
-   * @returns the stream's version, and the version at which the scan ended
+   * Passes the events from version `from` to version `to`, both inclusive, to `onEvent`.
+   * @returns the stream's version as `current`, and the version at which the scan ended as `reached`
    */
   private async scan<Read extends Event, Stored extends Event>(
     stream: string,
@@ -167,13 +191,16 @@ class Store implements RlogEventStore {
     const received = reached - first + 1;
     const hasSeenEnd = received < count && (received > 0 || first === 1);
     const latest = hasSeenEnd ? reached : await this.versionOf(stream);
-    // What was appended after a read that reached the end does not count.
+    // If the read reached the end of the stream, entries that were appended after the read do not count.
     const current = BigInt(received < count ? Math.min(latest, reached) : latest);
     assertExpectedVersionMatchesCurrent(current, expectedStreamVersion, 0n);
     return { current, reached: BigInt(Math.min(reached, latest)) };
   }
 
-  /** Whether an entry with none of these ids is committed as this version. */
+  /**
+   * Returns whether version `fromVersion` of the stream is committed, and belongs to an entry with none of
+   * these ids.
+   */
   private async isTaken(stream: string, fromVersion: number, ids: readonly string[]): Promise<boolean> {
     const options = { stream, fromVersion, limit: 1, linearizable: true, timeoutMs: this.timeoutMs };
     for await (const { id } of this.client.read(options)) return !ids.includes(id);
@@ -186,8 +213,8 @@ class Store implements RlogEventStore {
 }
 
 /**
- * Yields the events of a read. The store has no `fromVersion` and shows no headers, so the errors for trimmed
- * and erased entries get advice that its caller can follow.
+ * Yields the events of a read. The store's API has no `fromVersion` and shows no headers, so the errors for
+ * trimmed and erased entries are rewritten with advice that the store's caller can follow.
  */
 async function* eventsOf<Stored extends Event>(
   stream: string,
@@ -216,7 +243,10 @@ function eventUnlessErased<Stored extends Event>(entry: Entry): ReadEvent<Stored
   }
 }
 
-/** Undefined: any version will do. @throws TypeError */
+/**
+ * Returns the `expectedVersion` for an append, or undefined if the append needs no condition.
+ * @throws TypeError if `expected` is neither a bigint nor one of Emmett's constants
+ */
 function versionIn(expected: ExpectedStreamVersion | undefined): number | undefined {
   if (typeof expected === 'bigint') return Number(expected);
   if (expected === STREAM_DOES_NOT_EXIST) return 0;
@@ -235,7 +265,10 @@ function appended(
   };
 }
 
-/** Emmett's own serializer decides, so that a `bigint` becomes a string as in its other stores. */
+/**
+ * Converts an event into an entry. It uses Emmett's own serializer, so that a `bigint` becomes a string as in
+ * Emmett's other stores.
+ */
 function entryOf({ type, data, metadata }: Event & { readonly metadata?: object | undefined }): NewEntry {
   if (typeof type !== 'string') throw new TypeError('an event needs a type');
   const own = Object.entries(metadata ?? {}).filter(([name]) => !RECORDED.includes(name));
@@ -244,14 +277,16 @@ function entryOf({ type, data, metadata }: Event & { readonly metadata?: object 
 }
 
 /**
- * The event that an entry holds, as `readStream` returns it: for the handler of a consumer or a
+ * Converts an entry into the event that `readStream` would return. Use it in the handler of a consumer or a
  * subscription.
+ * @throws Error if the entry's message or metadata is not JSON, as after an erasure
  */
 export function toEmmettEvent<Stored extends Event = Event>(entry: Entry): ReadEvent<Stored, Metadata> {
   const { id, seq, stream, version = 0, type, headers, message } = entry;
   const recorded = { streamName: stream, streamPosition: BigInt(version), globalPosition: BigInt(seq) };
   try {
-    // Releases up to 0.5.0 stored the checkpoint of another store, by which a reactor would skip events.
+    // A stored `checkpoint` is dropped. Releases up to 0.5.0 kept the checkpoint that an event had in another
+    // store, and an Emmett reactor would skip events because of it.
     const { checkpoint: _, ...own } = {
       ...(parseStored(headers?.[METADATA_HEADER] ?? '{}', 'the metadata') as { checkpoint?: unknown }),
     };

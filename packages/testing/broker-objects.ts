@@ -1,13 +1,13 @@
-/** Deletes what a log has at a broker that outlives it. */
+/** Deletes the exchanges and queues of a test log from a broker that outlives the log. */
 import { connect } from 'amqplib';
 import { planNodes } from '#launcher/node-plan';
 import type { LauncherSettings } from '#launcher/options';
 import { topologyOf } from '#protocol/topology';
 
 /**
- * Deletes the exchanges and queues of a log whose nodes have stopped; one that is not there counts as
- * deleted. The exclusive queues went with the nodes.
- * @param amqpUrls one address or several, separated by commas; the first one is used
+ * Deletes the exchanges and queues of a log whose nodes have stopped. A missing exchange or queue is no
+ * error. The broker has already deleted the exclusive queues, when the nodes disconnected.
+ * @param amqpUrls one address, or several separated by commas. Only the first is used.
  */
 export async function deleteBrokerObjects(amqpUrls: string, settings: LauncherSettings): Promise<void> {
   const topology = topologyOf(settings.logName);

@@ -1,4 +1,4 @@
-/** Takes down what was set up, the last first; one step that fails does not keep the others from it. */
+/** Collects teardown steps, and runs them in reverse order. A step that fails does not prevent the others. */
 export class Cleanup {
   private steps: (() => Promise<unknown>)[] = [];
 
@@ -6,7 +6,10 @@ export class Cleanup {
     this.steps.push(step);
   }
 
-  /** A second call does nothing. @throws the first error, after all steps */
+  /**
+   * Runs and forgets the steps, so a second call does nothing.
+   * @throws the first error, after all steps have run
+   */
   async run(): Promise<void> {
     const errors: unknown[] = [];
     for (const step of this.steps.splice(0).reverse()) await step().catch((error: unknown) => errors.push(error));

@@ -1,20 +1,29 @@
-/** Finds the ports of a log for tests: the launcher gives its nodes consecutive ones. */
+/**
+ * Finds a *row* of consecutive free ports for a test log, because the launcher gives its nodes consecutive
+ * ports.
+ */
 import { findRefused } from '#launcher/broker/ports';
 
 /**
- * This range lies below the ports that brokers draw (packages/launcher/broker/ports.ts), and below those of
- * outgoing connections. `fetch` refuses 10080.
+ * The ports to search. They lie below the ports that are chosen for brokers
+ * (packages/launcher/broker/ports.ts), and below the ephemeral ports of outgoing connections. They lie above
+ * 10080, which `fetch` refuses.
  */
 const RANGE = { from: 10_100, to: 20_000 };
 /**
- * A row is unbound until its nodes start, so concurrent processes must search far apart. Test workers have
- * nearly consecutive pids, which the golden section of the range spreads evenly.
+ * The distance between the first ports that two processes with consecutive pids try.
+ *
+ * A row stays unbound until its nodes start, so concurrent processes must search far apart. Test workers have
+ * nearly consecutive pids, and a step of the range's golden section spreads them evenly.
  */
 const APART = 3_781;
 
 let next = RANGE.from + ((APART * process.pid) % (RANGE.to - RANGE.from));
 
-/** The first of `count` free ports on loopback; no call of this process returns the same ones soon again. */
+/**
+ * Returns the first of `count` consecutive ports that are free on loopback. This process does not return the
+ * same ports again until its search has wrapped around the range.
+ */
 export async function freePortRow(count: number): Promise<number> {
   for (;;) {
     const first = next + count > RANGE.to ? RANGE.from : next;

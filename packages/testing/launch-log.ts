@@ -1,4 +1,7 @@
-/** Launches a log under a name of its own, on free ports and in a temporary folder. */
+/**
+ * Launches a log with a unique name, on free ports and in a temporary folder. `startLog` (start-log.ts) and
+ * the demo (packages/demo/play.ts) both use it.
+ */
 import { randomUUID } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -12,15 +15,18 @@ import { deleteBrokerObjects } from './broker-objects';
 import type { Cleanup } from './cleanup';
 import { freePortRow } from './free-port-row';
 
-/** The first four are those of `LogOptions` (start-log.ts). */
+/**
+ * The options of `launchLog`. `LogOptions` (start-log.ts) describes `secondaries`, `equal`, `amqpUrl` and
+ * `env`.
+ */
 export interface LaunchOptions {
   readonly secondaries?: number | undefined;
   readonly equal?: boolean | undefined;
   readonly amqpUrl?: string | undefined;
   readonly env?: Readonly<Record<string, string>> | undefined;
-  /** Secondaries that are not started yet. */
+  /** The names of the secondaries that stay down until they are started by name. */
   readonly absent?: readonly string[];
-  /** Interrupts the launch. */
+  /** A signal that interrupts the launch. */
   readonly signal?: AbortSignal;
 }
 
@@ -30,7 +36,11 @@ export interface LaunchedLog {
   readonly amqpUrl: string;
 }
 
-/** Resolves when the launcher has printed its table. Whatever was started is in `cleanup`, also after a failure. */
+/**
+ * Starts the nodes, and a broker if none is given. Resolves when the launcher has printed its table of nodes.
+ * @param say receives the launcher's output
+ * @param cleanup receives a teardown step for everything that was started, even if the launch fails
+ */
 export async function launchLog(
   options: LaunchOptions,
   say: (text: string) => void,
@@ -45,7 +55,7 @@ export async function launchLog(
   cleanup.add(() => broker.stop());
   const { amqpUrl, management } = broker;
   const environment = { ...wanted.environment, AMQP_URL: amqpUrl, MANAGEMENT_URL: management };
-  // Ports are looked for last: until its nodes listen, another log could take them.
+  // The ports are chosen as late as possible, because another log could take them until the nodes listen.
   const port = await freePortRow(planNodes(wanted).length);
   const settings = { ...wanted, environment, port };
   if (!(broker instanceof OwnBroker)) cleanup.add(() => deleteBrokerObjects(amqpUrl, settings));
@@ -64,6 +74,6 @@ function settingsOf({ secondaries = 2, equal = false, env = {} }: LaunchOptions,
   const args = ['--data', dataDir, '--secondaries', `${secondaries}`];
   const LOG_NAME = `test-${randomUUID().slice(0, 8)}`;
   const environment = { LOG_NAME, ...env };
-  // Null is the answer to --help.
+  // The settings are null only for --help, which is never among the arguments.
   return readLauncherSettings(equal ? [...args, '--equal'] : args, environment) as LauncherSettings;
 }

@@ -1,13 +1,6 @@
 /**
- * `replicated-log/testing`: a log of its own for the tests of a program that uses one.
- *
- *     const log = await startLog({ secondaries: 2 });
- *     await log.client.append('hello', { w: 'all' });
- *     await log.stopNode('secondary-1');
- *     await log.dispose();
- *
- * The nodes are those of `npm start`, on free ports, with their disks in a temporary folder. They end
- * with the process that has started them, however it ends.
+ * Implements `replicated-log/testing`, which starts a real log for the tests of a program that uses the
+ * client. The nodes are run by the launcher of `npm start` (launch-log.ts).
  */
 import { RlogClient } from '#client/client';
 import { checked, type Names } from '#client/options';
@@ -17,66 +10,90 @@ import { planNodes } from '#launcher/node-plan';
 import { Cleanup } from './cleanup';
 import { launchLog } from './launch-log';
 
-/** Of a log for tests; every one may be left out. */
+/** The options of `startLog`. */
 export interface LogOptions {
-  /** Number of secondaries; 2 when left out. */
+  /** The number of secondaries. The default is 2. */
   readonly secondaries?: number | undefined;
-  /** All nodes are promotable, so any node may lead, as with `npm start -- --equal`. */
+  /**
+   * Whether any node may become the master, as with `npm start -- --equal`. This enables automatic failover.
+   * The default is false.
+   */
   readonly equal?: boolean | undefined;
   /**
-   * A RabbitMQ to use. Left out: the one that the variable AMQP_URL names, else a container, else a
-   * private node, downloaded into the user's cache if none is installed. That takes some seconds, so let
-   * several logs share a broker.
+   * The URL of the RabbitMQ broker to use. The default is the environment variable AMQP_URL.
+   *
+   * Without either, `startLog` starts a broker in a container, or else as a private process. If RabbitMQ is
+   * not installed, it is downloaded into the user's cache. Starting a broker takes seconds, so let several
+   * logs share one.
    */
   readonly amqpUrl?: string | undefined;
-  /** Settings of all nodes, as in docs/reference/configuration.md. The environment of this process has no effect. */
+  /**
+   * The settings for all nodes, as in docs/reference/configuration.md. Settings in the environment of this
+   * process have no effect on the nodes.
+   */
   readonly env?: Readonly<Record<string, string>> | undefined;
-  /** Called with what `npm start` would print. */
+  /** Receives the output that `npm start` would print. */
   readonly onOutput?: ((text: string) => void) | undefined;
 }
 
 const OPTIONS: Names<LogOptions> = { secondaries: true, equal: true, amqpUrl: true, env: true, onOutput: true };
 
-/** Faults that a node injects into its replication. Rates are from 0 to 1. */
+/** The faults that a secondary injects into its replication. Each rate is a probability from 0 to 1. */
 export interface Faults {
-  /** Wait before an entry is stored, in ms. */
+  /** The delay before each batch of entries is stored, in milliseconds. */
   readonly delayMs?: number | undefined;
+  /** The probability of an error between storing a batch and acknowledging it. */
   readonly failRate?: number | undefined;
+  /** The probability that a batch is lost. */
   readonly dropRate?: number | undefined;
+  /** The probability that a batch is delivered twice. */
   readonly duplicateRate?: number | undefined;
+  /** The probability that a batch is held back behind later batches. */
   readonly reorderRate?: number | undefined;
-  /** The node takes no entries. */
+  /** Whether the secondary stops receiving entries. Its heartbeats continue. */
   readonly paused?: boolean | undefined;
 }
 
-/** A log that runs. Its nodes are `master`, `secondary-1`, `secondary-2` … */
+/** A running test log. Its nodes are named `master`, `secondary-1`, `secondary-2` and so on. */
 export interface TestLog {
-  /** Addresses of the nodes, in the order of their names above. */
+  /** The addresses of the nodes: first that of `master`, and then those of the secondaries in order. */
   readonly urls: readonly string[];
-  /** A client of all nodes. */
+  /** A client that knows all nodes. */
   readonly client: RlogClient;
-  /** The broker. */
+  /** The URL of the broker. */
   readonly amqpUrl: string;
-  /** LOG_NAME: names of exchanges and queues begin with it. */
+  /** The log's LOG_NAME, with which the names of its exchanges and queues begin. */
   readonly name: string;
-  /** Resolves once the process of the node has ended. It keeps its disk. */
+  /** Stops a node, and resolves once its process has exited. The node keeps its data. */
   stopNode(node: string): Promise<void>;
-  /** Resolves once a stopped node answers requests; it may still be catching up. */
+  /** Starts a stopped node, and resolves once it answers requests. The node may still be catching up. */
   startNode(node: string): Promise<void>;
-  /** Changes the faults of a secondary; what is left out stays as it is. */
+  /** Changes the faults that a secondary injects. Omitted fields keep their values. */
   fault(node: string, faults: Faults): Promise<void>;
-  /** Stops everything and deletes what it has stored. */
+  /** Stops the nodes and any broker that was started for them, and deletes the log's data and queues. */
   dispose(): Promise<void>;
-  /** The same, for `await using`. */
+  /** Calls `dispose` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** From the first answer of the nodes until each of them has a vote, on a busy machine. */
+/**
+ * The limit and the polling interval of the wait from the nodes' first answers until all of them are voters.
+ * The limit allows for a busy machine.
+ */
 const VOTES_WAIT = { boundMs: 30_000, everyMs: 50 };
 
 /**
- * Resolves once every node has a vote: from then on the log survives the loss of any minority.
- * @throws Error that says what could not be started, and what helps; nothing is left running then
+ * Starts a real log for a test, on free ports and with its data in a temporary folder.
+ *
+ *     const log = await startLog({ secondaries: 2 });
+ *     await log.client.append('hello', { w: 'all' });
+ *     await log.stopNode('secondary-1');
+ *     await log.dispose();
+ *
+ * The call resolves once every node is a voter, so that the log survives the loss of any minority. Appends
+ * continue after the loss of `master` only with `equal`. The nodes exit with your process, however it ends.
+ * @throws Error if the log does not start. The message names the cause and a remedy, and nothing is left
+ * running.
  */
 export async function startLog(options: LogOptions = {}): Promise<TestLog> {
   checked('startLog', options, OPTIONS);
@@ -92,7 +109,7 @@ export async function startLog(options: LogOptions = {}): Promise<TestLog> {
     isUp = true;
     return log;
   } catch (cause) {
-    // What else goes wrong now follows from the cause.
+    // An error of the cleanup is ignored, because it follows from `cause` and would hide it.
     await cleanup.run().catch(() => undefined);
     throw new Error(`The log did not start: ${messageOf(cause)}\n\n${output}`, { cause });
   }
