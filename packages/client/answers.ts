@@ -1,24 +1,31 @@
-/** Describes what nodes answer. Members that are not named here are there as well. */
+/**
+ * Defines the types of the responses that the client returns to its caller. A response may have more members
+ * at run time than its type names.
+ */
 
-/** `w`: the number of nodes that must hold an entry. */
+/**
+ * The write concern `w`: how many nodes, including the master, must hold an entry before the append resolves.
+ */
 export type WriteConcern = number | 'majority' | 'all';
 
 /** An entry of the log. */
 export interface Entry {
-  /** From 1 on, without gaps. */
+  /** The entry's number in the log. Seqs start at 1 and have no gaps. */
   readonly seq: number;
+  /** The number of the election whose master wrote the entry. */
   readonly epoch: number;
+  /** The idempotency key that the append gave, or a generated id. */
   readonly id: string;
-  /** When the master received it, ISO 8601. */
+  /** The time at which the master received the entry, in ISO 8601. */
   readonly ts: string;
   /** The entry's position in an atomic append of two or more entries, counted from 1. */
   readonly part?: readonly [number: number, count: number];
   readonly stream?: string;
-  /** 1, 2, 3 … within the stream. */
+  /** The entry's number within `stream`, counted from 1. An entry without a stream has no version. */
   readonly version?: number;
   readonly type?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** The last seq that the consumer named by `stream` has processed. */
+  /** The last seq that the consumer named by `stream` has processed. Only a consumer's entries have it. */
   readonly position?: number;
   readonly message: string;
 }
@@ -26,133 +33,186 @@ export interface Entry {
 /** The state of a stream. */
 export interface StreamInfo {
   readonly stream: string;
-  /** Version and seq of its last entry; 0: never written. */
+  /** The version of the stream's last entry, or 0 if the stream was never written. */
   readonly version: number;
+  /** The seq of the stream's last entry, or 0 if the stream was never written. */
   readonly seq: number;
-  /** The first version that is not trimmed. */
+  /** The first version that has not been trimmed, or `version + 1` if the stream has no retained entry. */
   readonly firstVersion: number;
-  /** The stored position of a consumer; null for other streams. */
+  /** The stored position of the consumer with this name, or null if the stream is not a consumer's. */
   readonly position: number | null;
 }
 
 /** The state of a consumer. */
 export interface ConsumerInfo {
   readonly name: string;
-  /** What it reads; without members, the whole log. Null: the entry that named it was trimmed. */
+  /**
+   * The entries that the consumer reads. An empty object means the whole log. Null means that the node does
+   * not know the input, because the entry that named it was trimmed.
+   */
   readonly input: {
     readonly stream?: string;
-    /** With `prefixes`, the first of them. */
+    /**
+     * The prefix of the streams that the consumer reads. If there are several `prefixes`, this is the first.
+     */
     readonly prefix?: string;
-    /** All its prefixes, if it has more than one. */
+    /** All prefixes of the consumer. The list is present only if there is more than one. */
     readonly prefixes?: readonly string[];
     readonly types?: readonly string[];
   } | null;
+  /** The last seq that the consumer has processed. */
   readonly position: number;
-  /** Committed entries of its input after the position. */
+  /** The number of committed entries of the input that come after `position`. */
   readonly lag: number;
-  /** False: `lag` is an upper bound, or with `trimmed` an estimate. */
+  /** Whether `lag` is exact. If not, `lag` is an upper bound, or an estimate if `trimmed` is true. */
   readonly lagExact: boolean;
-  /** Age of its oldest unhandled entry; 0: there is none. Null: not known. Nodes up to 0.5.0 omit it. */
+  /**
+   * The age of the oldest unprocessed entry in milliseconds, 0 if there is none, or null if the age is not
+   * known yet. Nodes up to 0.5.0 omit this member.
+   */
   readonly waitingMs?: number | null;
-  /** Entries after the position that may have been its input were trimmed. */
+  /** Whether a trim has deleted entries after `position` that may have been the consumer's input. */
   readonly trimmed: boolean;
-  /** Whether an instance is running. Null: only a master knows, from 3.5 s after its election. */
+  /**
+   * Whether an instance of the consumer is running, or null if the node does not know. Only the master knows,
+   * and not in the first 3.5 s after its election.
+   */
   readonly active: boolean | null;
 }
 
-/** An append that is done. */
+/** The result of a successful append: the entry, and the nodes that hold it. */
 export interface Receipt extends Partial<Omit<Entry, 'seq' | 'id'>> {
   readonly seq: number;
   readonly id: string;
-  /** Number of nodes that were to hold it. */
+  /** The number of nodes that had to hold the entry, with `'majority'` or `'all'` resolved to a number. */
   readonly w?: number;
-  /** Names of nodes that hold it. */
+  /** The names of the nodes that held the entry when the master responded. */
   readonly acks: readonly string[];
-  /** The id was in the log already, from an earlier call or an earlier attempt of this one. */
+  /** Whether the id was already in the log, from an earlier call or from an earlier attempt of this call. */
   readonly repeated: boolean;
   /**
-   * The id is that of an earlier append, whose entry was trimmed since: no node holds it, and only seq
-   * and id are known.
+   * True if an earlier append stored this id, and its entry has since been trimmed. No node holds the entry
+   * then, and only its `seq` and `id` are known.
    */
   readonly trimmed?: true;
 }
 
-/**
- * A bulk append that is done; `first` and `last` are seqs, and 0 for an empty list. `repeated` and
- * `trimmed` as in a `Receipt`.
- */
+/** The result of a successful `appendMany`. Wherever a call takes an entry, it stands for the last entry. */
 export interface BulkReceipt {
+  /** The seq of the first entry, or 0 if the list was empty. */
   readonly first: number;
+  /** The seq of the last entry, or 0 if the list was empty. */
   readonly last: number;
+  /** The number of entries. Checks do not count. */
   readonly count: number;
   /**
-   * The last version that it gave each stream. Missing when it wrote no stream, when a stream's entries
-   * were trimmed, and from a master of an earlier release.
+   * The last version that the append gave to each stream. It is absent if no stream was written, if a
+   * stream's entries were trimmed, or if the master runs an earlier release.
    */
   readonly versions?: Readonly<Record<string, number>>;
-  /** Of the last message. */
+  /** The id of the last entry, or '' if the list was empty. */
   readonly id: string;
-  /** Of the last entry; missing when it was trimmed, and from a master of an earlier release. */
+  /**
+   * The epoch of the last entry. It is absent if that entry was trimmed, or if the master runs an earlier
+   * release.
+   */
   readonly epoch?: number;
-  /** Only in the receipt of an update: the time of its entries, and the resume token of the last one. */
+  /** The time of the entries, in ISO 8601. Only receipts of an `update` or of a writer can have it. */
   readonly ts?: string;
+  /** The resume token of the last entry. Only receipts of an `update` or of a writer can have it. */
   readonly token?: string;
-  /** Likewise: the `rlog-writer` that a grant has given its entries; null: the master removes that header. */
+  /**
+   * The value to which the master has set the entries' header `rlog-writer`, according to the caller's grant.
+   * Null means that the master has removed that header. This member comes only together with `token` and
+   * `ts`.
+   */
   readonly writer?: string | null;
+  /** The number of nodes that had to hold the entries. */
   readonly w?: number;
+  /** The names of the nodes that held the entries when the master responded. */
   readonly acks: readonly string[];
+  /**
+   * Whether the ids were already in the log, from an earlier call or from an earlier attempt of this call.
+   */
   readonly repeated: boolean;
+  /** True if an earlier append stored these ids, and its entries have since been trimmed. */
   readonly trimmed?: true;
 }
 
-/** The nodes that hold an entry. */
+/** The result of `waitFor`: how far an entry is replicated. */
 export interface Replication {
   readonly seq: number;
+  /** The names of the nodes that hold the entry. */
   readonly acks: readonly string[];
+  /** Whether the entry is committed, so that no failover can discard it. */
   readonly committed: boolean;
+  /** The number of nodes that the call waited for. */
   readonly w: number;
 }
 
-/** What happened to an entry, in ms since the master received it. */
+/**
+ * The timeline of an entry. Milestones such as `storedMs` and `committedMs` count milliseconds since the
+ * master received the entry.
+ */
 export interface History {
   readonly seq: number;
+  /** The time at which the master received the entry, in ISO 8601. */
   readonly receivedAt: string;
+  /** The secondaries that have acknowledged the entry, each with its delay since `receivedAt`. */
   readonly acks: readonly { readonly node: string; readonly ms: number }[];
   readonly [milestone: string]: unknown;
 }
 
-/** A member as the master sees it. */
+/** A node that the master replicates to, as the master sees it. */
 export interface Member {
   readonly id: string;
   readonly status: string;
-  /** Both are null until the master has heard the member. */
+  /** The seq up to which the member holds the log, or null if this master has not heard from the member. */
   readonly acked: number | null;
+  /** The number of entries that the member lacks, or null if this master has not heard from the member. */
   readonly lag: number | null;
+  /** The milliseconds since the member's last message, or null if it was never seen. */
   readonly lastSeenMs: number | null;
+  /** The address of the member's HTTP API, or null if the member has not reported it yet. */
   readonly httpUrl?: string | null;
   readonly [more: string]: unknown;
 }
 
-/** The state of a node as it sees it. */
+/** The state of a node, as that node reports it at `/health`. */
 export interface Health {
   readonly node: string;
   readonly role: 'master' | 'secondary';
   readonly status: string;
   readonly epoch: number;
-  /** Seq of the first entry that is kept; missing in the answer of an older release. */
+  /** The seq of the first retained entry. Nodes of earlier releases omit it. */
   readonly first?: number;
+  /**
+   * The seq of the last entry in the master's log. A secondary reports the head that the master last
+   * announced.
+   */
   readonly head: number;
-  /** 3 once the log has streams, null without a log; missing in the answer of an older release. */
+  /**
+   * The log's format, or null if the node has no log. Streams need format 3. Nodes of earlier releases omit
+   * this member.
+   */
   readonly format?: number | null;
-  /** Of the master: the members whose release cannot read the format. */
+  /** The members whose release cannot read the log's format. Only the master reports them. */
   readonly outdated?: readonly string[];
-  /** What corruption has taken from the node, as sentences. */
+  /** A sentence for each piece of data that this node has lost to corruption. */
   readonly losses?: readonly string[];
-  /** When the last complete scrub ended, in ISO 8601; left out: none has since the store was opened. */
+  /**
+   * The time at which the node last finished verifying its whole store (a scrub), in ISO 8601. It is absent
+   * if no scrub has finished since the store was opened.
+   */
   readonly scrubbedAt?: string;
-  /** `page-cache`: that scrub could not read past it. */
+  /**
+   * The source of the last scrub's reads. `page-cache` means that the scrub could not bypass the page cache.
+   */
   readonly scrubSource?: 'disk' | 'page-cache';
-  /** Fingerprint of the grants that the node enforces; null: it has none. Releases up to 0.7.0 omit it. */
+  /**
+   * A fingerprint of the grants that the node enforces, or null if it has none. Nodes up to 0.7.0 omit this
+   * member.
+   */
   readonly grants?: string | null;
   readonly [more: string]: unknown;
 }

@@ -1,13 +1,6 @@
 /**
- * A client of a replicated log for Node 20 and browsers.
- *
- *     const log = new RlogClient({ urls: ['http://127.0.0.1:8000', 'http://127.0.0.1:8001'] });
- *     const { seq } = await log.append('hello', { w: 'majority' });
- *     for await (const { message } of log.read()) console.log(message);
- *
- * Any node will do: what only the master does finds its way there. Every method rejects with an
- * `RlogError` (errors.ts), which says whether an entry is stored; with a `TypeError` before anything is
- * sent if it does not know an option.
+ * Defines `RlogClient`, the entry point of the client library. Its methods check their options and delegate
+ * to the folders append/, read/, streams/ and consume/, which all send their requests through transport/.
  */
 
 import type {
@@ -68,28 +61,42 @@ import { eventParserOf, type InputOf, parserOf, type Schema, type ValueOf } from
 import { ValueCodec } from './values/value-codec';
 
 declare global {
-  /** For programs whose `lib` lacks esnext.disposable. */
+  /** This declaration lets programs compile whose `lib` lacks esnext.disposable. */
   interface SymbolConstructor {
     readonly asyncDispose: unique symbol;
   }
 }
 
+/** The options of `new RlogClient()`. */
 export interface ClientOptions {
-  /** Addresses of nodes, in the order in which to try them. One without a scheme is `http://`. */
+  /**
+   * The addresses of the nodes, in the order in which to try them. List all nodes, or a load balancer, to
+   * survive the failure of a node. An address without a scheme gets `http://`.
+   */
   readonly urls: readonly string[];
-  /** A bearer token, or a function that returns the current one before every request. */
+  /**
+   * A bearer token, or a function that returns the current token. The function may be async, and is called
+   * before every request.
+   */
   readonly token?: string | TokenSource | undefined;
   /**
-   * How long a call retries failures in a row, or waits at a node that answers nothing, in ms. The default is
-   * 30,000. If this process is stopped or blocked, only the start of that pause counts.
+   * How long a call retries consecutive failures, or waits at a node that answers nothing, in milliseconds.
+   * The default is 30,000. If this process is stopped or blocked, only the start of that pause counts.
    */
   readonly retryMs?: number | undefined;
-  /** Left out: the global `fetch`, or node:http where that would do the same. */
+  /**
+   * The function that sends requests. The default is the global `fetch`. In Node, the client uses the faster
+   * `node:http` instead, unless the program has installed its own `fetch` or undici dispatcher.
+   */
   readonly fetch?: typeof fetch | undefined;
 }
 
+/** The options of `RlogClient.events`. */
 export interface EventsOptions {
-  /** Rejects an entry whose type has no schema, instead of handing it over under a wrong type. */
+  /**
+   * Whether a read fails at an entry whose type has no schema. The default is false: the view yields such an
+   * entry, and accessing its `value` throws.
+   */
   readonly strict?: boolean | undefined;
 }
 
@@ -98,12 +105,29 @@ const CALL: Names<CallOptions> = { signal: true, timeoutMs: true };
 const WAIT: Names<WaitOptions> = { ...CALL, w: true };
 
 const RETRY_MS = 30_000;
-/** A healthy log commits within this time, however short `retryMs` is. */
+/**
+ * The lower limit of `StreamLog.requestTimeoutMs`. A healthy log commits within this time, so a short
+ * `retryMs` does not make updates and consumers time out.
+ */
 const REQUEST_TIMEOUT_MS_MIN = 5_000;
 const JSON_TYPE = { 'Content-Type': 'application/json' };
 
+/** The options of `RlogClient.waitFor`. Here `w` defaults to `'majority'`. */
 export type WaitOptions = Pick<AppendOptions, 'w' | 'timeoutMs' | 'signal'>;
 
+/**
+ * A client of a replicated log, for Node 20 or later and for browsers.
+ *
+ *     const log = new RlogClient({ urls: ['http://127.0.0.1:8000', 'http://127.0.0.1:8001'] });
+ *     const { seq } = await log.append('hello', { w: 'majority' });
+ *     for await (const { message } of log.read()) console.log(message);
+ *
+ * The client finds the master by itself, and retries safely across failovers. Share one client in your
+ * process, so that it can combine concurrent calls.
+ *
+ * A call with an invalid argument or an unknown option fails with a `TypeError` before anything is sent. The
+ * client's other errors are `RlogError`s, whose `stored` says whether the entry is in the log.
+ */
 export class RlogClient {
   private readonly nodes: Nodes;
   private readonly appender: Appender;
@@ -117,7 +141,7 @@ export class RlogClient {
     update: (options, codec) => new Update(this.streamLog, options, codec).run(this.turns),
   };
 
-  /** @throws TypeError for an address that is none, and for an option that it does not know */
+  /** @throws TypeError for an invalid address or an unknown option */
   constructor(options: ClientOptions) {
     const { urls, token = '', retryMs = RETRY_MS, fetch: given } = checked('RlogClient', options, CLIENT);
     const fetch = transportOf(given);
@@ -138,32 +162,38 @@ export class RlogClient {
   }
 
   /**
-   * Appends a message; resolves once `w` nodes hold it. The appends of a client are stored in call order,
-   * and concurrent ones share a request. Retries use the same id, so it is one entry.
+   * Appends a message, and resolves once `w` nodes hold it. Without `timeoutMs`, that wait has no limit.
+   *
+   * The appends of one client are stored in call order, and concurrent appends share a request. Retries use
+   * the same id, so they create no duplicates.
+   * @throws ConflictError if the stream does not have the `expectedVersion`
    */
   async append(message: string, options: AppendOptions = {}): Promise<Receipt> {
     return this.appender.append(message, checked('append', options, APPEND));
   }
 
   /**
-   * Appends the messages as consecutive entries. In a log of format 3, all are kept or none.
-   * A `CheckLine` among them is a condition on a stream, and no entry.
+   * Appends the messages as consecutive entries, and resolves once `w` nodes hold them. In a log of format 3,
+   * the append is atomic: the log keeps all entries or none. A `CheckLine` in the list writes nothing, and
+   * only tests the version of a stream.
+   * @throws ConflictError if a stream does not have its `expectedVersion`
    */
   async appendMany(messages: readonly (string | BulkLine)[], options: BulkOptions = {}): Promise<BulkReceipt> {
     return this.appender.appendMany(linesOf(messages), checked('appendMany', options, BULK));
   }
 
   /**
-   * A sequence of appends without holes, as for the lines of a file. After one is refused, given up or
-   * lost in a failover, no later one is appended.
+   * Returns a writer, which appends a sequence without gaps, such as the lines of a file. If one of its
+   * appends is rejected, or is lost in a failover, no later append of that writer is stored.
    */
   writer(options: WriterOptions = {}): Writer {
     return writerOf(this.nodes, this.own, options);
   }
 
   /**
-   * Yields the entries that are there, in order: all of them and from one history, or it throws. After
-   * a lost connection it resumes at any node. Concurrent reads of streams share requests.
+   * Yields the entries that exist when the read begins, in log order unless `order` is `'desc'`. The read
+   * yields all selected entries from one history of the log, or else it throws. After a lost connection, it
+   * resumes at any node. Concurrent reads of whole streams share requests.
    */
   read(options: ReadOptions & OfStreams): AsyncGenerator<Entry & InStream, void>;
   read(options?: ReadOptions): AsyncGenerator<Entry, void>;
@@ -171,24 +201,35 @@ export class RlogClient {
     return this.readHolding(options, []);
   }
 
-  /** Yields the entries that are there, then each new one, until the signal aborts. */
+  /**
+   * Yields an event for each existing entry and then for each new entry, until you leave the loop or abort
+   * the `signal`. A `reset` event says that entries were discarded or trimmed. To resume later, save an
+   * event's `token` and pass it as `after`.
+   */
   tail(options?: UnfilteredTailOptions): AsyncGenerator<TailEvent, void>;
-  /** With a filter it also yields its progress, so that it can resume without scanning again. */
+  /**
+   * Follows the entries that match a filter. This tail also yields `progress` events, whose `token` lets you
+   * resume without scanning the same entries again.
+   */
   tail(options: FilteredTailOptions): AsyncGenerator<TailEvent | TailProgress, void>;
-  // `ReturnType` takes the last signature.
+  // The first signature is repeated here, because `ReturnType` takes the last one.
   tail(options?: UnfilteredTailOptions): AsyncGenerator<TailEvent, void>;
   tail(options: FilteredTailOptions = {}): AsyncGenerator<TailEvent | TailProgress, void> {
     return tailOf(this.router, options);
   }
 
-  /** The version of a stream, and the position of a consumer. Committed, unless `committed` is false. */
+  /**
+   * Returns the state of a stream: its version, and its position if the stream is a consumer's. Only
+   * committed entries count, unless `committed` is false. A stream that was never written has version 0.
+   */
   async streamInfo(name: string, options: StreamInfoOptions = {}): Promise<StreamInfo> {
     return streamInfoOf(this.router, name, this.located(checked('streamInfo', options, STREAM_INFO)));
   }
 
   /**
-   * Yields the streams that have a retained entry, most recently written first: each once, as of one commit.
-   * @throws RefusedError `trimmed` when a trim overtakes the listing
+   * Yields the streams that have a retained entry, most recently written first. The list describes one
+   * commit, so each stream appears once.
+   * @throws RefusedError `trimmed` if a trim overtakes the listing
    */
   streams(options: StreamsOptions = {}): AsyncGenerator<StreamInfo, void> {
     return Iteration.of((iteration) =>
@@ -196,16 +237,22 @@ export class RlogClient {
     );
   }
 
-  /** The consumers that have a retained entry, by name. With `linearizable` the master says which are active. */
+  /**
+   * Returns the consumers, sorted by name. Pass `linearizable: true` to learn from the master which of them
+   * are `active`.
+   */
   async consumers(options: ConsumersOptions = {}): Promise<ConsumerInfo[]> {
     return consumersOf(this.router, this.located(checked('consumers', options, CONSUMERS)));
   }
 
   /**
-   * Folds each stream into a state, and atomically appends what `decide` returns, with `w=majority`,
-   * if no stream has changed meanwhile. Otherwise it decides again.
-   * This client's updates of one stream take turns.
-   * @throws ConflictError after `attempts` conflicts; whatever a callback throws
+   * Runs a command against the current state of one or more streams. The update folds each stream into a
+   * state, calls `decide`, and atomically appends the returned entries with `w=majority`. If a stream has
+   * changed meanwhile, the update reads the new entries and decides again.
+   *
+   * Concurrent updates of one stream through this client take turns, so they rarely conflict. If a callback
+   * throws, the update rejects with that error.
+   * @throws ConflictError after `attempts` conflicts
    */
   async update<State, const Streams extends readonly string[]>(
     options: UpdateOptions<State, Streams, Entry & InStream>,
@@ -214,9 +261,12 @@ export class RlogClient {
   }
 
   /**
-   * Hands committed entries to `handler` in batches, from the position stored under `name`. The entries
-   * that it returns are appended exactly once. An earlier instance with this name is stopped,
-   * unless this one is a `standby`.
+   * Starts a consumer, which passes committed entries to `handler` in batches. The consumer stores its
+   * position in the log under `name`, and continues from there. The entries that `handler` returns are
+   * appended exactly once.
+   *
+   * The new consumer stops an earlier instance with the same name. With `standby`, it waits to take over
+   * instead.
    */
   consume(name: string, options: ConsumeOptions & OfStreams, handler: Handler<Entry & InStream>): Consumer;
   consume(name: string, ...rest: ConsumeArguments<Handler>): Consumer;
@@ -226,8 +276,9 @@ export class RlogClient {
   }
 
   /**
-   * Hands committed entries to `handler` in batches, each with the token that resumes behind it. It is
-   * for a projection that keeps its position in its own database, and writes nothing to the log.
+   * Starts a subscription, which passes committed entries to `handler` in batches. Each batch comes with the
+   * token that resumes after it. A subscription writes nothing to the log, so use it for a projection that
+   * keeps its position in its own database.
    */
   subscribe(options: SubscribeOptions & OfStreams, handler: Subscriber<Entry & InStream>): Subscription;
   subscribe(...rest: SubscribeArguments<Subscriber>): Subscription;
@@ -237,18 +288,21 @@ export class RlogClient {
   }
 
   /**
-   * A view that appends and reads JSON values.
-   * @param schema validates each value that is written or read; without it, `Value` is not checked
+   * Returns a view of the log that appends and reads JSON values instead of strings.
+   * @param schema a Standard Schema or a function that validates each value that is written or read. Without
+   * a schema, `Value` is not checked at run time.
    */
   json<Value = unknown, Input = Value>(schema?: Schema<Value, Input>): JsonLog<Value, Input> {
     return new ValueLog(this, this.viewParts, new ValueCodec(schema === undefined ? null : parserOf(schema)));
   }
 
   /**
-   * A JSON view of events, whose `type` narrows their `value`: `events<{ paid: Paid }>()`, or
-   * `events({ paid: schema })` to validate them too.
+   * Returns a JSON view of typed events, in which an entry's `type` narrows its `value`. With
+   * `events<{ paid: Paid }>()`, the values are not checked at run time. Call `events({ paid: schema })` to
+   * validate them too.
    */
   events<Events extends object = Record<string, unknown>>(): EventLog<Events>;
+  /** Returns a JSON view of typed events, which validates each value with the schema of its `type`. */
   events<Schemas extends Readonly<Record<string, Schema>>>(
     schemas: Schemas,
     options?: EventsOptions,
@@ -261,13 +315,16 @@ export class RlogClient {
   }
 
   /**
-   * The entry with this seq; null when the node shows none. The entry of a receipt is waited for.
-   * @throws RefusedError `other-history` when the entry of the receipt was lost
+   * Returns the entry with this seq, or null if the node has none. Given a receipt, the call waits until the
+   * node shows that very entry, by default for 10 s.
+   * @throws RefusedError `other-history` if the receipt's entry was lost, or `trimmed` if the entry was
+   * trimmed
    */
   async get(entry: EntryRef, options: CallOptions = {}): Promise<Entry | null> {
     const { timeoutMs } = checked('get', options, CALL);
     if (typeof entry === 'object') return this.session().get(entry, options);
-    // The 404 of a stale node is a reason to ask another one, so it is routed as an answer.
+    // A 404 from a stale node is a reason to ask another node. The router must therefore see the 404 as a
+    // response, and only afterwards does it become an error.
     const routed = this.router.routeRead((spec, attempt) => this.nodes.exchange(spec, attempt), timeoutMs);
     const exchange: Exchange = async (spec, attempt) => {
       const reply = await routed({ ...spec, expectedStatus: 404 }, attempt);
@@ -278,8 +335,9 @@ export class RlogClient {
   }
 
   /**
-   * Resolves once `w` nodes hold the entry. Without `timeoutMs` it waits as long as it takes.
-   * @throws RefusedError `other-history` when the entry was lost: append it again with the same id
+   * Resolves once `w` nodes hold the entry, by default a majority. Without `timeoutMs`, the wait has no
+   * limit. Prefer the receipt to its seq, because a failover can give the seq to another entry.
+   * @throws RefusedError `other-history` if the entry was lost. Append it again with the same id.
    */
   async waitFor(entry: EntryRef, options: WaitOptions = {}): Promise<Replication> {
     const { w = 'majority', ...call } = checked('waitFor', options, WAIT);
@@ -298,7 +356,10 @@ export class RlogClient {
     }
   }
 
-  /** What happened to an entry, and when; null when there is no entry or its history is gone. */
+  /**
+   * Returns the timeline of an entry, or null if the entry does not exist or its timeline is gone. The master
+   * keeps timelines only for the newest entries of its own epoch.
+   */
   async history(entry: EntryRef, options: CallOptions = {}): Promise<History | null> {
     checked('history', options, CALL);
     const position = this.own.positionOf(entry);
@@ -306,17 +367,20 @@ export class RlogClient {
     return this.orNull({ path: `/messages/${position.seq}/history`, isForMaster: true }, { ...options, exchange });
   }
 
-  /** The state of one node: the first that answers. */
+  /** Returns the state of one node, namely the first that answers. */
   async health(options: CallOptions = {}): Promise<Health> {
     return this.nodes.json({ path: '/health' }, checked('health', options, CALL));
   }
 
-  /** The members as the master sees them, which is none of them. */
+  /** Returns the members as the master sees them. The master itself is not in the list. */
   async members(options: CallOptions = {}): Promise<readonly Member[]> {
     return this.nodes.json({ path: '/members', isForMaster: true }, checked('members', options, CALL));
   }
 
-  /** Hands the leadership to a node; left out: to the most up-to-date one. */
+  /**
+   * Transfers the leadership, and resolves with the name and address of the new master.
+   * @param to the name of the new master. The default is the most up-to-date node.
+   */
   async transfer(
     to?: string,
     options: CallOptions = {},
@@ -325,7 +389,10 @@ export class RlogClient {
     return this.call('POST', '/members/transfer', to === undefined ? {} : { to }, options);
   }
 
-  /** Upgrades the log to format 3, which has streams. Irreversible: older nodes can no longer join. */
+  /**
+   * Upgrades the log to format 3, which streams need. The upgrade is irreversible: nodes of releases without
+   * that format can no longer join.
+   */
   async upgrade(options: CallOptions = {}): Promise<{ readonly format: number }> {
     checked('upgrade', options, CALL);
     const content = { headers: JSON_TYPE, body: JSON.stringify({ format: 3 }) };
@@ -339,7 +406,10 @@ export class RlogClient {
     return this.nodes.json<{ readonly format: number }>(spec, options).catch(explainMissingRoute);
   }
 
-  /** Any other request that only the master serves: `call('POST', '/members', { id: 'secondary-3' })`. */
+  /**
+   * Sends any other request of the HTTP API to the master, with `body` as JSON, and returns the parsed
+   * response. For example: `call('POST', '/members', { id: 'secondary-3' })`.
+   */
   async call<Answer>(
     method: 'GET' | 'POST' | 'PUT' | 'DELETE',
     path: string,
@@ -352,7 +422,9 @@ export class RlogClient {
     return this.nodes.json({ method, path, ...content, isForMaster: true }, options);
   }
 
-  /** Reads that show at least what was appended and read through the session, at any node. */
+  /**
+   * Returns a session. At any node, its reads show at least what was appended and read through that session.
+   */
   session(): Session {
     return new Session({
       append: (message, options) => this.append(message, options),
@@ -361,6 +433,9 @@ export class RlogClient {
     });
   }
 
+  /**
+   * Replaces `minSeq` with its position, so that a bare seq of this client's append names that very entry.
+   */
   private located<Options extends Pick<ReadOptions, 'minSeq'>>(
     options: Options,
   ): Omit<Options, 'minSeq'> & { readonly minSeq: Position | undefined } {
@@ -368,6 +443,7 @@ export class RlogClient {
     return { ...options, minSeq: minSeq === undefined ? undefined : this.own.positionOf(minSeq) };
   }
 
+  /** Reads from a node whose log holds all the `required` positions. */
   private readHolding(options: ReadOptions, required: readonly Position[]): AsyncGenerator<Entry, void> {
     return Iteration.of((iteration) => fromOldest(options, (range) => this.entriesOf(range, required, iteration)));
   }
@@ -398,6 +474,7 @@ export class RlogClient {
     return new RangeRead(this.router, options, [...asked, ...required], holds);
   }
 
+  /** Returns the JSON response to a request, or null if a node answers 404. */
   private async orNull<Answer>(spec: RequestSpec, options: RequestOptions): Promise<Answer | null> {
     try {
       return await this.nodes.json<Answer>(spec, options);

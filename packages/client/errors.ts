@@ -1,19 +1,24 @@
 /**
- * Defines the errors of the client. Each one says in `stored` what became of the append: `false` (it
- * is in no log and never will be), `true` (it is in the master's log), or `"unknown"` (append it
- * again with the same id: it is one entry). A read stores nothing: `false`.
+ * Defines the errors of the client, and builds them from responses and network failures. Each error says in
+ * `stored` what became of the append.
  */
 import type { ProblemKind } from './problem-kind';
 import { withoutCredentials } from './transport/address';
 import { type NetworkFailure, networkFailureOf } from './transport/network-failure';
 import type { TransportResponse } from './transport/transport';
 
-/** Whether an entry is in the log. */
+/**
+ * The outcome of a failed append:
+ *
+ * - `false`: the entry is in no log, and never will be. The error of a read has this value too.
+ * - `true`: the entry is in the master's log. Until it is committed, a failover can still discard it.
+ * - `'unknown'`: the entry may be stored. Append it again with the same id, which creates no duplicate.
+ */
 export type Stored = boolean | 'unknown';
 
-/** A refusal in the words of a node (RFC 9457), with the members that its type has. */
+/** The body of an error response (RFC 9457). Each type of problem may add further members. */
 export interface Problem {
-  /** `/problems/<name>`; opened at a node it explains the problem. */
+  /** The path `/problems/<name>`. A `GET` of this path at any node explains the problem. */
   readonly type?: string;
   readonly title?: string;
   readonly status: number;
@@ -22,16 +27,16 @@ export interface Problem {
   readonly [member: string]: unknown;
 }
 
-/** What all errors of the client have in common. */
+/** The base class of the client's errors. */
 export class RlogError extends Error {
-  /** Of an append: the ids of its entries, in order. A retry with them stores nothing twice. */
+  /** The ids of a failed append's entries, in order. A retry with these ids stores nothing twice. */
   declare readonly ids?: readonly string[];
-  /** Of an append of one entry: its id. */
+  /** The id of a failed append's entry, if `ids` has exactly one. */
   declare readonly id?: string;
 
   constructor(
     message: string,
-    /** Counts all attempts of the call, not only the last one. */
+    /** Whether the entry is in the log. This covers all attempts of the call, not only the last. */
     readonly stored: Stored,
     options?: ErrorOptions,
   ) {
@@ -39,25 +44,34 @@ export class RlogError extends Error {
     this.name = new.target.name;
   }
 
-  /** The same failure, where more is known of the entry than the last attempt tells. */
+  /**
+   * Returns this error with the given `stored` and `ids`, as a copy if they differ. The client uses it to add
+   * what it knows from earlier attempts.
+   */
   withStored(stored: Stored, ids: readonly string[] | undefined = this.ids): this {
     if (stored === this.stored && ids === this.ids) return this;
     return Object.assign(copyOf(this, this.message), { stored }, ids && { ids }, ids?.length === 1 && { id: ids[0] });
   }
 }
 
-/** One failure may end many calls, so an error is copied before it is changed for one of them. */
+/**
+ * Returns a copy of the error with this message. One failure may end many calls, so an error is copied before
+ * it is changed for one of them.
+ */
 export function copyOf<Failure extends RlogError>(error: Failure, message: string): Failure {
   const copy = new Error(message, 'cause' in error ? { cause: error.cause } : {});
   Object.setPrototypeOf(copy, Object.getPrototypeOf(error) as object);
   return Object.assign(copy, error, { stack: error.stack?.replace(error.message, () => message) });
 }
 
-/** A node answered, and did not do it. */
+/**
+ * A node, or a proxy in front of it, responded with an error. `kind` names the problem, and `stored` says
+ * whether the entry may be in the log all the same.
+ */
 export class RefusedError extends RlogError {
   constructor(
     readonly problem: Problem,
-    /** From `Retry-After`; null when the answer has none. */
+    /** The response's `Retry-After` in milliseconds, or null if it has none. */
     readonly retryAfterMs: number | null = null,
   ) {
     const { title = 'the request was refused', detail, status, stored } = problem;
@@ -67,18 +81,21 @@ export class RefusedError extends RlogError {
     );
   }
 
-  /** HTTP status. */
+  /** The HTTP status of the response. */
   get status(): number {
     return this.problem.status;
   }
 
-  /** Name of the problem, such as `no-quorum`; '' when the answer was no problem of a node. */
+  /**
+   * The name of the problem, such as `no-quorum`. It is '' if the response is not a node's problem, as with
+   * the error page of a proxy.
+   */
   get kind(): ProblemKind | '' {
     return (/^\/problems\/(.+)$/.exec(this.problem.type ?? '')?.[1] ?? '') as ProblemKind | '';
   }
 }
 
-/** A stream did not have the `expectedVersion`. */
+/** An append was refused because a stream did not have the `expectedVersion`. */
 export class ConflictError extends RefusedError {
   get stream(): string {
     return this.problem.stream as string;
@@ -89,18 +106,18 @@ export class ConflictError extends RefusedError {
     return this.problem.version as number;
   }
 
-  /** Seq of the stream's last entry: read with this `minSeq` before deciding again. */
+  /** The seq of the stream's last entry. Read with this `minSeq` before you decide again. */
   get seq(): number {
     return this.problem.seq as number;
   }
 
-  /** The line of a bulk append whose condition failed, from 1. */
+  /** The number of the line whose condition failed, counted from 1. Only a bulk append's conflict has it. */
   get line(): number | undefined {
     return this.problem.line as number | undefined;
   }
 }
 
-/** Whether a node refused with the problem of this name. */
+/** Returns whether `error` is a `RefusedError` of this `kind`, and narrows its type. */
 export function isRefusal<Kind extends ProblemKind>(
   error: unknown,
   kind: Kind,
@@ -108,12 +125,18 @@ export function isRefusal<Kind extends ProblemKind>(
   return error instanceof RefusedError && error.kind === kind;
 }
 
-/** The time of the call passed. With `stored: true` the entry goes on replicating. */
+/**
+ * The call's deadline has passed, or its `AbortSignal.timeout` has fired. If `stored` is true, the entry goes
+ * on replicating. It can still be lost with its master, so retry with its id.
+ */
 export class TimeoutError extends RlogError {
   constructor(
     message: string,
     stored: Stored,
-    /** What the node said: `seq`, `acks`, `committed` …; null when no answer came. */
+    /**
+     * The node's report of the timeout, with members such as `seq`, `acks` and `committed`. It is null if no
+     * response came.
+     */
     readonly problem: Problem | null,
     options?: ErrorOptions,
   ) {
@@ -124,9 +147,12 @@ export class TimeoutError extends RlogError {
 /** No node answered, or the connection was lost. */
 export class UnreachableError extends RlogError {}
 
-/** Internal: the client has ended an attempt for a better way. It costs no retry, so no caller sees it. */
+/**
+ * Ends an attempt that the client abandons in order to send the request again, usually to a better node. The
+ * error is internal: it does not count against the retry budget, so callers never see it.
+ */
 export class MovedError extends UnreachableError {
-  /** @param to the better node, if one is known */
+  /** @param to the address of the better node, or null if none is known */
   constructor(
     message: string,
     readonly to: string | null = null,
@@ -135,13 +161,17 @@ export class MovedError extends UnreachableError {
   }
 }
 
-/** Internal: an address has answered nothing, not even a probe. Callers see an `UnreachableError`. */
+/**
+ * Reports that an address has answered neither a request nor a probe. The class is internal, and callers see
+ * an `UnreachableError`.
+ */
 export class SilenceError extends UnreachableError {
   override name = 'UnreachableError';
 
   /**
-   * @param silentSince by the client's clock (clock.ts); the call's retry budget counts from then
-   * @param failure of the last probe; null if that has timed out
+   * @param silentSince the time at which the silence began, by the client's clock (transport/clock.ts). The
+   * call's retry budget counts from then.
+   * @param failure the failure of the last probe, or null if that probe timed out
    */
   constructor(
     url: string,
@@ -160,19 +190,23 @@ function silenceText(url: string, seconds: number, failure: NetworkFailure | nul
   return `${url} does not answer: neither a request nor a probe was answered in ${seconds} s${lastProbe}`;
 }
 
-/** The caller's signal aborted; `cause` is its reason. */
+/**
+ * The call's `signal` was aborted, and `cause` is the signal's reason. A writer also rejects with this error
+ * after one of its earlier appends has failed.
+ */
 export class AbortedError extends RlogError {}
 
-/** The error for an answer that ended early. */
+/** Returns the error for a response that ended early. */
 export function cutOffError(url: string, cause: unknown): UnreachableError {
   const { reason } = networkFailureOf(cause);
   return new UnreachableError(`the connection to ${url} was lost: ${reason}`, 'unknown', { cause });
 }
 
-/** The error for a request that got no answer. */
+/** Returns the error for a request that got no response. */
 export function lostError(url: string, cause: unknown): RlogError {
   const { reason, isUnsent, certificateFault } = networkFailureOf(cause);
-  // Next.js's `fetch` throws this to stop a prerender, and its build fails unless it gets the digest back.
+  // The `fetch` of Next.js throws an error with a `digest` to stop a prerender. The build fails unless the
+  // error that reaches Next.js still has that digest.
   const { digest } = Object(cause) as { readonly digest?: unknown };
   if (typeof digest === 'string') return Object.assign(new RlogError(reason, false, { cause }), { digest });
   const message =
@@ -180,7 +214,7 @@ export function lostError(url: string, cause: unknown): RlogError {
   return new UnreachableError(message, isUnsent ? false : 'unknown', { cause });
 }
 
-/** The error for a signal that aborted. */
+/** Returns the error for an aborted signal, which is a `TimeoutError` if `AbortSignal.timeout` has fired. */
 export function abortedError(signal: AbortSignal, stored: Stored): RlogError {
   const cause: unknown = signal.reason;
   const isTimeout = (Object(cause) as { readonly name?: string }).name === 'TimeoutError';
@@ -189,7 +223,10 @@ export function abortedError(signal: AbortSignal, stored: Stored): RlogError {
     : new AbortedError('the call was aborted', stored, { cause });
 }
 
-/** The error for a problem. A 504 that no node wrote is a proxy's, and tells nothing. */
+/**
+ * Returns the error for a problem. Only a node's 504 becomes a `TimeoutError`, because a proxy's 504 says
+ * nothing about the entry.
+ */
 export function errorOf(problem: Problem, retryAfterMs: number | null = null): RefusedError | TimeoutError {
   if (problem.type === '/problems/wrong-expected-version') return new ConflictError(problem);
   const refused = new RefusedError(problem, retryAfterMs);
@@ -197,19 +234,19 @@ export function errorOf(problem: Problem, retryAfterMs: number | null = null): R
   return isTimeout ? new TimeoutError(refused.message, refused.stored, problem) : refused;
 }
 
-/** The error for an answer that is not 2xx. */
+/** Reads the body of a response that is not 2xx, and returns its error. */
 export async function refusalOf(response: Response): Promise<RlogError> {
   return refusalIn(response, await response.text().catch(() => ''));
 }
 
-/** As `refusalOf`, for a body that has been read. */
+/** Returns the error for a response that is not 2xx, and whose body has already been read. */
 export function refusalIn(response: TransportResponse, body: string): RlogError {
   const seconds = Number(response.headers.get('Retry-After') ?? Number.NaN);
   const { status } = response;
-  // A problem of a node has a title of its own.
+  // This title is only a fallback, because a node's problem has its own.
   const title = `${response.url || 'the address'} is not answered by a node`;
   const problem = problemIn(body);
-  // The query of a sign-in page can hold secrets.
+  // The query is dropped, because that of a sign-in page can hold secrets.
   const target = response.headers.get('Location')?.split(/[?#]/)[0];
   const redirect = target !== undefined &&
     problem.type === undefined && { detail: `it redirects to ${withoutCredentials(target)}` };
@@ -221,7 +258,7 @@ function problemIn(text: string): Partial<Problem> {
     const value: unknown = JSON.parse(text);
     return typeof value === 'object' && value !== null ? value : {};
   } catch {
-    // The page of a proxy.
+    // A body that is not JSON is probably the error page of a proxy. Its title or text becomes the detail.
     const title = /<title>([^<]+)</i.exec(text)?.[1];
     const summary = (title ?? text.replace(/<[^<>]*>/g, ' '))
       .replace(/[\s\p{Cc}]+/gu, ' ')
@@ -232,7 +269,18 @@ function problemIn(text: string): Partial<Problem> {
   }
 }
 
-/** Why a consumer cannot continue. */
+/**
+ * The reason why a consumer or subscription cannot continue:
+ *
+ * - `fenced`: another instance of the consumer has taken over.
+ * - `trimmed`: entries after the position were trimmed.
+ * - `other-history`: the log was replaced, restored or forced, and lacks what was read or committed.
+ * - `too-large`: the output for one entry or atomic append exceeds the limits of an append.
+ * - `not-a-consumer`: an ordinary stream has the consumer's name.
+ * - `other-input`: the position belongs to another `stream`, `prefix` or `types`.
+ * - `stop-timeout`: a batch outlasted `stopTimeoutMs`, and may be handled again.
+ * - `handler-timeout`: the handler outlasted `handlerTimeoutMs`.
+ */
 export type ConsumerFailure =
   | 'fenced'
   | 'trimmed'
@@ -243,7 +291,7 @@ export type ConsumerFailure =
   | 'stop-timeout'
   | 'handler-timeout';
 
-/** How a message names a consumer, or with '' a subscription. */
+/** Returns the words by which an error message names a consumer. The name '' stands for a subscription. */
 export function subjectOf(consumer: string): string {
   return consumer === '' ? 'the subscription' : `consumer "${consumer}"`;
 }
@@ -251,7 +299,7 @@ export function subjectOf(consumer: string): string {
 /** A consumer or a subscription has stopped. Its stored position says which batches were committed. */
 export class ConsumerError extends RlogError {
   constructor(
-    /** Its name; '' for a subscription. */
+    /** The name of the consumer, or '' for a subscription. */
     readonly consumer: string,
     readonly reason: ConsumerFailure,
     detail: string,
@@ -263,9 +311,10 @@ export class ConsumerError extends RlogError {
 
 const isPlainInstance = Function.prototype[Symbol.hasInstance];
 
+// The loop below makes `instanceof` also accept the errors of another copy of this package.
 const CLASSES = { RlogError, RefusedError, ConflictError, TimeoutError, UnreachableError, AbortedError, ConsumerError };
 for (const [name, errorClass] of Object.entries(CLASSES)) {
-  // A minifier renames classes, but not the keys of an object.
+  // A minifier renames classes, but not the keys of an object, so the key restores the class's name.
   Object.defineProperty(errorClass, 'name', { value: name });
   Object.defineProperty(errorClass, Symbol.hasInstance, {
     value(this: unknown, value: unknown): boolean {
@@ -275,8 +324,8 @@ for (const [name, errorClass] of Object.entries(CLASSES)) {
 }
 
 /**
- * A program can load several copies of this package, or releases of it. Their errors are recognised by the names
- * of their classes.
+ * Returns whether `value` is an error of the class `name` from another copy of this package. A program can
+ * load several copies or releases, each with its own classes, so the classes are compared by name.
  */
 function isOfAnotherCopy(value: unknown, name: string): boolean {
   if (typeof value !== 'object' || value === null || !('stored' in value)) return false;
@@ -288,11 +337,16 @@ function isOfAnotherCopy(value: unknown, name: string): boolean {
 
 const OUTDATED = 'this node is of an earlier release';
 
-/** The refusal of a node that lacks a feature, which another node may have. */
+/**
+ * Returns the refusal of a node whose release lacks a feature. Another node may have the feature, so
+ * transport/nodes.ts tries the next address for a read.
+ * @param lacks completes the sentence "this node does not …"
+ */
 export function outdatedError({ problem }: RefusedError, lacks: string): RefusedError {
   return new RefusedError({ ...problem, detail: `${OUTDATED} and does not ${lacks}: upgrade it` });
 }
 
+/** Returns whether `outdatedError` has built this error. */
 export function isOutdatedNode(error: RlogError): boolean {
   return error instanceof RefusedError && error.problem.detail?.startsWith(OUTDATED) === true;
 }

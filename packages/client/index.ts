@@ -1,6 +1,8 @@
 /**
- * Lists what the package `replicated-log` exports; package.json's `exports` leads here. That includes every type
- * in a public signature, because the declarations of a library that wraps one have to name it.
+ * Lists the exports of the package `replicated-log`. The field `exports` of package.json points here.
+ *
+ * The list includes every type in a public signature, because a library that wraps such a signature has to
+ * name its types in its own declarations.
  */
 export type {
   BulkReceipt,

@@ -1,16 +1,16 @@
 /**
- * Refuses what a call does not know. A mistyped option would be ignored, and an append be answered with
- * another write concern than its caller wanted.
+ * Checks the options of a call, and rejects unknown ones. A mistyped option would otherwise be ignored, so
+ * that an append could resolve with another write concern than its caller wanted.
  */
 import { nearestName } from '#process/nearest';
 
-/** Every option of a call. */
+/** The set of a call's option names. The type makes the compiler report a name that is missing. */
 export type Names<Options> = Readonly<Record<keyof Options, true>>;
 
 /**
- * Returns `options`.
- * @param call name of what takes them
- * @throws TypeError
+ * Returns `options` after checking them.
+ * @param call the name of the function that takes the options, for the error message
+ * @throws TypeError if `options` is not an object, has an unknown name, or has an invalid `timeoutMs`
  */
 export function checked<Options extends object>(call: string, options: Options, names: Names<Options>): Options {
   if (typeof options !== 'object' || options === null)
@@ -26,7 +26,7 @@ export function checked<Options extends object>(call: string, options: Options, 
   throw new TypeError(`${call} has no option ${unknown}; ${remedy}`);
 }
 
-/** @throws TypeError unless each option is left out or a whole number of 1 or more */
+/** @throws TypeError unless each option is undefined or a whole number of 1 or more */
 export function checkCounts(options: Readonly<Record<string, number | undefined>>): void {
   for (const [name, value = 1] of Object.entries(options))
     if (!Number.isSafeInteger(value) || value < 1)

@@ -1,17 +1,22 @@
-/** Names an entry beyond its seq, which a failover can give to another entry. */
+/**
+ * Defines how a call names one particular entry. A seq alone is not enough, because a failover can give the
+ * seq of an uncommitted entry to another entry.
+ */
 import type { BulkReceipt } from './answers';
 
-/** An entry, and with it the log up to that entry. Receipts and entries are positions. */
+/** Names one entry, and thereby the log up to that entry. Every `Receipt` and `Entry` is a position. */
 export interface Position {
   readonly seq: number;
-  /** With neither `epoch` nor `id`, any entry with the seq will do. */
+  /** The entry's epoch. If a position has neither `epoch` nor `id`, it means any entry with the seq. */
   readonly epoch?: number | undefined;
   readonly id?: string | undefined;
 }
 
 /**
- * The ways to name an entry in a call. A bulk receipt names its last entry. A bare seq that this
- * client was recently given for an append names the entry of that append.
+ * The ways to name an entry in a call. A bulk receipt names its last entry.
+ *
+ * If a recent append of this client got a seq, that bare seq names the append's entry in `waitFor`, `history`
+ * and `minSeq`. Pass `{ seq }` to mean whichever entry has the seq now.
  */
 export type EntryRef = number | Position | BulkReceipt;
 
@@ -19,14 +24,14 @@ export function hasIdentity({ epoch, id }: Position): boolean {
   return epoch !== undefined || id !== undefined;
 }
 
-/** The value of the query parameter `holds`. */
+/** Formats a position for the query parameter `holds`. */
 export function positionText(position: Position): string {
   const { seq, epoch = '', id } = position;
   if (!hasIdentity(position)) return String(seq);
   return id === undefined ? `${seq}:${epoch}` : `${seq}:${epoch}:${id}`;
 }
 
-/** The position with the highest seq, the first of equal ones; seq 0 for none. */
+/** Returns the first of the positions with the highest seq, or seq 0 if the list is empty. */
 export function furthest(positions: readonly Position[]): Position {
   return positions.reduce((best, each) => (each.seq > best.seq ? each : best), positions[0] ?? { seq: 0 });
 }

@@ -1,4 +1,7 @@
-/** Lists the problems that a node can answer. `GET /problems/<kind>` explains each; a later release may add more. */
+/**
+ * The names of the problems with which a node can refuse a request. `GET /problems/<kind>` explains each
+ * problem. A later release may add more names.
+ */
 export type ProblemKind =
   | 'ambiguous'
   | 'another-log'
