@@ -223,7 +223,7 @@ export class RlogClient {
    * committed entries count, unless `committed` is false. A stream that was never written has version 0.
    */
   async streamInfo(name: string, options: StreamInfoOptions = {}): Promise<StreamInfo> {
-    return streamInfoOf(this.router, name, this.located(checked('streamInfo', options, STREAM_INFO)));
+    return streamInfoOf(this.router, name, this.withMinSeqPosition(checked('streamInfo', options, STREAM_INFO)));
   }
 
   /**
@@ -233,7 +233,7 @@ export class RlogClient {
    */
   streams(options: StreamsOptions = {}): AsyncGenerator<StreamInfo, void> {
     return Iteration.of((iteration) =>
-      streamsOf(this.router, this.located(checked('streams', options, STREAMS)), iteration),
+      streamsOf(this.router, this.withMinSeqPosition(checked('streams', options, STREAMS)), iteration),
     );
   }
 
@@ -242,7 +242,7 @@ export class RlogClient {
    * are `active`.
    */
   async consumers(options: ConsumersOptions = {}): Promise<ConsumerInfo[]> {
-    return consumersOf(this.router, this.located(checked('consumers', options, CONSUMERS)));
+    return consumersOf(this.router, this.withMinSeqPosition(checked('consumers', options, CONSUMERS)));
   }
 
   /**
@@ -436,7 +436,7 @@ export class RlogClient {
   /**
    * Replaces `minSeq` with its position, so that a bare seq of this client's append names that very entry.
    */
-  private located<Options extends Pick<ReadOptions, 'minSeq'>>(
+  private withMinSeqPosition<Options extends Pick<ReadOptions, 'minSeq'>>(
     options: Options,
   ): Omit<Options, 'minSeq'> & { readonly minSeq: Position | undefined } {
     const { minSeq } = options;

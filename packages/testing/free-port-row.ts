@@ -16,9 +16,9 @@ const RANGE = { from: 10_100, to: 20_000 };
  * A row stays unbound until its nodes start, so concurrent processes must search far apart. Test workers have
  * nearly consecutive pids, and a step of the range's golden section spreads them evenly.
  */
-const APART = 3_781;
+const PORTS_PER_PID = 3_781;
 
-let next = RANGE.from + ((APART * process.pid) % (RANGE.to - RANGE.from));
+let next = RANGE.from + ((PORTS_PER_PID * process.pid) % (RANGE.to - RANGE.from));
 
 /**
  * Returns the first of `count` consecutive ports that are free on loopback. This process does not return the

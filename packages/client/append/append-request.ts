@@ -181,9 +181,9 @@ export class AppendRequest {
     const [first = cutOffError(reply.baseUrl, new Error('the answer lacks lines'))] = open;
     if (isTransient(first)) throw first;
     const isNew = open.every((line) => !(line instanceof RlogError || line.repeated));
-    const doubtMs = open.some(isTransient) ? GRACE_MS.long : GRACE_MS.short;
+    const graceIfNotNewMs = open.some(isTransient) ? GRACE_MS.long : GRACE_MS.short;
     return {
-      graceMs: isNew ? GRACE_MS.none : doubtMs,
+      graceMs: isNew ? GRACE_MS.none : graceIfNotNewMs,
       take: () => {
         const take = this.takerOf(reply, nodes, producer.tell);
         this.replacedAt = sentAt;
@@ -232,11 +232,11 @@ export class AppendRequest {
     const { w, expectedSeq } = this.first.content.options;
     const { leftMs } = this.first.call;
     const hasOneDeadline =
-      leftMs > Number.MAX_SAFE_INTEGER / 2 || this.appends.every((append) => this.lagOf(append) === 0);
+      leftMs > Number.MAX_SAFE_INTEGER / 2 || this.appends.every((append) => this.deadlineOffsetMs(append) === 0);
     // If the deadlines differ, each line gets its own timeout. A line that timed out before its deadline
     // would be resent, and all later requests with it.
     const timed = (append: PendingAppend): string =>
-      `{"timeoutMs":${Math.max(0, Math.ceil(leftMs) + this.lagOf(append))},${append.line.slice(1)}`;
+      `{"timeoutMs":${Math.max(0, Math.ceil(leftMs) + this.deadlineOffsetMs(append))},${append.line.slice(1)}`;
     const lines = (): string => this.appends.map(hasOneDeadline ? ({ line }) => line : timed).join('\n');
     const spec: RequestSpec = {
       method: 'POST',
@@ -258,7 +258,7 @@ export class AppendRequest {
    * Returns how many milliseconds later than the first append this append times out. The result is rounded
    * down to a step, because the master handles consecutive lines together if their timeouts are equal.
    */
-  private lagOf({ deadline }: PendingAppend): number {
+  private deadlineOffsetMs({ deadline }: PendingAppend): number {
     const stepMs = ATTEMPT_MS_MIN / 2;
     return Math.floor((deadline - this.first.deadline) / stepMs) * stepMs;
   }

@@ -110,8 +110,7 @@ export class Appender {
    * again, or the appender would pause after each node that it tries.
    */
   private pausedBy: number | null = null;
-  /** Whether `wake` has scheduled a call of `advance`. */
-  private isDue = false;
+  private isAdvanceScheduled = false;
   private timer: Timer | undefined;
   /**
    * The number of the last call that may still be stored, and the error for all later calls. It is null until
@@ -239,11 +238,11 @@ export class Appender {
 
   /** Schedules `advance`, unless it is scheduled already. */
   private wake(): void {
-    if (this.isDue) return;
-    this.isDue = true;
+    if (this.isAdvanceScheduled) return;
+    this.isAdvanceScheduled = true;
     // The wait for the end of this turn lets callers that resume in the same turn share a request.
     void this.nodes.clock.during(nextTurn() ?? Promise.resolve()).then(() => {
-      this.isDue = false;
+      this.isAdvanceScheduled = false;
       this.advance();
     });
   }
@@ -305,12 +304,13 @@ export class Appender {
     // `overdueMs`. If the predecessor was overtaken and the master may be overloaded, the call waits for all
     // of `overdueMs`.
     const awaitsEvidence = hasSameW && last.wasOvertaken && overdueMs > LOST_AFTER_MS;
-    const backedOff = this.failedAt + (awaitsEvidence ? overdueMs : Math.min(this.failedAt - last.sentAt, overdueMs));
-    return Math.max(this.pausedUntil, this.heldUntil(last, next) + last.length / rate, backedOff);
+    const backoffMs = awaitsEvidence ? overdueMs : Math.min(this.failedAt - last.sentAt, overdueMs);
+    return Math.max(this.pausedUntil, this.heldUntil(last, next) + last.length / rate, this.failedAt + backoffMs);
   }
 
   private get isMasterSilent(): boolean {
-    const [{ cluster }, now] = [this.nodes, this.nodes.clock.now()];
+    const { cluster } = this.nodes;
+    const now = this.nodes.clock.now();
     return cluster.silentMs(cluster.pick('master', now), now) >= PROMPT_RESPONSE_MS_MAX;
   }
 
@@ -340,10 +340,8 @@ export class Appender {
   /** Takes the appends of the next request from the queue. */
   private gather(): AppendRequest {
     const { gathering, queue, predecessor: last } = this;
-    const count = gathering.countOf(
-      queue,
-      last === undefined ? this.isEager && gathering.window > 1 : this.mayOverlap(last),
-    );
+    const mayBeOverlapped = last === undefined ? this.isEager && gathering.window > 1 : this.mayOverlap(last);
+    const count = gathering.countOf(queue, mayBeOverlapped);
     const appends = queue.splice(0, count) as [PendingAppend, ...PendingAppend[]];
     this.counts.requests += 1;
     this.counts.lastOriginal = this.counts.requests;
@@ -399,8 +397,8 @@ export class Appender {
       if (isNodeSpecific(outcome)) failures.push(outcome);
       // An `out-of-order` is normally due to an earlier request or line, so it does not count against this
       // call's retry budget. It counts only for the first line of a request without a predecessor.
-      if (!isOutOfOrder(outcome) || (after === undefined && append === request.first && !append.hasAdvanced))
-        this.retryOrFail(append, outcome, request);
+      const hasNothingAhead = after === undefined && append === request.first && !append.hasAdvanced;
+      if (!isOutOfOrder(outcome) || hasNothingAhead) this.retryOrFail(append, outcome, request);
     };
     this.inFlight.push(request);
     const failure = await request.send(this.nodes, {
@@ -416,7 +414,7 @@ export class Appender {
       this.failedAt = this.nodes.clock.now();
       for (const { call } of unanswered) call.returned(failure);
     } else if (failure !== null) for (const append of unanswered) tell(append, failure);
-    this.gathering.recordWay(request.isForwarded, failures.some(isOutOfOrder));
+    this.gathering.recordRoute(request.isForwarded, failures.some(isOutOfOrder));
     if (failures[0] === undefined) this.recordDelivered();
     else this.recordFailure(failures[0], request, after);
     this.retire(request);

@@ -65,15 +65,16 @@ export class Gathering {
   /**
    * Returns how many appends at the start of `queue` form the next request, which is at least one. If only a
    * part of an `appendEach` fits, that part forms the request alone.
-   * @param isEager whether later requests may overlap this request, which is then kept short
+   * @param mayBeOverlapped whether later requests may overlap this request, which is then kept short
    */
-  countOf(queue: readonly PendingAppend[], isEager: boolean): number {
+  countOf(queue: readonly PendingAppend[], mayBeOverlapped: boolean): number {
     const first = queue[0] as PendingAppend;
     const { takesLines } = this;
     if (!this.isLine(first, takesLines)) return 1;
-    const lengthMax = this.size.lengthMax / (isEager ? OVERLAP_SIZE_DIVISOR : 1);
+    const lengthMax = this.size.lengthMax / (mayBeOverlapped ? OVERLAP_SIZE_DIVISOR : 1);
     if (!first.fitInto(lengthMax, LINES_MAX)) return 1;
-    let [length, lines] = [0, 0];
+    let length = 0;
+    let lines = 0;
     const holds = new Holds();
     const end = queue.findIndex((append, at) => {
       const isWhole = at === 0 || append.fitInto(lengthMax, LINES_MAX);
@@ -87,10 +88,10 @@ export class Gathering {
 
   formOf(appends: AppendRequest['appends'], isOverlapping: boolean): Form {
     const [first] = appends;
-    const hasUnits = appends.some(({ content }) => content.isBulk);
-    if (hasUnits && appends.length > 1) return 'lines';
+    const hasBulk = appends.some(({ content }) => content.isBulk);
+    if (hasBulk && appends.length > 1) return 'lines';
     if (isOverlapping && this.takesLines && this.isLine(first, true)) return 'lines';
-    return hasUnits ? 'true' : 'false';
+    return hasBulk ? 'true' : 'false';
   }
 
   /**
@@ -112,7 +113,7 @@ export class Gathering {
    * Adapts the window to how a request has reached the master. Forwarded requests take different paths and
    * overtake each other, and each overtaking makes the appender resend all later requests.
    */
-  recordWay(isForwarded: boolean, isOvertaken: boolean): void {
+  recordRoute(isForwarded: boolean, isOvertaken: boolean): void {
     if (isForwarded) this.window = -DIRECT_REQUESTS_MIN;
     else this.window = isOvertaken ? Math.min(this.window, 1) : this.window + 1;
   }
@@ -124,7 +125,7 @@ export class Gathering {
   learnFrom(failure: RlogError | null, request: AppendRequest): boolean {
     if (!(failure instanceof RefusedError)) return false;
     if (failure.status === 413 && request.canShrink) this.size.recordRefused(request.length);
-    else if (request.form === 'lines' && isOfForm(failure))
+    else if (request.form === 'lines' && isRefusalOfForm(failure))
       this.oldMasterUntil = performance.now() + UPGRADE_CHECK_INTERVAL_MS;
     else return false;
     return true;
@@ -144,6 +145,6 @@ export class Gathering {
 }
 
 /** Returns whether the master has refused the value of the parameter `atomic`. */
-function isOfForm({ status, problem: { errors } }: RefusedError): boolean {
+function isRefusalOfForm({ status, problem: { errors } }: RefusedError): boolean {
   return status === 400 && Array.isArray(errors) && errors.some((error) => Object(error).path === 'atomic');
 }

@@ -49,7 +49,8 @@ class Generation {
   find(seq: number): OwnEntry | undefined {
     const { runs, entries } = this;
     if (entries.has(seq)) return entries.get(seq);
-    let [low, high] = [0, runs.length];
+    let low = 0;
+    let high = runs.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((runs[middle] as EntryRun).first <= seq) low = middle + 1;
@@ -63,8 +64,8 @@ class Generation {
 
 function entryOf({ first, ids, epoch, repeated }: EntryRun, at: number, isAmbiguous: boolean): OwnEntry {
   // The entries of a repeated bulk append may belong to several epochs, and `epoch` is only the last entry's.
-  const known = repeated === true && at < ids.length - 1 ? undefined : epoch;
-  return { seq: first + at, epoch: known, id: ids[at], isReported: false, isAmbiguous };
+  const knownEpoch = repeated === true && at < ids.length - 1 ? undefined : epoch;
+  return { seq: first + at, epoch: knownEpoch, id: ids[at], isReported: false, isAmbiguous };
 }
 
 export class OwnEntries {

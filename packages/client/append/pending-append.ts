@@ -187,12 +187,15 @@ export class PendingAppend {
    */
   fitInto(lengthMax: number, linesMax: number): boolean {
     const rest = this.content.body.slice(this.start);
-    [this.offered, this.lineCount] = [rest, this.linesLeft];
+    this.offered = rest;
+    this.lineCount = this.linesLeft;
     if (this.lineCount === 1 || (rest.length < lengthMax && this.lineCount <= linesMax)) return true;
-    let [end, count] = [rest.indexOf('\n'), 1];
+    let end = rest.indexOf('\n');
+    let count = 1;
     for (let next = rest.indexOf('\n', end + 1); next >= 0 && next < lengthMax && count < linesMax; count += 1)
       [end, next] = [next, rest.indexOf('\n', next + 1)];
-    [this.offered, this.lineCount] = [rest.slice(0, end), count];
+    this.offered = rest.slice(0, end);
+    this.lineCount = count;
     return false;
   }
 

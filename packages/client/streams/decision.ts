@@ -53,9 +53,9 @@ export function decisionOf(
   { id, isIdGiven, versions, allowUnchecked }: DecisionParams,
 ): Decision {
   const unchecked = new Map(versions);
-  const [only] = versions.size === 1 ? versions.keys() : [];
+  const [onlyStream] = versions.size === 1 ? versions.keys() : [];
   const lines = output.map(copyOf).map((line): BulkLine => {
-    const stream = line.stream ?? only;
+    const stream = line.stream ?? onlyStream;
     if (stream === undefined) throw new TypeError('in an update of several streams, each entry must name its stream');
     if ('id' in line && line.id !== undefined)
       throw new TypeError('give the id to update, not to an entry that decide returns');
@@ -69,10 +69,10 @@ export function decisionOf(
   const entries = lines.filter((line): line is NewEntry => !isCheck(line));
   if (entries.length === 0 && lines.length > 0) throw new TypeError('decide returned only checks, which guard nothing');
   if (entries.length === 0) return { lines: [], entries, isChecked: false };
-  const inside = entries.find(({ stream = '' }) => versions.has(stream));
-  const carrier = inside ?? (entries[0] as NewEntry);
+  const firstInReadStream = entries.find(({ stream = '' }) => versions.has(stream));
+  const carrier = firstInReadStream ?? (entries[0] as NewEntry);
   const { headers } = carrier;
-  if (inside === undefined && isIdGiven && membersFault({ headers }) === null)
+  if (firstInReadStream === undefined && isIdGiven && membersFault({ headers }) === null)
     Object.assign(carrier, { headers: { ...headers, [UPDATE_OF]: [...versions.keys()][0] } });
   const prefix = entries.length > 1 ? `u_${randomName()}` : '';
   for (const [at, entry] of entries.entries()) Object.assign(entry, { id: entry === carrier ? id : `${prefix}_${at}` });

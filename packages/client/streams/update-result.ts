@@ -98,7 +98,7 @@ export async function appendedResult<State>(
   try {
     const decoding = mapInOrder(own, ({ entry }) => decode(entry));
     const decoded = isThenable(decoding) ? await bounds.callback(decoding) : decoding;
-    for (const [at, { fold }] of own.entries()) pending.push({ fold, entry: guarded(decoded[at] as Entry) });
+    for (const [at, { fold }] of own.entries()) pending.push({ fold, entry: withGuardedTs(decoded[at] as Entry) });
     if (folds.isAsync || keepsStates)
       for (const { fold, entry } of pending.splice(0)) {
         const next = evolve(fold.state, entry);
@@ -175,7 +175,7 @@ function storedEntry(entry: NewEntry, place: { at: number; version: number }, re
  * Makes the access to a missing `ts` throw. A master of an earlier release does not report the time of a bulk
  * append, and a guessed time would falsify the state.
  */
-function guarded(entry: Entry): Entry {
+function withGuardedTs(entry: Entry): Entry {
   const get = (): never => {
     throw new Error('this master does not tell the ts of an append; upgrade it');
   };

@@ -244,7 +244,8 @@ export class Update<State> {
     // A generated id cannot belong to another append.
     const isCertain = isErasedRetry || this.options.id === undefined;
     if (found === null || (found === 'foreign' && !isCertain)) return false;
-    if (!(isCertain || (typeof found === 'string' ? mayBeCovered : isUpdateOf(found, streams)))) return false;
+    const isOfThisUpdate = isCertain || (typeof found === 'string' ? mayBeCovered : isUpdateOf(found, streams));
+    if (!isOfThisUpdate) return false;
     this.folds.hasOwnEntry = true;
     await this.folds.confirm();
     return true;
@@ -257,8 +258,8 @@ export class Update<State> {
   private async append({ lines, entries }: Decision): Promise<UpdateResult<State> | null> {
     const { conflicts, folds, bounds } = this;
     if (lines.length === 0) return resultOf({ receipt: null, repeated: false, conflicts }, folds);
-    const lasting = this.ownConflicts.repeatedBy(lines);
-    if (lasting !== null) throw lasting;
+    const finalConflict = this.ownConflicts.repeatedBy(lines);
+    if (finalConflict !== null) throw finalConflict;
     try {
       const receipt = await this.log.appendMany(
         lines,
