@@ -123,8 +123,8 @@ export interface BulkReceipt {
   readonly token?: string;
   /**
    * The value to which the master has set the entries' header `rlog-writer`, according to the caller's grant.
-   * Null means that the master has removed that header. This member comes only together with `token` and
-   * `ts`.
+   * Null means that the master has removed that header. Only receipts of an `update` or of a writer can have
+   * this member.
    */
   readonly writer?: string | null;
   /** The number of nodes that had to hold the entries. */
