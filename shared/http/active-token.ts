@@ -1,23 +1,29 @@
 /**
- * Holds the current value of a token setting, and disconnects the requests that it authorised when
- * the value is replaced.
+ * Holds the current value of a token setting, such as API_TOKEN. A token in a file can be rotated while the
+ * node runs. The unfinished requests that the old value authorised are then disconnected.
  */
 import { hash } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { type AccessToken, RIGHTS } from '#process/access-tokens';
 import { OpenRequests } from './open-requests';
 
-/** A role change or a reopened store builds a new app from settings that hold the startup value. */
+/**
+ * A role change or a reopened store builds a new app from settings that still hold the token's value at
+ * startup. This map lets the new app find the current value, and the requests that are still open.
+ */
 const BY_SETTING = new WeakMap<AccessToken, ActiveToken>();
 
 export class ActiveToken {
-  /** Index of its right in `RIGHTS`. */
+  /** The index of the token's right in `RIGHTS`. A higher index includes the rights below it. */
   readonly reach: number;
   digest: Buffer;
-  /** Null for a token from a variable, which cannot change. */
+  /**
+   * The unfinished requests of this token, or null for a token from an environment variable, which cannot
+   * change.
+   */
   private readonly requests: OpenRequests<void> | null;
 
-  /** The same instance for every app that is built from this setting. */
+  /** Returns the token of `setting`. Every app that is built from this setting gets the same instance. */
   static of(setting: AccessToken): ActiveToken {
     const token = BY_SETTING.get(setting) ?? new ActiveToken(setting);
     BY_SETTING.set(setting, token);
@@ -35,6 +41,7 @@ export class ActiveToken {
     this.requests?.admit(response);
   }
 
+  /** Sets the token's value. If the value has changed, the token's unfinished requests are disconnected. */
   replace(token: string): void {
     const digest = digestOf(token);
     if (digest.equals(this.digest)) return;
@@ -43,7 +50,7 @@ export class ActiveToken {
   }
 }
 
-/** SHA-256 of a token. */
+/** Returns the SHA-256 digest of a token. */
 export function digestOf(token: string): Buffer {
   return hash('sha256', token, 'buffer');
 }

@@ -1,10 +1,14 @@
 /**
- * Creates the Koa app that every service is built on, with what is the same for every request: a request id
- * on every response, problem details (RFC 9457) for every error, `Connection: close` while the server stops,
- * and a log line per request at debug level (at info it costs a fifth of the request rate).
+ * Creates the Koa app on which every service is built. The service supplies a router, and the app adds what
+ * all requests have in common:
  *
- * Paths and methods are the router's. A request that it leaves unanswered gets 404, or 405 with
- * `Allow` when the path exists.
+ * - A guard checks the bearer token or the `Host` header before any handler runs.
+ * - Every response has a request id, and has `Connection: close` while the server stops.
+ * - Errors are answered with problem details (RFC 9457).
+ * - Each request is logged at debug level. At info level that line would cost a fifth of the request rate.
+ *
+ * A request that no route answers gets 404. If its path has routes for other methods, it gets 405 with
+ * `Allow`, or 204 if the method is OPTIONS.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -32,24 +36,27 @@ import { sendRefusal } from './refusal';
 import { ResponseHeaders } from './response-headers';
 import { textResponseOf, writeText } from './text-response';
 
-/** The settings of a node that its HTTP adapter needs. Without `host` any `Host` is served. */
+/** The settings of a node that its HTTP adapter needs. Without `host`, the `Host` header is not checked. */
 export interface HttpAdapterSettings extends Partial<Address> {
   readonly bodyBytesMax: number;
-  /** Bearer tokens, of which every request except the probes must carry one. Left out: none. */
+  /** The accepted bearer tokens (see bearer-token.ts). If there are none, requests need no token. */
   readonly tokens?: readonly AccessToken[];
-  /** Named callers, beside `tokens`. Left out: none. */
+  /** The named callers of GRANTS_FILE, whose tokens are accepted in addition to `tokens`. */
   readonly grants?: GrantsFile;
-  /** Origins whose pages may call. Left out: none. */
+  /** The origins whose web pages may call this node (CORS). By default no other origin may. */
   readonly corsOrigins?: readonly string[];
-  /** Of this node's server; left out or null: it speaks plain HTTP. */
+  /** The certificate of this node's server. Without a certificate, the server speaks plain HTTP. */
   readonly certificate?: ServerCertificateFiles | null;
-  /** Left out: the defaults. */
+  /** The limits on clients. The default is `CLIENT_LIMITS`. */
   readonly limits?: ClientLimits;
-  /** FORWARD_TO_MASTER. Left out: false. */
+  /** The setting FORWARD_TO_MASTER. The default is false. */
   readonly forwardsToMaster?: boolean;
 }
 
-/** Has another node answer a request that has passed the guard. Null: the app's own routes serve it. */
+/**
+ * Forwards a request that has passed the guard to another node, or returns null if the app's own routes serve
+ * it. `route` is the template of the request's route, and `answered` settles when the forwarding is done.
+ */
 export type Forward = (ctx: Context) => { readonly route: string; readonly answered: Promise<void> } | null;
 
 /** The service-specific parts of an app. */
@@ -58,25 +65,28 @@ interface HttpAppOptions {
   readonly router: Router;
   /** Aborts when the server stops taking requests. */
   readonly stopping: AbortSignal;
-  /** Left out: no token, any `Host`, default limits. */
+  /** Without these settings, the app needs no token, accepts any `Host` and uses the default limits. */
   readonly http?: HttpAdapterSettings;
-  /** Left out: no request is forwarded. */
+  /** Without this function, no request is forwarded. */
   readonly forward?: Forward | undefined;
-  /** Called for each request when its response is decided, and before it is written. */
+  /** Called for each request after its handler has finished, and before the app writes the response. */
   readonly onResponse?: (ctx: Context) => void;
 }
 
 /**
- * Request ids that are adopted from the client. Other characters could forge a line in a log that
- * shows them.
+ * The app adopts a client's X-Request-Id only if it matches this pattern. With other characters, a client
+ * could forge a line in a log that shows the id.
  */
 const REQUEST_ID_PATTERN = /^[A-Za-z0-9._:/+=@~-]{1,128}$/;
-/** Per response. Koa adds most of the ten at which Node warns of a leak, and routes add theirs. */
+/**
+ * The number of listeners on one response above which Node warns of a leak. Node's default of ten is too low:
+ * Koa takes most of those, and routes add their own.
+ */
 const LISTENERS_MAX = 32;
 
 /**
- * The app; `HttpServer.listen` serves it. An error that no handler caught is answered with 500 and
- * logged.
+ * Creates the app, which `HttpServer.listen` then serves. An unexpected error in a handler is logged and
+ * answered with 500.
  */
 export function createHttpApp(options: HttpAppOptions): Koa {
   const app = new Koa();
@@ -102,20 +112,25 @@ export function createHttpApp(options: HttpAppOptions): Koa {
   return app;
 }
 
-/** What an app knows when it answers a request. */
+/** The options of an app, and the parts that `createHttpApp` derives from them once for all requests. */
 interface HttpAdapter extends HttpAppOptions {
   readonly headers: ResponseHeaders;
   readonly basePath: string;
   readonly guard: Guard;
-  /** The handlers of `/messages`, by method. */
+  /** The handlers of `/messages` that are called without the router, by method (see `directHandler`). */
   readonly direct: Readonly<Record<string, Middleware | undefined>>;
   readonly stalledMs: number;
 }
 
-/** Looks at a request before its handler does; null: let it pass. */
+/**
+ * Checks a request before its handler runs. Returns the problem with which to refuse the request, or null.
+ */
 type Guard = (ctx: Context) => Problem | null;
 
-/** What refuses a request before it is looked at: the token; without one, on loopback, the host. */
+/**
+ * Chooses the app's guard. A node with tokens checks the bearer token. A node without tokens checks the
+ * `Host` header if it listens on loopback, and otherwise accepts every request.
+ */
 function guardOf(options: HttpAppOptions): Guard {
   const { http } = options;
   if (http?.tokens?.length) return tokenGuard(http.tokens, options, http.grants);
@@ -127,8 +142,11 @@ const APPEND_PATH = '/messages';
 const APPEND_URL = /^\/messages(?:\?|$)/;
 
 /**
- * A handler of `/messages`, the only path that bypasses the router, which tries every route and
- * composes a chain per request. Undefined: there is none, or middleware applies to it.
+ * Returns the handler of `/messages` for `method`, so that the app can call it directly. Only this hot path
+ * bypasses the router, which tries every route and composes a middleware chain for each request.
+ *
+ * Returns undefined if there is no such route, or if the bypass would skip middleware. That includes
+ * `refuseQueries`, so the handler must check its own query.
  */
 function directHandler(router: Router, method: 'GET' | 'POST'): Middleware | undefined {
   const { route, pathAndMethod } = router.match(APPEND_PATH, method);
@@ -136,18 +154,22 @@ function directHandler(router: Router, method: 'GET' | 'POST'): Middleware | und
   return route && chain.length === 1 && isQueryReader(chain[0] as Middleware) ? (chain[0] as Middleware) : undefined;
 }
 
-/** The id of this request, which its response carries as X-Request-Id. */
+/** Returns the id of the request, which its response carries as X-Request-Id. */
 export function requestIdOf(ctx: Context): string {
   return ctx.state.requestId as string;
 }
 
-/** Sets the headers that every response has, for a response that Koa writes or that is a stream. */
+/**
+ * Sets the headers that every response has. A response that Koa writes needs this call, and so does an event
+ * stream that writes its own headers. A text response gets the same headers from `writeText`.
+ */
 export function setCommonHeaders(ctx: Context): void {
   const common = ctx.state.common as readonly string[];
   for (let at = 0; at < common.length; at += 2) ctx.append(common[at] ?? '', common[at + 1] ?? '');
   ctx.set('X-Request-Id', requestIdOf(ctx));
 }
 
+/** Runs a request from start to end, as the outermost middleware. `next` leads to the router. */
 async function answer(adapter: HttpAdapter, ctx: Context, next: Next): Promise<void> {
   const { logger, basePath } = adapter;
   if (basePath !== '') enterBasePath(ctx, basePath, adapter.router);
@@ -167,6 +189,7 @@ async function answer(adapter: HttpAdapter, ctx: Context, next: Next): Promise<v
   send(adapter, ctx);
 }
 
+/** Answers a CORS preflight, or else refuses, forwards or routes the request. The result may be a promise. */
 function handle({ headers, guard, direct, forward }: HttpAdapter, ctx: Context, next: Next): unknown {
   if (headers.answerPreflight(ctx)) return undefined;
   const refusal = guard(ctx);
@@ -182,12 +205,18 @@ function handle({ headers, guard, direct, forward }: HttpAdapter, ctx: Context, 
   return handler(ctx, next);
 }
 
-/** As the router names the route that it found. */
+/**
+ * Records the route of a request that bypasses the router, in the field that the router would set. The
+ * request metrics read that field.
+ */
 function nameRoute(ctx: Context, route: string): void {
   (ctx as { _matchedRoute?: string | undefined })._matchedRoute = route;
 }
 
-/** Writes a text, or sets the headers of the body that Koa writes. A tail has sent its own. */
+/**
+ * Writes a text response, or else sets the headers for the body that Koa is about to write. Does nothing if
+ * the handler has already sent the headers, as a tail does.
+ */
 function send({ stopping, stalledMs, basePath }: HttpAdapter, ctx: Context): void {
   if (ctx.headerSent) return;
   if (basePath !== '') prefixLinkHeaders(ctx, basePath);
@@ -195,28 +224,33 @@ function send({ stopping, stalledMs, basePath }: HttpAdapter, ctx: Context): voi
   const text = textResponseOf(ctx);
   if (text === undefined) setCommonHeaders(ctx);
   else writeText(ctx, text, requestIdOf(ctx), ctx.state.common as readonly string[]);
+  // A text that the socket has taken in full cannot stall, so it needs no timer.
   if (text === undefined || ctx.res.writableLength > 0) cutOffStalled(ctx, stalledMs);
 }
 
 /**
- * Ends the connection of a client that takes nothing of what waits to be sent. Silence while nothing waits is
- * this node's own, which reads the log. The limit is the response's and not the connection's: the next
- * request on it may wait for long.
+ * Closes the connection if the client reads nothing for `stalledMs` while response bytes are buffered for it.
  */
 function cutOffStalled(ctx: Context, stalledMs: number): void {
   const response = ctx.res;
   response.setTimeout(stalledMs, () => {
+    // If nothing is buffered, the silence is not the client's fault: this node is still reading the log.
     if (response.writableLength > 0) {
       reportStalledReader(ctx);
       response.destroy();
     } else response.setTimeout(stalledMs);
   });
+  // Node sets the timeout on the socket, but it must end with this response. The next request on the same
+  // connection may wait for a long time.
   response.prependOnceListener('finish', () => response.socket?.setTimeout(0));
 }
 
 const READER_STALLED = 'reader-stalled';
 
-/** Logs that the client of this request is about to be cut off for taking nothing of its response. */
+/**
+ * Logs that the client of this request is about to be disconnected because it has stopped reading its
+ * response.
+ */
 export function reportStalledReader(ctx: Context): void {
   ctx.app.emit(READER_STALLED, ctx);
 }
@@ -226,20 +260,26 @@ function logStalledReader(logger: Logger, ctx: Context): void {
   logEvent(logger, 'warn', 'http.reader-cut-off', { address, port, ...factsOf(ctx) });
 }
 
-/** What every line about a request has. */
+/** Returns the fields that identify a request in a log line. */
 function factsOf(ctx: Context): object {
   return { method: ctx.method, path: ctx.path, requestId: requestIdOf(ctx), grant: grantOf(ctx)?.name ?? undefined };
 }
 
+/**
+ * Chooses the id of a new request: the client's X-Request-Id if it is acceptable, and otherwise a random id.
+ */
 function requestIdFor(ctx: Context): string {
   const theirs = ctx.req.headers['x-request-id'];
   return typeof theirs === 'string' && REQUEST_ID_PATTERN.test(theirs) ? theirs : randomUUID();
 }
 
-/** What people try for `/messages`, also below a prefix such as `/api`. */
+/** Matches the paths that people guess instead of `/messages`, also below a prefix such as `/api`. */
 const GUESSED_PATH = /\/(?:appends?|messages?|msgs?|entry|entries|events?|logs?|list|add|send|publish|write)\/?$/i;
 
-/** What a request without a route may have meant; '' if nothing is likely, or this app serves no log. */
+/**
+ * Returns a hint at the route that the client may have meant, to be appended to the problem's `detail`.
+ * Returns '' if no route is likely, or if this app serves no log.
+ */
 function hintFor(router: Router, path: string): string {
   if (!router.match(APPEND_PATH, 'GET').route) return '';
   if (/^\/faults\/?$/.test(path)) return '; GET and PUT /faults need a secondary with FAULT_INJECTION=true';
@@ -263,7 +303,7 @@ function answerUnrouted({ router }: HttpAdapter, ctx: Context): void {
   sendProblem(ctx, { kind: PROBLEM_KINDS.methodNotAllowed, detail, headers: { Allow: allow } });
 }
 
-/** Methods of the routes at the request's path; empty when there is no such path. */
+/** Returns the methods of the routes at the request's path, or an empty list if no route has that path. */
 function methodsAt(ctx: Context): readonly string[] {
   const layers = (ctx as { matched?: readonly Layer[] }).matched ?? [];
   return [...new Set(layers.flatMap(({ methods }) => methods))].sort();
@@ -283,11 +323,12 @@ const INTERNAL: Problem = {
 };
 
 /**
- * Koa reports here errors after the response has begun. A client that left is logged at debug; any other
- * error has cut the response short. The body and the socket can both report the same error.
+ * Logs an error that Koa reports after the response has begun. A client that has left is logged at debug
+ * level. Any other error has cut the response short, and is logged as an error.
  */
 function logStreamError(logger: Logger, error: unknown, ctx?: Context): void {
   if (ctx !== undefined) {
+    // The body stream and the socket can both report the same error.
     if (ctx.state.loggedError === error) return;
     ctx.state.loggedError = error;
   }

@@ -1,30 +1,36 @@
 /**
- * Publishes a node below the path of its PUBLIC_URL. Handlers work with paths from the node's root;
- * the app removes the base path from requests and adds it to `Location` and `Link`.
+ * Lets a proxy publish a node below a path, such as `https://example.com/log`. The path of PUBLIC_URL is the
+ * node's base path. Handlers work with paths from the node's root: the app removes the base path from
+ * requests, and adds it to the headers `Location` and `Link`.
  *
- * Requests are served with and without it. A proxy may therefore strip it or not, and links also
- * work for a client that bypasses the proxy.
+ * Requests are served both with and without the base path. A proxy may therefore strip it or keep it, and
+ * links also work for a client that bypasses the proxy.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { respondWithText, textResponseOf } from './text-response';
 
-/** The path of a node's URL without a trailing slash; '' at the root. */
+/**
+ * Returns the path of a node's URL without a trailing slash. Returns '' for the root, and if `url` is null.
+ */
 export function basePathIn(url: string | null): string {
   return url === null ? '' : new URL(url).pathname.replace(/\/+$/, '');
 }
 
-/** The prefix for links in a response body. */
+/** Returns the base path, which a handler must put before the links in a response body. */
 export function basePathOf(ctx: Context): string {
   return (ctx.state.basePath as string | undefined) ?? '';
 }
 
-/** A path that is not below the base path is returned unchanged. */
+/** Removes the base path from `path`. A path that is not below the base path is returned unchanged. */
 export function withoutBasePath(path: string, basePath: string): string {
   return path.startsWith(`${basePath}/`) ? path.slice(basePath.length) : path;
 }
 
-/** Removes the base path from a request, unless it is part of a route, as `/log` is of `/log/trim`. */
+/**
+ * Records the base path for `basePathOf`, and removes it from the request's URL. A URL that already matches a
+ * route is kept: with the base path `/log`, the route `/log/trim` must not become `/trim`.
+ */
 export function enterBasePath(ctx: Context, basePath: string, router: Router): void {
   ctx.state.basePath = basePath;
   const url = withoutBasePath(ctx.url, basePath);

@@ -1,10 +1,15 @@
 /**
- * Checks the bearer token (RFC 6750) of requests. With a token set, every request except the probes and the
- * files of the console must carry one as `Authorization: Bearer …`, and one whose right reaches: some tokens
- * read, some append and read, some do everything. Those of GRANTS_FILE are limited to their streams.
+ * Checks the bearer token (RFC 6750) of each request. If a node has tokens, a request must carry one as
+ * `Authorization: Bearer …`. Only probes, CORS preflights and the static files of the console and `/docs` are
+ * exempt.
  *
- * SHA-256 digests are compared in constant time, with every token, so the delay of a response reveals neither
- * a token nor its length, nor which one was nearly right.
+ * The token must also have the right that the request needs. READ_TOKEN reads, APPEND_TOKEN appends and
+ * reads, and API_TOKEN may do everything. The tokens of GRANTS_FILE are limited to the streams of their grant
+ * (see grants/).
+ *
+ * The SHA-256 digest of the request's token is compared in constant time with the digest of every token
+ * setting. The response time thus reveals neither a token, nor its length, nor which token was nearly right.
+ * The tokens of grants are looked up by their digest.
  */
 
 import { timingSafeEqual } from 'node:crypto';
@@ -36,9 +41,9 @@ const READS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
 const LEASE_PATH = /^\/leases\/[^/]+\/?$/i;
 
 /**
- * Refuses a request without a token (401), and one whose token does not permit it (403); null for
- * one that may pass, for a probe, and for a file of the console. Tokens in files are read again when these change, until
- * `stopping`.
+ * Creates the guard that checks tokens. The guard returns 401 for a missing or unknown token, 403 for a token
+ * that lacks the right, and null if the request may pass. Token files and GRANTS_FILE are reloaded whenever
+ * they change, until `stopping` aborts.
  */
 export function tokenGuard(
   tokens: readonly AccessToken[],
@@ -60,7 +65,8 @@ export function tokenGuard(
     return token;
   });
   const named = grants && GrantGuard.of(grants);
-  // A change of a token file can cause or end a clash with a grant's token.
+  // A grant must not share a token with a token setting. A changed token file can cause or end such a clash,
+  // so it also reloads the grants.
   const files = tokens.flatMap(({ file }) => file ?? []);
   const reload = (): void => {
     named?.reload(new Map(tokens.map(variableOf)));
@@ -87,18 +93,21 @@ export function tokenGuard(
   };
 }
 
-/** Rereads a token's file, whose own watch may not have seen the change yet. */
+/**
+ * Returns the hex digest of a setting's current token, and the name of its variable. The token's file is read
+ * again first, because the watcher of that file may not have seen a change yet.
+ */
 function variableOf(setting: AccessToken): [digest: string, variable: string] {
   const token = ActiveToken.of(setting);
   try {
     if (setting.file !== null) token.replace(readTokenFile(setting.file));
   } catch {
-    // That watch reports it, and the previous token applies.
+    // The watcher of the token's file logs the error, and the previous token stays valid.
   }
   return [token.digest.toString('hex'), TOKEN_VARIABLES[setting.right]];
 }
 
-/** Of the tokens that equal the request's, the one that permits most; null if there is none. */
+/** Returns the token with the highest right among those that match `digest`, or null if none matches. */
 function strongestMatch(digest: Buffer, known: readonly ActiveToken[]): ActiveToken | null {
   let match: ActiveToken | null = null;
   for (const token of known)
@@ -106,7 +115,10 @@ function strongestMatch(digest: Buffer, known: readonly ActiveToken[]): ActiveTo
   return match;
 }
 
-/** What a request needs. Anything but a read, an append or a consumer's lease operates the log. */
+/**
+ * Returns the right that a request needs. Anything but a read, an append or a consumer's lease needs
+ * `operate`.
+ */
 function rightFor(ctx: Context): Right {
   if (READS.has(ctx.method)) return 'read';
   return isAppend(ctx) || LEASE_PATH.test(ctx.path) ? 'append' : 'operate';

@@ -1,17 +1,26 @@
-/** Bounds how many requests of a kind a node serves at once. */
+/**
+ * Limits how many requests of one kind a node serves at once. A request above the limit gets 503 and is not
+ * queued.
+ */
 import { PROBLEM_KINDS, type Problem, ProblemError } from './problem';
 
-/** A limited number of slots, each for one request. */
+/** A fixed number of slots. A request normally takes one slot, and gives it back when it ends. */
 export class ConcurrencyLimit {
   private taken = 0;
 
-  /** @param what the requests are, in the plural, for the refusal */
+  /**
+   * @param what names the requests in the error message "<max> <what> already", as in "backups are being
+   * sent"
+   */
   constructor(
     private readonly max: number,
     private readonly what: string,
   ) {}
 
-  /** One free slot admits all `count`. Throws a `ProblemError` (503 `overloaded`) when none is free. */
+  /**
+   * Takes `count` slots. One free slot is enough, so the total can exceed `max`. Throws a `ProblemError` (503
+   * `overloaded`) if no slot is free.
+   */
   take(count = 1): void {
     if (this.taken >= this.max) throw new ProblemError(overloaded(`${this.max} ${this.what} already`));
     this.taken += count;
@@ -22,7 +31,10 @@ export class ConcurrencyLimit {
     this.taken -= count;
   }
 
-  /** Runs `work` in a slot of its own, which it has until the promise settles. */
+  /**
+   * Runs `work` in one slot, which is given back when the promise settles. Rejects with 503 if no slot is
+   * free.
+   */
   async within<Result>(work: () => Promise<Result>): Promise<Result> {
     this.take();
     try {
@@ -38,7 +50,7 @@ export function waitingLimit(max: number): ConcurrencyLimit {
   return new ConcurrencyLimit(max, 'requests wait here');
 }
 
-/** A limit of this node is reached; `detail` says which. */
+/** Returns the problem (503) for a request that exceeds a limit of this node. `detail` names the limit. */
 export function overloaded(detail: string): Problem {
   return { kind: PROBLEM_KINDS.overloaded, detail: `${detail}, which is the limit`, headers: { 'Retry-After': '1' } };
 }

@@ -1,38 +1,41 @@
 /**
- * Refuses requests that were addressed to another host (421). A node that listens on loopback and
- * has no token trusts whoever can reach it, and a page in a browser on the same machine can: by a
- * name of the page's own that is made to resolve to 127.0.0.1 (DNS rebinding). The browser then
- * says that name in `Host`.
+ * Protects a node against DNS rebinding, by refusing (421) requests whose `Host` header names another host.
+ *
+ * A node that listens on loopback and has no token trusts everyone who can reach it. That includes a web page
+ * in a browser on the same machine, if the page's owner makes its domain resolve to 127.0.0.1. The browser
+ * then still sends that domain in `Host`.
  */
 import type { Context } from 'koa';
 import { PROBLEM_KINDS, type Problem } from './problem';
 
-/** Where a node listens, and the URL that others are told. */
+/** The host on which a node listens, and its PUBLIC_URL if that is set. */
 export interface Address {
   readonly host: string;
   readonly publicUrl: string | null;
 }
 
-/** Whether a host name, or an address, is this machine's own. */
+/**
+ * Returns whether a bare host name or IP address, without port or brackets, is a loopback name or address.
+ */
 export function isLoopback(host: string): boolean {
   const name = host.toLowerCase();
   if (name === 'localhost' || name.endsWith('.localhost') || name === '::1') return true;
   return /^(?:::ffff:)?127(?:\.[0-9]{1,3}){3}$/.test(name);
 }
 
-/** Whether a `Host`, with or without a port, is this machine's own. */
+/** Returns whether the value of a `Host` header, with or without a port, names loopback. */
 export function isOnLoopback(host: string): boolean {
   return isLoopback(nameIn(host));
 }
 
 /**
- * Refuses (421) a `Host` that is neither loopback nor that of the public URL; any port is served,
- * since tunnels change it. A request without the header (HTTP/1.0) comes from no browser, and is
- * served.
+ * Creates a guard that refuses (421) a `Host` that is neither loopback nor the host of the public URL. Any
+ * port is accepted, because a tunnel changes the port. A request without the header (HTTP/1.0) is accepted
+ * too, because it does not come from a browser.
  */
 export function hostGuard({ publicUrl }: Pick<Address, 'publicUrl'>): (ctx: Context) => Problem | null {
   const own = publicUrl === null ? null : new URL(publicUrl).hostname.replace(BRACKETS, '');
-  // Most requests name the same host as the one before.
+  // The last accepted header is cached, because most requests name the same host as the previous request.
   let served: string | undefined;
   return (ctx) => {
     const { host } = ctx.req.headers;
@@ -49,7 +52,9 @@ export function hostGuard({ publicUrl }: Pick<Address, 'publicUrl'>): (ctx: Cont
 
 const BRACKETS = /[[\]]/g;
 
-/** The name or address of a Host header, without its port, brackets and the dot of the root. */
+/**
+ * Returns the name or address in a `Host` header, in lower case and without port, brackets or trailing dot.
+ */
 function nameIn(host: string): string {
   const name = host.replace(/:[0-9]*$/, '').replace(BRACKETS, '');
   return name.replace(/\.$/, '').toLowerCase();

@@ -1,14 +1,13 @@
-/** Sends a client to the master: 307 with the same path there. */
+/** Redirects (307) a request that only the master can serve to the same path at the master. */
 import type { Context } from 'koa';
 import { isOnLoopback } from './known-host';
 import { PROBLEM_KINDS, type Problem } from './problem';
 
 /**
- * The problem for a request that only the master can serve. Nothing was done.
+ * Returns the redirect to the master, whose URL is `master`. This node has done nothing for the request.
  *
- * A master without PUBLIC_URL that listens on all addresses says that it is on loopback. A client on
- * another machine would be sent to its own, where another log may answer: it gets 503 instead.
- * @param master its URL
+ * A master that listens on all addresses and has no PUBLIC_URL advertises a loopback URL. That URL would send
+ * a remote client to its own machine, where another log may answer. Such a client gets 503 instead.
  */
 export function onlyAtMaster(master: string, { url, req }: Pick<Context, 'url' | 'req'>): Problem {
   if (isOutOfReach(master, { req })) {
@@ -20,7 +19,10 @@ export function onlyAtMaster(master: string, { url, req }: Pick<Context, 'url' |
   return { kind: PROBLEM_KINDS.notMaster, detail, members: { master, stored: false }, headers };
 }
 
-/** Whether the master advertises a loopback address, while the request came from another machine. */
+/**
+ * Returns whether the master advertises a loopback address although the client seems to be on another
+ * machine. A client counts as remote if its `Host` header does not name loopback.
+ */
 export function isOutOfReach(master: string, { req }: Pick<Context, 'req'>): boolean {
   const { host } = req.headers;
   return host !== undefined && !isOnLoopback(host) && isOnLoopback(new URL(master).host);

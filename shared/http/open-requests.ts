@@ -1,6 +1,9 @@
 /**
- * Remembers what authorised each unfinished request, so that a revocation can end it. Closing the connection
- * ends every kind of stream, wait and upload, and no client mistakes it for a complete response.
+ * Remembers which credential authorised each unfinished request, so that revoking a token can end its
+ * requests.
+ *
+ * A request is ended by closing its connection. That works for every kind of stream, wait and upload, and no
+ * client mistakes it for a complete response.
  */
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -11,7 +14,10 @@ interface Admitted<Credential> {
 }
 
 export class OpenRequests<Credential> {
-  /** Oldest first. Finished ones leave with the connection's next request. */
+  /**
+   * The requests of each connection, oldest first. A finished request is removed only when the connection's
+   * next request is admitted, or when the connection closes.
+   */
   private readonly bySocket = new Map<Socket, Admitted<Credential>[]>();
 
   admit(response: ServerResponse, credential: Credential): void {
@@ -22,14 +28,17 @@ export class OpenRequests<Credential> {
     admitted.push({ response, credential });
   }
 
-  /** One for each unfinished request. */
+  /** The credential of each unfinished request. A credential appears once for each of its requests. */
   get credentials(): readonly Credential[] {
     return [...this.bySocket.values()]
       .flat()
       .flatMap(({ response, credential }) => (isOpen(response) ? [credential] : []));
   }
 
-  /** Idle connections stay open, as do those that a proxy has reused for another token. */
+  /**
+   * Closes every connection that has an unfinished request with a revoked credential. Idle connections stay
+   * open, and so do those that a proxy has since reused for another token.
+   */
   disconnect(isRevoked: (credential: Credential) => boolean): void {
     for (const [socket, admitted] of this.bySocket)
       if (admitted.some(({ response, credential }) => isOpen(response) && isRevoked(credential))) socket.destroy();

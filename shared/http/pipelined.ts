@@ -1,13 +1,14 @@
 /**
- * Closes the responses to pipelined requests when their connection is lost. Node closes only the one that is
- * being sent, and the others would keep their slots and waits for ever.
+ * Closes the responses to pipelined requests when their connection is lost. Node closes only the response
+ * that is being sent. The responses queued behind it would never emit `close`, so their requests would keep
+ * their concurrency slots and wait for ever.
  */
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
 const queues = new WeakMap<Socket, Set<ServerResponse>>();
 
-/** @param response waits behind an earlier one */
+/** Makes `response`, which is queued behind an earlier response, close when its connection closes. */
 export function closeWithConnection(response: ServerResponse): void {
   const queue = queueOf(response.req.socket).add(response);
   response.once('close', () => queue.delete(response));
@@ -18,7 +19,8 @@ function queueOf(socket: Socket): Set<ServerResponse> {
   if (known !== undefined) return known;
   const queue = new Set<ServerResponse>();
   queues.set(socket, queue);
-  // After Node's own listeners, which close what they know of.
+  // `setImmediate` lets Node's own listeners run first. The responses that Node closes have then left the
+  // queue.
   socket.once('close', () => setImmediate(() => queue.forEach(close)));
   return queue;
 }

@@ -1,6 +1,7 @@
 /**
- * Serves the probes of an orchestrator: whether the process is alive (`/livez`), and whether it is
- * ready to do its work (`/readyz`).
+ * Serves the probes: `/livez` tells whether the process is alive, and `/readyz` whether it is ready to do its
+ * work. Orchestrators and load balancers call them, and the client probes `/livez` while a request is
+ * overdue.
  */
 import type Router from '@koa/router';
 import { z } from 'zod';
@@ -11,7 +12,7 @@ import type { LogReader } from './reading/log-reader';
 /** `reason` is a sentence that says why the node is not ready and what would make it ready. */
 export type Readiness = { readonly ready: true } | { readonly ready: false; readonly reason: string };
 
-/** Paths that need no bearer token. */
+/** The paths of the probes, which need no bearer token. */
 export const PROBE_PATHS: ReadonlySet<string> = new Set(['/livez', '/readyz']);
 
 const ROLE = z.enum(['master', 'secondary'], { error: 'must be master or secondary' });
@@ -21,8 +22,9 @@ export const READINESS_QUERY = z.strictObject({
 });
 
 /**
- * Adds both routes. `/livez` always answers 200, `/readyz` 200 or 503 with the reason.
- * @param reader of a log node; by its epoch and staleness a waiting client finds out that its master was replaced
+ * Adds both routes. `/livez` answers 200. `/readyz` answers 200, or 503 with the reason.
+ * @param reader the reader of the node's log, if it has a log. `/livez` then reports the epoch and the
+ * staleness, from which a waiting client learns that its master was replaced.
  */
 export function addProbeRoutes(
   router: Router,

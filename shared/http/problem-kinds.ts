@@ -1,19 +1,20 @@
 /**
- * Lists every kind of problem that a node can answer, with what `GET /problems/<name>` says about
- * it. A problem that is not in this table does not compile.
+ * Lists every kind of problem (RFC 9457) with which a node can answer, and the explanation that
+ * `GET /problems/<name>` shows for it. The type `ProblemKind` is derived from this table, so code that uses
+ * any other kind does not compile.
  */
 
-/** A kind of problem. Its type is `/problems/<name>`; all of it is constant for a kind. */
+/** A kind of problem. Its responses have the `type` `/problems/<name>`, and all share the fields below. */
 export interface ProblemRow {
-  /** Stable: programs rely on it. */
+  /** Programs rely on the name, so it must not change. */
   readonly name: string;
   readonly status: number;
   readonly title: string;
-  /** What has happened, as sentences. */
+  /** An explanation of what has happened, in whole sentences. */
   readonly meaning: string;
-  /** Whether the request has stored anything. Left out: nothing is stored or changed. */
+  /** A sentence on whether the request has stored anything. If it is absent, nothing is stored or changed. */
   readonly stored?: string;
-  /** What the client, or the operator, does next. */
+  /** The next step for the client or the operator. */
   readonly remedy: string;
 }
 
@@ -463,5 +464,5 @@ export const PROBLEM_KINDS = {
 /** One of the kinds in the table. */
 export type ProblemKind = (typeof PROBLEM_KINDS)[keyof typeof PROBLEM_KINDS];
 
-/** The kinds, as pages and documents show them. */
+/** All kinds as a list, for the pages at `/problems` and for the OpenAPI document. */
 export const PROBLEM_ROWS: readonly ProblemRow[] = Object.values(PROBLEM_KINDS);

@@ -1,6 +1,7 @@
 /**
- * Describes error responses as problem details (RFC 9457). A problem is a value; a handler that cannot return
- * one throws it inside a `ProblemError`, and the app answers with it.
+ * Builds and sends error responses as problem details (RFC 9457). A `Problem` is a plain value that a handler
+ * passes to `sendProblem`. Code that cannot return a problem throws it inside a `ProblemError`, which the app
+ * catches and sends.
  */
 import type { Context } from 'koa';
 import { StorageError } from '#storage/log-store';
@@ -22,21 +23,21 @@ export interface Problem {
 }
 
 /**
- * One fault of a request: where it is, and what the value must be. `path` is '' for the body as a
- * whole.
+ * One validation error in a request. `path` names the invalid field or parameter, and is '' for the body as a
+ * whole. `message` says what the value must be.
  */
 export interface RequestFault {
   readonly path: string;
   readonly message: string;
 }
 
-/** The problem (400) with all faults of a request. */
+/** Returns the problem (400) that lists all validation errors of a request. */
 export function invalidRequest(errors: readonly RequestFault[]): Problem {
   const detail = errors.map(({ path, message }) => (path === '' ? message : `${path}: ${message}`)).join('; ');
   return { kind: PROBLEM_KINDS.invalidRequest, detail, members: { errors } };
 }
 
-/** The JSON body of a response with this problem. */
+/** Returns the JSON body of a response with this problem. */
 export function problemBody({ kind, detail, members }: Problem): string {
   return JSON.stringify({ type: `/problems/${kind.name}`, title: kind.title, status: kind.status, detail, ...members });
 }
@@ -48,19 +49,26 @@ export function sendProblem(ctx: Context, problem: Problem): void {
   reportProblem(ctx, problem);
 }
 
-/** The event by which the app learns that a request, or a part of it, gets a problem. */
+/** The event that the Koa app emits when a request, or a part of a request, is answered with a problem. */
 export const PROBLEM_EVENT = 'problem';
 
+/**
+ * Emits `PROBLEM_EVENT` without answering the request, so that the refusal of a single line can be logged
+ * too.
+ */
 export function reportProblem(ctx: Context, problem: Problem): void {
   ctx.app.emit(PROBLEM_EVENT, ctx, problem);
 }
 
-/** Is the request an append, here or at another node, as the router sees it? */
+/**
+ * Returns whether the request is an append, to this node or through `/nodes/:node`. Like the router, the
+ * check ignores case and a trailing slash.
+ */
 export function isAppend({ method, path }: Context): boolean {
   return method === 'POST' && /^(?:\/nodes\/[^/]+)?\/messages\/?$/i.test(path);
 }
 
-/** RFC 9457 §6.1. */
+/** The media type of problem details (RFC 9457 §6.1). */
 export const PROBLEM_MEDIA_TYPE = 'application/problem+json';
 
 /** Carries a problem to the app as an exception. */
@@ -75,8 +83,8 @@ export class ProblemError extends Error {
 }
 
 /**
- * The problem to answer an error with: its own, that of a `StorageError` or of an HTTP
- * library's error; null for an unexpected error.
+ * Returns the problem with which to answer a thrown error, or null if the error is unexpected. The expected
+ * errors are `ProblemError`, `StorageError`, and the errors of HTTP libraries that have a 4xx status.
  */
 export function problemOf(error: unknown): Problem | null {
   if (error instanceof ProblemError) return error.problem;
@@ -91,7 +99,10 @@ export function problemOf(error: unknown): Problem | null {
   return null;
 }
 
-/** Errors of HTTP libraries carry a status and a message that may be shown to the client. */
+/**
+ * Returns the status and message that an HTTP library has put on its error. An error without a status gets
+ * 500.
+ */
 function httpErrorOf(error: unknown): { readonly status: number; readonly message: string } {
   const { status, message } = (typeof error === 'object' && error !== null ? error : {}) as Record<string, unknown>;
   return { status: typeof status === 'number' ? status : 500, message: String(message) };

@@ -1,7 +1,8 @@
 /**
- * Reads the query of a request, as Koa has split it: each value a string, or a list when it was
- * given more than once. A parameter given twice is a fault, because only one of the values could be
- * meant, and so is a parameter that is not known, except the cache buster `_`.
+ * Parses and validates the query string of a request, and defines the zod schemas of common parameters.
+ *
+ * Validation is strict. An unknown parameter is an error, except for the cache buster `_`. A parameter that
+ * takes one value must not be given twice, because only one of the values could be meant.
  */
 import type Router from '@koa/router';
 import type { Context, Middleware } from 'koa';
@@ -10,10 +11,16 @@ import { idFault } from '#protocol/entry';
 import { invalidRequest, type RequestFault, sendProblem } from './problem';
 import { requestFaults, unknownNames } from './request-faults';
 
-/** A query that Koa has split. */
+/**
+ * The parameters of a query by name. A value is a string, or a list if the parameter was given more than
+ * once.
+ */
 export type Query = Readonly<Record<string, unknown>>;
 
-/** As `ctx.query`, whose cache makes a hidden class of V8 for each query that differs from the others. */
+/**
+ * Splits the query string as `ctx.query` does, but without Koa's cache. That cache uses the whole query
+ * string as a property name, so V8 creates a hidden class for each distinct query.
+ */
 export function queryIn({ querystring }: Pick<Context, 'querystring'>): Query {
   const query: Record<string, string | string[]> = {};
   for (const [name, value] of new URLSearchParams(querystring)) {
@@ -24,7 +31,7 @@ export function queryIn({ querystring }: Pick<Context, 'querystring'>): Query {
   return query;
 }
 
-/** A parameter of any text. */
+/** A parameter with any text. A repeated parameter arrives as a list, and therefore fails. */
 export const once = z.string({ error: 'must be given once' });
 
 /** A parameter that is `true` or `false`, in any case: Python and .NET write `True`. */
@@ -40,7 +47,7 @@ export const idField = once.superRefine((text, context) => {
   if (message !== null) context.addIssue({ code: 'custom', message });
 });
 
-/** A parameter that is a whole number of `min` or more; `rule` says so. */
+/** Returns the schema of a parameter that is a whole number of `min` or more. `rule` is the error message. */
 export function wholeNumber(min: number, rule = `must be a whole number of ${min} or more`) {
   return once
     .transform((text, context): number => {
@@ -52,7 +59,7 @@ export function wholeNumber(min: number, rule = `must be a whole number of ${min
     .meta({ type: 'integer', minimum: min });
 }
 
-/** The query as a strict schema reads it, or all its faults. */
+/** Parses a query with a strict schema. Returns the parsed values, or all validation errors. */
 export function parseQuery<Schema extends z.ZodObject>(
   schema: Schema,
   query: Query,
@@ -61,7 +68,7 @@ export function parseQuery<Schema extends z.ZodObject>(
   return read.success ? { data: read.data } : { faults: requestFaults(read.error, schema) };
 }
 
-/** jQuery and others add `_` with a new value to each request, so that no cache answers it. */
+/** Removes the parameter `_`. jQuery and others add it with a new value to each request, to bypass caches. */
 function withoutCacheBuster(query: Query): Query {
   if (query._ === undefined) return query;
   const { _, ...rest } = query;
@@ -70,7 +77,10 @@ function withoutCacheBuster(query: Query): Query {
 
 const readers = new WeakSet<Middleware>();
 
-/** Marks the handler of a route as one that reads the query, and refuses what it does not know. */
+/**
+ * Marks a route's handler as one that validates its own query, so that `refuseQueries` lets its requests
+ * pass.
+ */
 export function readsQuery(handler: Middleware): Middleware {
   readers.add(handler);
   return handler;
@@ -80,7 +90,10 @@ export function isQueryReader(handler: Middleware): boolean {
   return readers.has(handler);
 }
 
-/** Refuses (400) every parameter at the routes of `router` that do not read their query. */
+/**
+ * Creates middleware that refuses (400) any query parameter at the routes whose handler is not marked with
+ * `readsQuery`. Those routes would otherwise ignore the parameter silently.
+ */
 export function refuseQueries(router: Router): Middleware {
   return async (ctx, next) => {
     if (ctx.querystring === '') return next();

@@ -1,23 +1,36 @@
 /**
- * Answers a request that is refused before it reaches the log. Such a request stores nothing. But an
- * append with an id may be a retry, and only the master's look-up can tell that no earlier attempt
- * stored it. So `stored` is `false` only for an append that has no id, or is invalid in any attempt.
+ * Answers a request that is refused before it reaches the log, for example with 401. For an append, the
+ * problem also gets the field `stored`, which tells the client whether its entry is in the log.
+ *
+ * The refused request itself stores nothing. But an append with an id may be a retry, and only the master's
+ * lookup can rule out that an earlier attempt stored the entry. So `stored` is `false` only if the append has
+ * no id, or if it is invalid in every attempt. Otherwise `stored` is "unknown".
  */
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
 import { isAppend, type Problem, sendProblem } from './problem';
 
-/** The members of a refusal that appended nothing, and cannot speak for earlier attempts. */
+/**
+ * The fields of a problem whose request appended nothing, although an earlier attempt may have stored the
+ * entry.
+ */
 export const MAYBE_STORED_BEFORE = { stored: 'unknown', appended: false } as const;
 
-/** Statuses that every attempt of the same request gets. */
+/** The statuses of invalid requests. An earlier attempt of the same request would have been refused too. */
 const INVALID = [400, 404, 413, 415];
-/** The member `id`, in any spelling of JSON. Within a string its quotes would be escaped. */
+/**
+ * Matches the key `"id"`, also if its letters are written as JSON escapes. The same text inside a JSON string
+ * does not match, because its quotes are escaped there.
+ */
 const ID_KEY = /"(?:i|\\u0069)(?:d|\\u0064)"/;
+/**
+ * The length of the longest match of `ID_KEY`. The scan keeps this overlap, since a key can span two chunks.
+ */
 const ID_KEY_LENGTH_MAX = 14;
-/** A slow upload does not delay its refusal for longer. */
+/** The time limit for scanning a body, so that a slow upload does not delay its refusal any longer. */
 const SCAN_MS_MAX = 1_000;
 
+/** Answers the request with `problem`, and adds the field `stored` if the request is an append. */
 export async function sendRefusal(ctx: Context, problem: Problem): Promise<void> {
   if (!isAppend(ctx)) return sendProblem(ctx, problem);
   const mayBeRetry = !INVALID.includes(problem.kind.status) && (await mayHaveId(ctx));
@@ -25,6 +38,10 @@ export async function sendRefusal(ctx: Context, problem: Problem): Promise<void>
   sendProblem(ctx, { ...problem, members: { ...problem.members, ...fate } });
 }
 
+/**
+ * Returns whether the append may have an id, in a header, the query or the body. A body that is compressed or
+ * already partly read cannot be scanned, so it is assumed to have an id.
+ */
 function mayHaveId({ req, query }: Context): boolean | Promise<boolean> {
   const { 'idempotency-key': key, 'content-encoding': encoding = 'identity' } = req.headers;
   return (
@@ -32,7 +49,10 @@ function mayHaveId({ req, query }: Context): boolean | Promise<boolean> {
   );
 }
 
-/** Discards the body. Resolves with false once all of it has been seen without an id. */
+/**
+ * Scans the body for an id, and discards the body. Resolves with false if the whole body has no id, and with
+ * true if an id is found or the scan times out.
+ */
 function scanForId(request: IncomingMessage): Promise<boolean> {
   return new Promise((resolve) => {
     let seen = '';

@@ -1,21 +1,20 @@
 /**
- * Converts the issues that zod finds in a request to the faults that the client gets. Nothing that
- * a client says is ignored in silence: a name that is not known is a fault, which says the nearest
- * known one.
+ * Converts the issues that zod finds in a request to the validation errors (`RequestFault`) that the client
+ * gets. An unknown field or parameter is an error too, so that a typo is not silently ignored. The error
+ * suggests a known name if one is similar.
  */
 
 import type { z } from 'zod';
 import { nearestName } from '#process/nearest';
 import type { RequestFault } from './problem';
 
-/** Names of the members that a schema takes. */
 function namesOf(schema: z.ZodObject): readonly string[] {
   return Object.keys(schema.shape);
 }
 
 /**
- * All faults of a value that `schema`, a strict object, did not take. An unknown member is reported
- * under its own path.
+ * Returns all validation errors of a value that the strict object `schema` has rejected. Each unknown field
+ * gets an error of its own, with the field's name as the path.
  */
 export function requestFaults(error: z.ZodError, schema: z.ZodObject): readonly RequestFault[] {
   return error.issues.flatMap((issue) => {
@@ -24,7 +23,7 @@ export function requestFaults(error: z.ZodError, schema: z.ZodObject): readonly 
   });
 }
 
-/** Parses a JSON body by `schema`, a strict object. An optional member that is null counts as absent. */
+/** Parses a JSON body with the strict object `schema`. An optional field that is null counts as absent. */
 export function parseBody<Schema extends z.ZodObject>(
   schema: Schema,
   body: unknown,
@@ -39,11 +38,13 @@ function isOptional(name: string, schema: z.ZodObject): boolean {
   return schema.safeParse({}).error?.issues.some(({ path }) => path[0] === name) !== true;
 }
 
-/** These keep an error response small, whatever the request holds. */
+/** These two limits keep an error response small, however many or long the unknown names are. */
 const NAMES_SHOWN_MAX = 16;
 const NAME_LENGTH_MAX = 80;
 
-/** A fault for each of the first unknown names, and one that counts the rest. */
+/**
+ * Returns an error for each of the first `NAMES_SHOWN_MAX` unknown names, and one error that counts the rest.
+ */
 export function unknownNames(names: readonly string[], known: readonly string[]): readonly RequestFault[] {
   const faults = names.slice(0, NAMES_SHOWN_MAX).map((name) => ({
     path: name.length > NAME_LENGTH_MAX ? `${name.slice(0, NAME_LENGTH_MAX)}…` : name,
@@ -53,7 +54,7 @@ export function unknownNames(names: readonly string[], known: readonly string[])
   return more > 0 ? [...faults, { path: '', message: `${more} more names are not known` }] : faults;
 }
 
-/** What is wrong with a name that is not known, to follow that name. */
+/** Returns the message for an unknown name. The client sees the message after that name. */
 function unknownRule(name: string, known: readonly string[]): string {
   const near = nearestName(name, known);
   if (near !== null) return `did you mean ${near}?`;

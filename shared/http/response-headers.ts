@@ -1,38 +1,44 @@
 /**
- * The headers that every response has, whatever it answers: they keep a browser from guessing at content
- * types and from showing a response in a frame, and they let the pages of chosen origins read it (CORS,
- * https://fetch.spec.whatwg.org/#http-cors-protocol).
+ * Provides the security and CORS headers that the app adds to every response. They keep a browser from
+ * guessing content types and from showing a response in a frame. They also let web pages of the origins in
+ * CORS_ORIGINS read the response (https://fetch.spec.whatwg.org/#http-cors-protocol).
  *
- * They are made once for each origin, because an append has no time for them. There is no
- * Strict-Transport-Security: a browser would apply it to every port of the host.
+ * The lists are built once for each origin, because building them for each request would slow down appends.
+ * Strict-Transport-Security is not sent, because a browser would apply it to every port of the host.
  */
 import type { Context } from 'koa';
 
-/** Names and values in turn. */
+/** A flat list of headers: name, value, name, value, and so on. */
 type Headers = readonly string[];
 
-/** A page of this node adds its own policy, and the two hold together. */
+/** The node's own pages add a second Content-Security-Policy. A browser enforces both policies. */
 const SECURITY: Headers = ['X-Content-Type-Options', 'nosniff', 'Content-Security-Policy', "frame-ancestors 'none'"];
 
-/** What a page may read, beside what every page may. */
+/**
+ * The response headers that a page of another origin may read, in addition to the CORS-safelisted headers.
+ */
 const EXPOSED =
   'Rlog-Log, Rlog-Head, Rlog-Commit, Rlog-Epoch, Rlog-First, Rlog-Count, Rlog-Filters, Rlog-Position, Rlog-Next, Rlog-Incomplete, Rlog-Version, Rlog-Stale, Rlog-Role, Rlog-Master, Rlog-Token, Location, Link, Retry-After, X-Request-Id, ETag';
-/** What a page may send, beside what every page may. */
+/** The request headers that a page of another origin may send, in addition to the CORS-safelisted headers. */
 const ALLOWED =
   'Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Rlog-Holds, Rlog-Import, Rlog-Order, X-Request-Id, traceparent, tracestate';
 const METHODS = 'GET, HEAD, POST, PUT, DELETE';
-/** Browsers keep the response to a preflight for two hours at most. */
+/**
+ * The time for which a browser may cache a preflight response, in seconds. Chromium allows no more than this.
+ */
 const PREFLIGHT_VALID_S = '7200';
 
-/** CORS_ORIGINS may name any origin by this. */
+/** The value in CORS_ORIGINS that allows every origin. */
 export const ANY_ORIGIN = '*';
 
-/** Knows the headers for each origin. */
+/** Holds a prepared list of headers for each allowed origin, and one list for all other requests. */
 export class ResponseHeaders {
   private readonly ofPages: ReadonlyMap<string, Headers>;
   private readonly others: Headers;
 
-  /** @param named whose pages may call: `https://host:port`, or `ANY_ORIGIN`; none: no other origin's */
+  /**
+   * @param named the allowed origins, each `https://host:port` or `ANY_ORIGIN`. An empty list turns CORS off.
+   */
   constructor(named: readonly string[]) {
     const isAny = named.includes(ANY_ORIGIN);
     const origins = isAny ? [ANY_ORIGIN] : named;
@@ -49,16 +55,16 @@ export class ResponseHeaders {
     this.others = this.ofPages.get(ANY_ORIGIN) ?? [...SECURITY, ...varies];
   }
 
-  /** The headers for the response to a request. */
+  /** Returns the headers for the response to a request, according to its `Origin`. */
   for({ req }: Context): Headers {
     const { origin } = req.headers;
     return origin === undefined ? this.others : (this.ofPages.get(origin) ?? this.others);
   }
 
   /**
-   * Answers a browser that asks whether a page may send a request, and returns whether it did. The
-   * question has no token, so it comes before any guard. For a page that may not call it is an
-   * ordinary OPTIONS.
+   * Answers a CORS preflight from an allowed origin, and returns whether the request was such a preflight. A
+   * preflight carries no token, so the app calls this method before its guard. A preflight from any other
+   * origin is left to be handled as an ordinary OPTIONS request.
    */
   answerPreflight(ctx: Context): boolean {
     if (ctx.req.method !== 'OPTIONS') return false;

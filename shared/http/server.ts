@@ -1,16 +1,23 @@
 /**
- * Listens for HTTP requests of a service, bounds how long their arrival takes, and stops in order.
+ * Runs the HTTP server of a process: listens, limits the connections, and shuts down gracefully.
  *
- * A client may wait an hour for its write concern, so no request is cut off once it has arrived;
- * only the arrival has a time limit. A client whose machine died is detected by TCP keep-alive.
+ * A client may wait an hour for its write concern, so this server limits only the time that a request takes
+ * to arrive. TCP keep-alive detects a client whose machine has died. (app.ts disconnects a client that stops
+ * reading its response.)
  *
- * The number of connections is bounded, so that clients leave the store the file descriptors that
- * it needs; a connection above the bound is closed at once.
+ * The number of connections is limited, so that clients cannot use up the file descriptors that the store
+ * needs. A connection above the limit is closed at once.
  *
- * Stopping, in order: no new connections, and responses carry `Connection: close`; idle connections are
- * closed; the caller answers the waiting clients; each connection is closed after its last response; the rest
- * is cut off after the time limit. Connections are counted here because Node's `closeIdleConnections` leaves
- * connections open that never sent a request.
+ * A shutdown has these steps:
+ *
+ * 1. The server accepts no new connections, and responses carry `Connection: close`.
+ * 2. Idle connections are closed.
+ * 3. The caller answers the requests that are still waiting.
+ * 4. Each connection is closed after its last response.
+ * 5. The connections that remain at the time limit are destroyed.
+ *
+ * The server tracks its connections itself, because Node's `closeIdleConnections` does not close a connection
+ * that has never sent a request.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -28,13 +35,13 @@ import { PROBLEM_KINDS, PROBLEM_MEDIA_TYPE, type Problem, problemBody } from './
 import { createTlsServer } from './tls-server';
 
 /**
- * Time limit for the arrival of one request, body included: 16 MiB over a slow line take minutes.
+ * The time limit for the arrival of one request, including its body. 16 MiB take minutes over a slow line.
  */
 const REQUEST_RECEIVE_MS_MAX = 300_000;
 const HEADERS_RECEIVE_MS_MAX = 60_000;
 /**
- * More than the 60 s that clients and proxies commonly keep a connection, so that they close it
- * rather than this side, which could do so just as a request arrives.
+ * The time for which an idle connection stays open. Clients and proxies commonly close theirs after 60 s, and
+ * they should be first. If the server closed the connection, it could do so just as a request arrives.
  */
 const KEEP_ALIVE_MS = 65_000;
 const TCP_KEEP_ALIVE_DELAY_MS = 30_000;
@@ -47,29 +54,32 @@ const SERVER_OPTIONS = {
   keepAliveInitialDelay: TCP_KEEP_ALIVE_DELAY_MS,
 };
 
-/** Part of the 10 s in which a process has to stop. */
+/** The default time limit of `close`. It is part of the 10 s within which a process has to stop. */
 const CLOSE_MS_MAX = 5_000;
 
 /**
- * Descriptors that are kept from clients: those of the runtime (some 25), the broker's connections,
- * the files of the log and of its id index.
+ * The number of file descriptors that clients cannot use. They are reserved for the runtime (about 25), the
+ * connections to the broker, and the files of the log and its id index.
  */
 const DESCRIPTORS_KEPT = 128;
-/** A request may read the log, with a descriptor of its own. */
+/** A connection needs one descriptor for its socket, and its request may open another to read the log. */
 const DESCRIPTORS_PER_CONNECTION = 2;
-/** Enough for probes and an operator where the limit is absurdly low. */
+/**
+ * Even if the limit on open files is absurdly low, this many connections are allowed for probes and an
+ * operator.
+ */
 const CONNECTIONS_LEAST = 8;
 
 /**
- * Most connections under the process's limit of open files (`ulimit -n`); none where the system has
- * no limit.
+ * Returns the maximum number of connections for a limit on open files (`ulimit -n`). Returns infinity if
+ * there is no such limit, or if it is unknown.
  */
 export function connectionsMaxOf(descriptorsMax: number | 'unlimited' | undefined): number {
   if (typeof descriptorsMax !== 'number') return Number.POSITIVE_INFINITY;
   return Math.max(CONNECTIONS_LEAST, Math.floor((descriptorsMax - DESCRIPTORS_KEPT) / DESCRIPTORS_PER_CONNECTION));
 }
 
-/** Read once, since a report takes milliseconds. */
+/** The process's resource limits. They are cached, because creating a process report takes milliseconds. */
 let userLimits: { open_files?: { soft?: number | 'unlimited' } } | undefined;
 
 function descriptorsMax(): number | 'unlimited' | undefined {
@@ -80,7 +90,7 @@ function descriptorsMax(): number | 'unlimited' | undefined {
 interface ListeningAt {
   readonly host: string;
   readonly port: number;
-  /** URL for clients on this machine: a wildcard host is shown as the loopback address. */
+  /** The URL for clients on this machine. A wildcard host is shown as the loopback address. */
   readonly url: string;
 }
 
@@ -94,23 +104,30 @@ export class ListenError extends Error {
   }
 }
 
-/** A Koa app, or what stands for several. */
+/** A Koa app, or an adapter that passes each request to the app of the node's current role. */
 export interface ServedApp {
   callback(): (request: IncomingMessage, response: ServerResponse) => unknown;
 }
 
 /**
- * The server of one process; `listen` and `close` are called once. With a certificate it speaks
- * HTTPS.
+ * The HTTP server of a process, which speaks HTTPS if it has a certificate. Call `listen` and `close` only
+ * once.
  */
 export class HttpServer {
   private readonly server: Server;
   private readonly stop = new AbortController();
-  /** Number of unanswered requests of each open connection. */
+  /** The number of unanswered requests on each open connection. */
   private readonly pending = new Map<Duplex, number>();
-  /** Connections were refused since there were last few. */
+  /**
+   * True from the first refused connection until at most half of `connectionsMax` are open. The warning is
+   * logged only once in that period.
+   */
   private isFull = false;
-  /** The names of the open requests, by which a client behind a load balancer learns that its node is alive. */
+  /**
+   * The names that the open requests carry in `Rlog-Call`. A client can ask for such names in
+   * `Rlog-Roll-Call`, and `Rlog-Calls` answers with those that are open here. A client behind a load balancer
+   * thus learns that the node with its request is alive. Only the client of release 0.6.0 uses these headers.
+   */
   private readonly calls = new Set<string>();
 
   constructor(
@@ -153,9 +170,9 @@ export class HttpServer {
   }
 
   /**
-   * Stops in the order described at the head of this file. `answerBlocked` answers every waiting
-   * request; `withinMs` is the time limit in milliseconds. Never rejects because of a client;
-   * rejects if `answerBlocked` does.
+   * Shuts the server down in the steps that the head of this file lists. `answerBlocked` must answer every
+   * waiting request, and `withinMs` is the time limit. Rejects if `answerBlocked` does, but never because of
+   * a client.
    */
   async close(options: { readonly answerBlocked?: () => Promise<void> | void; readonly withinMs?: number } = {}) {
     this.stop.abort();
@@ -202,6 +219,7 @@ export class HttpServer {
       this.calls.delete(call as string);
       this.recordAnswered(socket);
     });
+    // A response has no socket while it is queued behind the response to an earlier pipelined request.
     if (response.socket === null) closeWithConnection(response);
   }
 
@@ -213,8 +231,9 @@ export class HttpServer {
   }
 
   /**
-   * Answers bytes that are not HTTP, unless a response is in progress on that connection: the two would be
-   * mixed.
+   * Answers a request that Node could not parse or that did not arrive in time, and closes the connection. If
+   * a response is in progress on that connection, nothing is sent, because the bytes of the two responses
+   * would mix.
    */
   private refuseGarbage(error: NodeJS.ErrnoException, socket: Duplex): void {
     const isBusy = (this.pending.get(socket) ?? 0) > 0;

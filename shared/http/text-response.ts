@@ -1,9 +1,9 @@
 /**
- * Sends a response whose body is a text. A handler leaves it with `respondWithText`; the app writes it once
- * the handler is done.
+ * Provides a fast path for responses whose whole body is a known text. A handler stores the response with
+ * `respondWithText`, and the app writes it with `writeText` after the handler has finished.
  *
- * Headers that are set one by one, and Koa's handling of bodies, cost some 15 % of the CPU time of a
- * small request. Here Node gets all headers in one list, and the body with them.
+ * Setting headers one by one and Koa's handling of bodies cost about 15 % of the CPU time of a small request.
+ * This path instead gives Node all headers in one list, followed at once by the body.
  */
 import { type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Context } from 'koa';
@@ -11,28 +11,28 @@ import type { Context } from 'koa';
 /** JSON needs no charset, but Windows PowerShell decodes a response without one as Latin-1. */
 export const JSON_CONTENT_TYPE = 'application/json; charset=utf-8';
 
-/** A response with a text as its body; the length is added. */
+/** A response with a text as its body. `writeText` adds the Content-Length. */
 export interface TextResponse<Text = string> {
   readonly status: number;
-  /** Names and values in turn. */
+  /** A flat list of headers: name, value, name, value, and so on. */
   readonly headers: readonly string[];
-  /** A buffer has it in UTF-8. */
+  /** The body. A buffer must hold UTF-8. */
   readonly text: Text;
 }
 
-/** Leaves the response to a request; a second one replaces the first. */
+/** Stores the response for the app to write later. A second call replaces the first response. */
 export function respondWithText(ctx: Context, response: TextResponse<string | Buffer>): void {
   ctx.state.response = response;
 }
 
-/** The response that was left; undefined for none. */
+/** Returns the response that `respondWithText` has stored, or undefined if there is none. */
 export function textResponseOf(ctx: Context): TextResponse<string | Buffer> | undefined {
   return ctx.state.response as TextResponse<string | Buffer> | undefined;
 }
 
 /**
- * Writes the response; Node drops it when the client has left.
- * @param common headers that every response has, names and values in turn
+ * Writes the response, bypassing Koa. Node drops the response if the client has left.
+ * @param common the headers that every response has, as a flat list of names and values
  */
 export function writeText(
   ctx: Context,
@@ -48,7 +48,10 @@ export function writeText(
   res.end(text);
 }
 
-/** Once a header is set, `writeHead` of Node 20 keeps only the last value of a repeated name, such as `Vary`. */
+/**
+ * Sets the headers one by one, and keeps all values of a repeated name such as `Vary`. If any header has
+ * already been set on the response, `writeHead` of Node 20 would keep only the last of those values.
+ */
 function setAll(res: ServerResponse, headers: readonly string[]): ServerResponse {
   for (let at = 0; at < headers.length; at += 2) res.removeHeader(headers[at] as string);
   for (let at = 0; at < headers.length; at += 2) res.appendHeader(headers[at] as string, headers[at + 1] as string);

@@ -1,6 +1,6 @@
 /**
- * Creates the server of a node that speaks HTTPS. Its certificate, its key and the authorities of
- * its clients are read again when their files change; connections that are open keep theirs.
+ * Creates the HTTPS server of a node. The certificate, the key and the CAs for client certificates are
+ * reloaded when their files change. Connections that are already open are not affected by a reload.
  */
 import type { ServerOptions } from 'node:http';
 import { createServer, type Server } from 'node:https';
@@ -9,10 +9,12 @@ import type { Logger } from 'pino';
 import { readServerCertificate, type ServerCertificateFiles } from '#process/certificate-files';
 import { readOnChange } from '#process/file-watch';
 
-/** A client that has not finished its handshake by then is cut off. */
+/** The time limit for a TLS handshake, after which the client is disconnected. */
 const HANDSHAKE_MS_MAX = 10_000;
 
-/** With authorities for clients, only those connect that show a certificate of one. */
+/**
+ * Creates the server. If `files.clientCa` is set, a client must present a certificate from one of those CAs.
+ */
 export function createTlsServer(
   files: ServerCertificateFiles,
   options: ServerOptions,
@@ -35,10 +37,12 @@ export function createTlsServer(
 }
 
 /**
- * Cuts off the clients that are in their handshake when the server stops: it would wait for them.
- * A connection and its TLS layer are two sockets, which have the peer's port in common.
+ * Disconnects the clients that are still in their handshake when `until` aborts. Closing the server would
+ * otherwise wait for them.
  */
 function endHandshakes(server: Server, until: AbortSignal): void {
+  // A TCP connection and its TLS layer are two socket objects, so they are matched by the peer's address and
+  // port.
   const handshakes = new Map<string, Socket>();
   server.on('connection', (socket: Socket) => {
     const peer = peerOf(socket);

@@ -1,14 +1,18 @@
 /**
- * Signals when to stop waiting on behalf of a client: the client has left, or this node is
- * stopping.
+ * Tells code that waits on behalf of a client when to give up. `waitSignal` returns an AbortSignal for
+ * general use. `WaitingClient` is a cheaper substitute for appends, which the HTTP and AMQP adapters both
+ * implement.
  */
 import type { ServerResponse } from 'node:http';
 import { onClose } from './on-close';
 
-/** Longest delay of a Node timer, 24 days; a longer one would expire at once. */
+/** The longest delay of a Node timer, over 24 days. A timer with a longer delay would fire at once. */
 export const WAIT_MS_MAX = 2 ** 31 - 1;
 
-/** A signal that aborts when the client leaves before it has its response, or when `stopping` aborts. */
+/**
+ * Returns a signal that aborts when the client leaves before its response is complete, or when `stopping`
+ * aborts.
+ */
 export function waitSignal(response: ServerResponse, stopping?: AbortSignal): AbortSignal {
   const controller = new AbortController();
   const abort = () => controller.abort();
@@ -22,31 +26,38 @@ export function waitSignal(response: ServerResponse, stopping?: AbortSignal): Ab
 }
 
 /**
- * Headers, unchecked. `traceparent` and `tracestate` carry a trace: https://www.w3.org/TR/trace-context/
+ * The unvalidated headers of a request. `traceparent` and `tracestate` carry its trace context
+ * (https://www.w3.org/TR/trace-context/).
  */
 export type TraceHeaders = Readonly<Record<string, unknown>>;
 
 /** A client whose request is in progress. */
 export interface WaitingClient {
   readonly hasLeft: boolean;
-  /** Of the request. Left out: it has none. */
+  /** The headers of the request, if it has any. */
   readonly traceHeaders?: TraceHeaders | undefined;
   /** Describes the transport in OpenTelemetry's semantic conventions. Called only when tracing. */
   spanAttributes?(): Readonly<Record<string, string>>;
-  /** Of a client that keeps its appends in order by submitting them in turns. */
+  /**
+   * Present if the client keeps its appends in order by taking turns, as the AMQP intake does. Such a client
+   * submits an append only after the previous append has passed the turn.
+   */
   readonly turn?: {
-    /** An earlier append may have been lost, so this one must not be submitted. */
+    /** Returns true if an earlier append may have been lost. This append must then not be submitted. */
     isLost(): boolean;
-    /** Called when the append has its position in the log and waits for its response. */
+    /** Passes the turn. Called when the append has its position in the log and waits for its response. */
     pass(): void;
   };
-  /** Replaces the listener, which is called once, when the client leaves; null for none. */
+  /**
+   * Sets the listener that is called once when the client leaves. It replaces the previous listener, and null
+   * removes that listener.
+   */
   onLeave(listener: (() => void) | null): void;
 }
 
 /**
- * The `WaitingClient` of an HTTP request: the part of an AbortSignal that an append needs, with one
- * listener and no EventTarget per request.
+ * The `WaitingClient` of an HTTP request. It offers the part of an AbortSignal that an append needs, without
+ * the cost of an EventTarget for each request.
  */
 export class HttpClient implements WaitingClient {
   hasLeft: boolean;

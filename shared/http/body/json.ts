@@ -1,13 +1,13 @@
 /**
- * Reads the JSON body of a request: right content type, within the size limit, UTF-8, valid JSON. A
- * fault of the body is returned as a value, because the caller may add to the problem.
+ * Reads the JSON body of a request, and checks its content type, size, encoding and syntax. An invalid body
+ * is returned as a problem instead of being thrown, because the caller may add fields to the problem.
  *
- * Only JSON in UTF-8 is accepted. Bytes that are not UTF-8 are refused, because the parser would
- * replace them by U+FFFD and a message must be read back as it was sent. Nothing keeps the body
- * alive once it is parsed: its client may wait for an hour.
+ * Only UTF-8 is accepted. Decoding would replace invalid bytes with U+FFFD, but a message must be read back
+ * exactly as it was sent. Nothing here keeps the body in memory after parsing, because its client may wait
+ * for an hour.
  *
- * Appends use this reader: koa-bodyparser, which serves the other routes (small-json.ts), replaces
- * invalid bytes and has no budget for concurrent bodies.
+ * Appends use this reader instead of koa-bodyparser, which replaces invalid bytes and has no budget for
+ * concurrent bodies. The other routes use small-json.ts.
  */
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
@@ -20,19 +20,19 @@ import { hasBody } from './rest';
 /** The parsed body, or the problem to answer with. */
 export type JsonBody = { readonly value: unknown } | { readonly problem: Problem };
 
-/** Reads the body of a request. Never rejects for a fault of the body. */
+/** Reads and parses the body of a request. An invalid body results in a problem, never in a rejection. */
 export type JsonBodyReader = (ctx: Context) => Promise<JsonBody>;
 
-/** A reader that refuses bodies of more than `bytesMax` bytes after decompression (413). */
+/** Creates a reader that refuses (413) a body of more than `bytesMax` bytes after decompression. */
 export function createJsonBodyReader(bounds: Omit<BodyBounds, 'budget'>): JsonBodyReader {
   return (ctx) => readJsonBytes(ctx.req, bounds).then((body) => ('problem' in body ? body : parseJsonBody(body.bytes)));
 }
 
-/** As `readRawBody`, for a body that must have the content type of JSON. */
+/** Checks that the content type is JSON (415), and then reads the bytes of the body with `readRawBody`. */
 export function readJsonBytes(request: IncomingMessage, bounds: BodyBounds): Promise<RawBody> {
   const unsupported = contentTypeProblem(request);
   if (unsupported === null) return readRawBody(request, bounds);
-  // The rest of the body is read and dropped: if the connection were closed, the client might not see the
+  // The body is read and discarded. If the connection were closed instead, the client might not see the
   // response.
   request.resume();
   return Promise.resolve({ problem: unsupported });
@@ -49,12 +49,15 @@ export function parseJsonBody(bytes: Buffer): JsonBody {
   }
 }
 
-/** The problem of a body for which the parser threw `error`. */
+/** Returns the problem for a body on which the JSON parser threw `error`. */
 export function unparsedBody(text: string, error: unknown): JsonBody {
   return invalidBody(isUtf16(text) ? UTF16_FAULT : jsonFault(error) + quotingHint(text));
 }
 
-/** Windows PowerShell and cmd.exe turn the argument '{"a": 1}' into {a: 1}; cmd.exe also keeps the single quotes. */
+/**
+ * Returns a hint if a shell seems to have mangled the quotes in `text`, and '' otherwise. Windows PowerShell
+ * and cmd.exe turn the argument '{"a": 1}' into {a: 1}, and cmd.exe also keeps the single quotes.
+ */
 export function quotingHint(text: string): string {
   if (!/^\s*(?:'|\[?\{\s*\\?\w)/.test(text)) return '';
   return '; JSON needs double quotes, which a shell such as PowerShell may have removed: send the body from a file, or use rlog';
@@ -62,7 +65,7 @@ export function quotingHint(text: string): string {
 
 export const UTF16_FAULT = 'UTF-16, not UTF-8; save it as UTF-8, or convert it with iconv';
 
-/** Recognizes JSON in UTF-16 that was decoded as UTF-8: a NUL is next to its first character. */
+/** Recognizes JSON in UTF-16 that was decoded as UTF-8, by the NUL next to its first character. */
 export function isUtf16(text: string): boolean {
   return /^(?:\uFFFD{2})?(?:[\s"[{]\0|\0[\s"[{])/.test(text);
 }
@@ -71,12 +74,16 @@ export function invalidBody(what: string): JsonBody {
   return { problem: invalidRequest([{ path: '', message: `the body is ${what}` }]) };
 }
 
-/** The text of a body in UTF-8, without the byte order mark that some editors put before it. */
+/** Decodes a body as UTF-8, without the byte order mark that some editors put at the start of a file. */
 export function textOf(bytes: Buffer): string {
   const isMarked = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
   return bytes.toString('utf8', isMarked ? 3 : 0);
 }
 
+/**
+ * Returns a problem (415) unless the request declares JSON in UTF-8, or has neither a content type nor a
+ * body.
+ */
 export function contentTypeProblem(request: IncomingMessage): Problem | null {
   const contentType = request.headers['content-type'];
   if (contentType === 'application/json') return null;

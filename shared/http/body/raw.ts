@@ -1,9 +1,9 @@
 /**
- * Reads the body of a request as bytes, within the size limit and decompressed, for bodies that
- * have a parser of their own. JSON bodies are read by json.ts.
+ * Reads the body of a request into a buffer. It decompresses the body, and enforces the limits on size,
+ * memory and progress. Parsing is left to the caller, such as json.ts or the route for bulk appends.
  *
- * The rest of a refused body is read and dropped, and not decompressed: if the connection were closed, a
- * client that is still sending might not see the response.
+ * The rest of a refused body is read and discarded, without being decompressed. If the connection were closed
+ * instead, a client that is still sending might not see the response.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
@@ -11,15 +11,17 @@ import { createBrotliDecompress, createGunzip, createInflate } from 'node:zlib';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { invalidRequest, PROBLEM_KINDS, type Problem } from '../problem';
 
-/** A longer body takes several turns of the event loop to parse. */
+/**
+ * The number of bytes that are parsed in one turn of the event loop. A longer bulk body takes several turns.
+ */
 export const SLICE_BYTES = 64 * 1024;
 
 /** The bytes of the body, or the problem to answer with. */
 export type RawBody = { readonly bytes: Buffer } | { readonly problem: Problem };
 
 /**
- * Limits the bytes of all bodies that are arriving or waiting, so that slow clients with large
- * bodies are bounded before anything is parsed.
+ * Limits the total bytes of all bodies that are arriving or waiting. Without this budget, slow clients with
+ * large bodies could fill the memory before anything is parsed.
  */
 export class BodyBudget {
   private used = 0;
@@ -27,8 +29,8 @@ export class BodyBudget {
   constructor(private readonly bytesMax: number) {}
 
   /**
-   * Takes `bytes` from the budget. Returns false, and takes nothing, when there is not enough left.
-   * @param overdraftBytes by so much the total may exceed the budget
+   * Takes `bytes` from the budget. Returns false, and takes nothing, if there is not enough left.
+   * @param overdraftBytes the amount by which the total may exceed the budget
    */
   take(bytes: number, overdraftBytes = 0): boolean {
     if (this.used + bytes > this.bytesMax + overdraftBytes) return false;
@@ -36,7 +38,7 @@ export class BodyBudget {
     return true;
   }
 
-  /** Returns bytes that were taken. */
+  /** Gives bytes back to the budget. */
   give(bytes: number): void {
     this.used -= bytes;
   }
@@ -45,20 +47,29 @@ export class BodyBudget {
 /** Limits of one body, and of all bodies that arrive at one time. */
 export interface BodyBounds {
   readonly bytesMax: number;
-  /** A body that was read stays in it until the caller gives its bytes back. */
+  /**
+   * The budget that all bodies share. After a successful read, the caller must give the body's bytes back.
+   */
   readonly budget?: BodyBudget | undefined;
-  /** The body may exceed the budget by so much, which is sized for ordinary bodies. Left out: 0. */
+  /**
+   * The amount by which this body may exceed the budget, which is sized for ordinary bodies. The default is
+   * 0.
+   */
   readonly overdraftBytes?: number | undefined;
-  /** A body that makes no progress for so long is given up; left out: the default. */
+  /** The time after which a body that makes no progress is refused. The default is in `CLIENT_LIMITS`. */
   readonly stalledMs?: number | undefined;
-  /** Called once, when the body grows beyond what one turn parses. */
+  /** Called once, when the body grows beyond `SLICE_BYTES`. */
   readonly onLarge?: (request: IncomingMessage) => void;
 }
 
 /**
- * Reads the body. A body of more than `bytesMax` bytes after decompression is refused with 413, one
- * without room in the budget with 503, an unknown Content-Encoding with 415, and one that is cut
- * short or cannot be decompressed with 400, one that makes no progress with 408. Never rejects.
+ * Reads and decompresses the body. Never rejects, but resolves with a problem in these cases:
+ *
+ * - 400: The body is cut short, or cannot be decompressed.
+ * - 408: The body makes too little progress.
+ * - 413: The body has more than `bytesMax` bytes after decompression.
+ * - 415: The Content-Encoding is unknown.
+ * - 503: The budget has no room for the body.
  */
 export function readRawBody(request: IncomingMessage, bounds: BodyBounds): Promise<RawBody> {
   const { bytesMax } = bounds;
@@ -73,9 +84,11 @@ export function readRawBody(request: IncomingMessage, bounds: BodyBounds): Promi
 }
 
 /**
- * Collects chunks in listeners instead of `for await`, which costs a promise per chunk and destroys
- * the connection of a body that is not read to its end. The listeners stay attached but keep no
- * body alive: the request's client may wait for an hour.
+ * Collects the chunks of `body`, which is the request itself or its decompressor.
+ *
+ * The function uses listeners, because `for await` costs a promise for each chunk and destroys the connection
+ * if the body is not read to its end. The listeners stay attached while the client waits, possibly for an
+ * hour. They must therefore keep no reference to the body's bytes.
  */
 function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): Promise<RawBody> {
   const { bytesMax, budget, overdraftBytes, stalledMs = CLIENT_LIMITS.stalledMs } = bounds;
@@ -131,15 +144,18 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
 }
 
 /**
- * The bytes that a body of which `size` have arrived must have brought within `ms`. One that holds
- * much of the budget must not keep it by a byte now and then.
+ * Returns the minimum number of bytes that must arrive within `ms`, for a body of which `size` bytes have
+ * arrived. A large body must keep up a minimum rate. Otherwise a client could hold much of the budget by
+ * sending a byte now and then.
  */
 function leastProgress(size: number, ms: number): number {
   return size < SLOW_BODY_BYTES ? 1 : (SLOW_BYTES_PER_S * ms) / 1_000;
 }
 
 const SLOW_BODY_BYTES = 64 * 1024;
-/** Slower than any line that people still use. */
+/**
+ * The minimum rate for a body of `SLOW_BODY_BYTES` or more. It is slower than any line that people still use.
+ */
 const SLOW_BYTES_PER_S = 1024;
 
 function joined(chunks: readonly Buffer[]): Buffer {
@@ -147,7 +163,7 @@ function joined(chunks: readonly Buffer[]): Buffer {
   return chunks.length === 1 && only !== undefined ? only : Buffer.concat(chunks);
 }
 
-/** The decompressed stream; null for an unknown encoding. */
+/** Returns the stream of decompressed bytes. For an unknown encoding, discards the body and returns null. */
 function decompressed(request: IncomingMessage, encoding: string): Readable | null {
   switch (encoding.toLowerCase()) {
     case 'identity':
@@ -171,7 +187,10 @@ const NO_ROOM: Problem = {
   headers: { 'Retry-After': '1' },
 };
 
-/** The connection is closed: what is still to come of the body would be taken for a request. */
+/**
+ * Returns the problem (408) for a stalled body. The response closes the connection, because the rest of the
+ * body could otherwise be mistaken for the next request.
+ */
 export function stalled(ms: number): Problem {
   const detail = `the body made no progress for ${ms} ms; send it again`;
   return { kind: PROBLEM_KINDS.requestTimeout, detail, headers: { Connection: 'close' } };

@@ -1,16 +1,17 @@
 /**
- * What is left of a body when its request is answered before it has arrived, mostly because it is refused. A
- * client that asked for the connection to be closed after the response, as many do by default, may still be
- * sending when it is: its next write fails, and it never reads why. So such a response waits for the rest of
- * the body, for a bounded time.
+ * Delays an early response, usually a refusal, until the rest of the request's body has arrived.
+ *
+ * Many clients ask by default that the connection be closed after the response. If it closes while such a
+ * client is still sending, the client's next write fails and it never reads the response. So the app first
+ * waits for the rest of the body, for a limited time.
  */
 import type { IncomingMessage } from 'node:http';
 
 const REST_MS = 2_000;
 
 /**
- * Drops what is still to arrive of the body of a request whose connection closes after the response. Resolves
- * when it has arrived, or after `withinMs`; null when the response need not wait.
+ * Discards the rest of the body, if the request's connection will close after the response. The promise
+ * resolves when the body has ended, or after `withinMs`. Returns null if the response need not wait.
  */
 export function restOfBody(request: IncomingMessage, withinMs = REST_MS): Promise<void> | null {
   if (request.complete || request.destroyed || !hasBody(request) || !closesAfterResponse(request)) return null;
@@ -25,7 +26,7 @@ export function restOfBody(request: IncomingMessage, withinMs = REST_MS): Promis
   });
 }
 
-/** Whether the request has a body that is not empty. */
+/** Returns whether the headers announce a body: a chunked body, or a Content-Length other than 0. */
 export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0';
 }

@@ -1,9 +1,11 @@
 /**
- * Reads the JSON bodies of all routes but appends with koa-bodyparser, and translates its errors
- * into the problems that appends get (json.ts). These bodies are a few names and numbers.
+ * Reads the JSON bodies of the routes other than appends, which hold only a few names and numbers. It parses
+ * them with koa-bodyparser, and translates that library's errors into the problems that appends get from
+ * json.ts.
  *
- * Long and compressed bodies go to json.ts. koa-bodyparser does not limit nesting, and at its size
- * limit it leaves the decompressor without an error listener, so a corrupt body would end the process.
+ * Long, chunked and compressed bodies go to json.ts instead, for two reasons. koa-bodyparser does not limit
+ * nesting. At its size limit it also leaves the decompressor without an error listener, so a corrupt body
+ * would crash the process.
  */
 import type { IncomingMessage } from 'node:http';
 import bodyParser from 'koa-bodyparser';
@@ -21,12 +23,13 @@ import { type BodyBounds, broken, stalled, tooLarge } from './raw';
 
 const BYTES_MAX = 64 * 1024;
 
-/** A reader of bodies of at most 64 KiB, or `bytesMax` if that is less. */
+/** Creates a reader whose size limit is the smaller of `BYTES_MAX` and `bounds.bytesMax`. */
 export function createSmallBodyReader(bounds: Partial<Omit<BodyBounds, 'budget'>>): JsonBodyReader {
   const { stalledMs = CLIENT_LIMITS.stalledMs } = bounds;
   const bytesMax = Math.min(bounds.bytesMax ?? BYTES_MAX, BYTES_MAX);
   const readBounded = createJsonBodyReader({ bytesMax, stalledMs });
-  // The routes' schemas refuse scalars and unknown keys, with better messages.
+  // The parser lets scalars and the key `__proto__` pass. The routes' schemas refuse them with better
+  // messages.
   const options = { detectJSON: () => true, jsonLimit: String(bytesMax), strict: false, onProtoPoisoning: 'ignore' };
   const parser = bodyParser(options);
   const parse: JsonBodyReader = async (ctx) => {
@@ -52,12 +55,15 @@ export function createSmallBodyReader(bounds: Partial<Omit<BodyBounds, 'budget'>
   };
 }
 
-/** Whether the body is safe for koa-bodyparser. */
+/**
+ * Returns whether the body is safe for koa-bodyparser: it is not encoded, and its length is known and small.
+ */
 export function isShortAndPlain({ headers }: IncomingMessage): boolean {
   const isEncoded = Boolean(headers['content-encoding'] || headers['transfer-encoding']);
   return !isEncoded && Number(headers['content-length'] ?? 0) <= JSON_UNCHECKED_LENGTH_MAX;
 }
 
+/** Returns the result of `reading`, or a problem (408) if no data arrives for `stalledMs`. */
 function unlessStalled(reading: Promise<JsonBody>, request: IncomingMessage, stalledMs: number): Promise<JsonBody> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => resolve({ problem: stalled(stalledMs) }), stalledMs);

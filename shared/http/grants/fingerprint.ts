@@ -1,14 +1,22 @@
-/** Names the grants that a node enforces, so that an operator can compare nodes. */
+/**
+ * Computes a fingerprint of the grants and tokens that a node enforces. Each node reads its own files, so an
+ * operator compares the fingerprints in `/health` or in the metrics to find a node that has missed a change.
+ */
 import { createHmac } from 'node:crypto';
 import type { NodeSettings } from '#process/node-settings';
 import { ActiveToken } from '../active-token';
 
-/** 48 bits, which a metric's value holds exactly. */
+/**
+ * The number of hex digits in a fingerprint. A metric's value is a double, which holds these 48 bits exactly.
+ */
 const DIGITS = 12;
 
 /**
- * Null without GRANTS_FILE. It also covers APPEND_TOKEN and READ_TOKEN. It is keyed with the current API_TOKEN,
- * because every team can read it, and could otherwise test guessed tokens against it.
+ * Returns the fingerprint, or null without GRANTS_FILE. The fingerprint also covers APPEND_TOKEN and
+ * READ_TOKEN.
+ *
+ * It is an HMAC keyed with the current API_TOKEN. Every grant can read the fingerprint, so with a plain hash
+ * a team could test guesses of other teams' tokens against it.
  */
 export function grantsFingerprint({ grants, tokens }: Pick<NodeSettings['http'], 'grants' | 'tokens'>): string | null {
   const key = grants && tokens.find(({ right }) => right === 'operate');

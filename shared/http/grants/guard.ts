@@ -1,4 +1,8 @@
-/** Authenticates the tokens of GRANTS_FILE, and ends their requests when they lose a right. */
+/**
+ * Authenticates the tokens of GRANTS_FILE, and checks that a grant may use the requested route.
+ * bearer-token.ts calls both checks, and the handlers then check the streams (permit.ts). If a reload revokes
+ * a token or narrows its grant, the token's unfinished requests are disconnected.
+ */
 import { hash } from 'node:crypto';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
@@ -9,7 +13,9 @@ import type { Problem } from '../problem';
 import { notGranted } from './permit';
 import { classOf } from './route-classes';
 
-/** A request can outlive its app, which each role change builds again. */
+/**
+ * Each role change builds a new app, but a request can outlive its app. All apps therefore share one guard.
+ */
 const BY_FILE = new WeakMap<GrantsFile, GrantGuard>();
 
 export class GrantGuard {
@@ -30,7 +36,9 @@ export class GrantGuard {
     return Object.fromEntries(counts);
   }
 
-  /** Undefined: no grant has this token. */
+  /**
+   * Returns the grant of `token`, or undefined if there is none. The request is tracked until it finishes.
+   */
   admit({ res }: Context, token: string): Grant | undefined {
     const digest = hash('sha256', token);
     const grant = this.grants.ofDigest(digest);
@@ -38,7 +46,12 @@ export class GrantGuard {
     return grant;
   }
 
-  /** As `GrantsFile.reload`. */
+  /**
+   * Reloads GRANTS_FILE, and disconnects the requests whose token is gone or whose grant was narrowed or
+   * renamed. If the file is invalid, this method throws and the previous grants still apply.
+   * @param reserved the variable names of the other tokens, by hex digest. No grant may use one of those
+   * tokens.
+   */
   reload(reserved: ReadonlyMap<string, string>): void {
     this.grants.reload(reserved);
     this.requests.disconnect(({ digest, grant: former }) => {
@@ -48,9 +61,13 @@ export class GrantGuard {
   }
 }
 
-/** Judges by the routes that the app's own router finds, so no other spelling of a path gets past. */
+/**
+ * Returns a problem (403) if the class of the request's route excludes `grant`, and null otherwise. The route
+ * is found by the app's own router, so that a different spelling of a path cannot evade the check.
+ */
 export function routeRefusal({ method, path }: Context, grant: Grant, router: Router): Problem | null {
-  // These two are `by-stream`. Like the app, they bypass the router, which would try every route.
+  // These two hot routes have the class `by-stream`. Returning early avoids the router, which would try every
+  // route.
   if (path === '/messages' && (method === 'POST' || method === 'GET')) return null;
   for (const route of router.match(path, method).pathAndMethod) {
     const kind = classOf(method, String(route.path)) ?? 'operator';

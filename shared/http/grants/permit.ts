@@ -1,6 +1,9 @@
 /**
- * Checks the streams of a request against its grant; each `permit…` throws a `ProblemError` (403). A read is
- * refused and never filtered, because a position would pass entries that a wider grant needs later.
+ * Lets handlers check the streams of a request against the caller's grant. Each `permit…` function throws a
+ * `ProblemError` (403) if the grant does not cover the request.
+ *
+ * A read that exceeds its grant is refused, and never filtered. Filtering would move the reader's position
+ * past the hidden entries, and the reader would then miss them if its grant were widened later.
  */
 import type { Context } from 'koa';
 import { covers, type Grant } from '#process/grants/grant';
@@ -9,12 +12,15 @@ import { PROBLEM_KINDS, type Problem, ProblemError } from '../problem';
 
 export const INSUFFICIENT_SCOPE = { 'WWW-Authenticate': 'Bearer error="insufficient_scope"' };
 
-/** Undefined without GRANTS_FILE, and for API_TOKEN. */
+/**
+ * Returns the caller's grant. Returns undefined without GRANTS_FILE, for API_TOKEN, and for a request without
+ * a valid token. With GRANTS_FILE, APPEND_TOKEN and READ_TOKEN get `UNNAMED`, except on probes.
+ */
 export function grantOf(ctx: Context): Grant | undefined {
   return ctx.state.grant as Grant | undefined;
 }
 
-/** Whether the log can have entries that the caller may not read. */
+/** Returns whether the caller's grant reads less than the whole log. */
 export function isRestricted(ctx: Context): boolean {
   const grant = grantOf(ctx);
   return grant !== undefined && !covers(grant.read);
@@ -25,7 +31,10 @@ export function notGranted({ name }: Grant, action: string): Problem {
   return { kind: PROBLEM_KINDS.notPermitted, detail, headers: INSUFFICIENT_SCOPE };
 }
 
-/** @param selection with both, `stream` counts, because the response tells its version */
+/**
+ * Checks that the caller may read the selected stream or prefixes, or the whole log if nothing is selected.
+ * If `selection` has both, `stream` is checked, because the response reveals that stream's version.
+ */
 export function permitRead(ctx: Context, selection: { stream?: string | null; prefix?: readonly string[] }): void {
   const grant = grantOf(ctx);
   if (grant === undefined) return;
@@ -38,7 +47,10 @@ export function permitRead(ctx: Context, selection: { stream?: string | null; pr
   throw new ProblemError(notGranted(grant, `read ${stream ? `the stream "${stream}"` : streams}; ${remedy}`));
 }
 
-/** For a lookup by seq or id. The refusal does not name the entry's stream. */
+/**
+ * Checks that the caller may read an entry that was looked up by seq or id. `line` is the entry's JSON. The
+ * refusal does not reveal the entry's stream.
+ */
 export function permitEntry(ctx: Context, line: Uint8Array): void {
   const grant = grantOf(ctx);
   if (grant === undefined || covers(grant.read)) return;
@@ -46,6 +58,10 @@ export function permitEntry(ctx: Context, line: Uint8Array): void {
   if (!covers(grant.read, stream)) throw new ProblemError(notGranted(grant, `read entry ${seq}`));
 }
 
+/**
+ * Checks that the caller may use a consumer's lease, which needs the right to append to the stream of that
+ * name.
+ */
 export function permitLease(ctx: Context, consumer: string): void {
   const grant = grantOf(ctx);
   if (grant === undefined || covers(grant.append, consumer)) return;

@@ -1,4 +1,8 @@
-/** Logs which grant is refused, so that a misconfigured team, or one that leaks tails, can be named. */
+/**
+ * Logs the requests that are refused with 403 or as `overloaded`, with the name of their grant. An operator
+ * can thus find a team that is misconfigured, or that leaks open tails. The app uses this log only with
+ * GRANTS_FILE.
+ */
 import type { Context } from 'koa';
 import type { Logger } from 'pino';
 import { logEvent } from '#process/logger';
@@ -6,13 +10,21 @@ import { PROBLEM_KINDS, type Problem } from '../problem';
 import type { GrantGuard } from './guard';
 import { grantOf } from './permit';
 
-/** For each grant and problem, since a client may repeat its request without a pause. */
+/**
+ * The minimum time between two log lines for the same grant and problem. A client may retry without a pause.
+ */
 const INTERVAL_MS = 10_000;
-/** The CLI and the console try these with any token. Their refusals would hide those that matter. */
+/**
+ * The paths whose 403s are not logged. The CLI and the console try them with any token, and those refusals
+ * would hide the ones that matter.
+ */
 const OPTIONAL_PATHS: ReadonlySet<string> = new Set(['/metrics', '/state']);
 
 export class RefusalLog {
-  /** It is bounded by the names that GRANTS_FILE has had since this app was built. */
+  /**
+   * The tally of each problem and grant. The names that GRANTS_FILE has had during this app's life bound its
+   * size.
+   */
   private readonly tallies = new Map<string, { total: number; loggedAt: number }>();
 
   constructor(
@@ -20,6 +32,10 @@ export class RefusalLog {
     private readonly guard: GrantGuard,
   ) {}
 
+  /**
+   * Counts a refusal, and logs it if a line is due. A request counts once, even if several of its lines are
+   * refused.
+   */
   record(ctx: Context, { kind }: Problem): void {
     const isOverload = kind === PROBLEM_KINDS.overloaded;
     if ((kind !== PROBLEM_KINDS.notPermitted && !isOverload) || ctx.state.isRefusalCounted === true) return;
@@ -33,7 +49,8 @@ export class RefusalLog {
     if (performance.now() - tally.loggedAt < INTERVAL_MS) return;
     tally.loggedAt = performance.now();
     const request = { method: ctx.method, path: ctx.path, requestId: ctx.state.requestId as string };
-    // The team that has used up the slots is seldom the one that is refused.
+    // The team that has used up the slots is seldom the team that is refused, so the line lists all open
+    // requests.
     const load = isOverload && { openRequests: this.guard.openRequests };
     logEvent(this.logger, 'warn', 'http.request-refused', {
       grant,

@@ -1,10 +1,15 @@
-/** Classifies every route by the grants that may use it. A route without a class is denied. */
+/**
+ * Classifies every route by the grants that may use it. guard.ts treats a route without a class as
+ * `operator`, so a new route is closed to all grants until it is listed here.
+ */
 
 /**
- *     any         shows no entry and no stream name
- *     by-stream   its handler checks each stream (permit.ts)
- *     whole-log   needs a grant that reads everything
- *     operator    needs API_TOKEN
+ * The class of a route:
+ *
+ * - `any`: Every grant may use the route, which shows no entry and no stream name.
+ * - `by-stream`: The route's handler checks each stream against the grant (permit.ts).
+ * - `whole-log`: The route needs a grant that reads everything.
+ * - `operator`: The route needs API_TOKEN.
  */
 export type RouteClass = 'any' | 'by-stream' | 'whole-log' | 'operator';
 
@@ -53,7 +58,10 @@ const CLASSES: Readonly<Record<string, RouteClass>> = {
   'POST /nodes/:node/stop': 'operator',
 };
 
-/** A forwarded request has the class of its target, which checks the token again. */
+/**
+ * Returns the class of a route template, or undefined if it has none. A route that is forwarded through
+ * `/nodes/:node` has the class of its target route, and the target node checks the token again.
+ */
 export function classOf(method: string, route: string): RouteClass | undefined {
   const key = `${method === 'HEAD' ? 'GET' : method} ${route}`;
   return CLASSES[key] ?? CLASSES[key.replace(' /nodes/:node/', ' /')];

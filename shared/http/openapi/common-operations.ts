@@ -1,4 +1,7 @@
-/** Describes the routes that are the same at every node, but for those that read the log. */
+/**
+ * Describes, for the OpenAPI document, the routes that are the same at every node. The routes that read the
+ * log are described in shared/http/reading/operations.ts.
+ */
 import { z } from 'zod';
 import { READINESS_QUERY } from '../probe-routes';
 import { PROBLEM_KINDS } from '../problem-kinds';

@@ -1,6 +1,7 @@
 /**
- * Makes the OpenAPI 3.1 document of a node from the descriptions of its routes
- * (https://spec.openapis.org/oas/v3.1.1). zod converts the schemas.
+ * Builds the OpenAPI 3.1 document of a node (https://spec.openapis.org/oas/v3.1.1) from the descriptions of
+ * its routes (operation.ts). zod converts their schemas to JSON Schema. The order, the tags and the example
+ * requests come from examples.ts.
  */
 import { z } from 'zod';
 import { VERSION } from '#process/version';
@@ -16,27 +17,29 @@ import { withExample } from './with-examples';
 /** A part of the document. */
 export type Json = Readonly<Record<string, unknown>>;
 
-/** The document, as far as it is read here. */
+/** The fields of the document that code reads. The document itself has more fields. */
 export interface OpenApiDocument {
   readonly openapi: string;
   readonly info: { readonly title: string; readonly version: string; readonly description: string };
-  /** By path, then by method in lower case. */
+  /** The operations by path, and then by method in lower case. */
   readonly paths: Readonly<Record<string, Readonly<Record<string, Json>>>>;
   readonly components: { readonly schemas: Readonly<Record<string, Json>> };
 }
 
 const NDJSON = 'application/x-ndjson';
-/** Every route can answer these; the probes need no token. */
+/** The problems with which every route can answer. */
 const COMMON_PROBLEMS = [PROBLEM_KINDS.invalidRequest, PROBLEM_KINDS.misdirected, PROBLEM_KINDS.internal];
+/** The problems that are added to every route except the probes, which need no token. */
 const TOKEN_PROBLEMS = [PROBLEM_KINDS.unauthorized, PROBLEM_KINDS.notPermitted];
 
-/** The document of a node that serves these routes. */
+/** Returns the document of a node that has this role and serves these routes. */
 export function openApiDocument(role: string, operations: Operations): OpenApiDocument {
   const schemas: Record<string, Json> = {};
   const paths: Record<string, Record<string, Json>> = {};
   for (const [name, schema] of problemSchemas()) schemas[problemSchemaId(name)] = jsonOf(schema, 'output', schemas);
   const sections = SECTIONS.filter(({ examples }) => Object.keys(examples).some((route) => route in operations));
   const listed = sections.flatMap(({ examples }) => Object.keys(examples));
+  // The routes with examples come first, in the order of `SECTIONS`. Any other routes follow.
   for (const route of new Set([...listed, ...Object.keys(operations)])) {
     const operation = operations[route];
     if (operation === undefined) continue;
@@ -67,10 +70,11 @@ export function openApiDocument(role: string, operations: Operations): OpenApiDo
     paths,
     components: { schemas, securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
   };
+  // zod refers to named schemas under `$defs`, but `jsonOf` has moved them to the document's components.
   return JSON.parse(JSON.stringify(document).replaceAll('"#/$defs/', '"#/components/schemas/')) as OpenApiDocument;
 }
 
-/** The JSON schema of a body; the named schemas in it go to `schemas`. */
+/** Returns the JSON Schema of a body, and moves the named schemas that it refers to into `schemas`. */
 function jsonOf(schema: z.ZodType, io: 'input' | 'output', schemas: Record<string, Json>): Json {
   const {
     $schema: _,
@@ -123,7 +127,10 @@ function parametersOf(place: 'path' | 'query', schema: z.ZodObject | undefined):
   }));
 }
 
-/** A parameter that is left out reads as null, which no client can send. */
+/**
+ * Removes null from the schema of a parameter. The zod schemas use null for an absent parameter, but a client
+ * cannot send null in a URL.
+ */
 function withoutNull({ default: fallback, type, anyOf, ...schema }: Json): Json {
   const types = Array.isArray(type) ? type.filter((name) => name !== 'null') : type;
   const choices = Array.isArray(anyOf) ? (anyOf as readonly Json[]).filter((choice) => choice.type !== 'null') : [];
@@ -157,11 +164,15 @@ function responseOf({ description, content, headers }: DescribedResponse, schema
 }
 
 /**
- * OpenAPI 3.1 has no word for a schema of each line; that of 3.2 is `itemSchema`.
+ * Returns the `content` object of a request or response, with a schema for each media type.
  *
- * Generators unite the types of a response's media types, and a string among them makes the JSON
- * unusable. So a streamed alternative to a JSON response is described by its decoded data: the same
- * list, or else one line.
+ * OpenAPI 3.1 cannot describe the single lines of NDJSON. The schema of a line therefore goes into
+ * `x-itemSchema`, which is named after `itemSchema` of OpenAPI 3.2.
+ *
+ * Client generators build a union of the types of a response's media types, and a string in that union makes
+ * the JSON type unusable. So a streamed alternative to a JSON response is described by its decoded data. If
+ * the JSON response is a list, the stream gets the schema of that list. Otherwise NDJSON gets the schema of
+ * one line.
  */
 function contentOf(contents: Contents, io: 'input' | 'output', schemas: Record<string, Json>): Json {
   const plain = io === 'output' ? contents['application/json'] : undefined;
@@ -177,13 +188,20 @@ function contentOf(contents: Contents, io: 'input' | 'output', schemas: Record<s
   return Object.fromEntries(entries) as Json;
 }
 
-/** With FORWARD_TO_MASTER, a node that would send the client elsewhere asks the master itself. */
+/**
+ * Returns the problems that forwarding adds to a route with these `problems`. With FORWARD_TO_MASTER, a node
+ * that would send the client elsewhere forwards the request to the master instead.
+ */
 function forwardingProblems(problems: readonly ProblemRow[]): readonly ProblemRow[] {
   const { notMaster, standby, nodeUnreachable, noMaster, overloaded, shuttingDown } = PROBLEM_KINDS;
   const isForwarded = problems.includes(notMaster) || problems.includes(standby);
   return isForwarded ? [nodeUnreachable, noMaster, overloaded, shuttingDown] : [];
 }
 
+/**
+ * Returns one response for each status among `kinds`. Its schema allows every kind of problem with that
+ * status.
+ */
 function problemResponses(kinds: readonly ProblemRow[]): Json {
   const statuses = [...new Set(kinds.map(({ status }) => status))].sort((a, b) => a - b);
   const responses = statuses.map((status) => {

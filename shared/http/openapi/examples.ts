@@ -1,14 +1,17 @@
 /**
- * Lists the operations in the order of the OpenAPI document, by tag, each with an example request.
+ * Lists the operations in the order of the OpenAPI document, grouped by tag, each with an example request.
  *
- * Sent in this order, the examples succeed at every node of a fresh `npm start` and leave the cluster
- * whole: a read follows the append of its entry, and a removed or stopped node comes back with the next
- * request. No example deletes an entry. tests/integration/api-examples.test.ts sends them.
+ * If they are sent in this order, the examples succeed at every node of a fresh `npm start` and leave the
+ * cluster intact. A read follows the append of its entry, and the next request brings back a removed or
+ * stopped node. No example deletes an entry. tests/integration/api-examples.test.ts sends the examples.
  */
 
-/** Parameters and bodies are separate, as in the document. */
+/**
+ * An example request. Its parameters and bodies are separate, because the document shows them in separate
+ * places.
+ */
 export interface Example {
-  /** Of the path and the query, by name. */
+  /** The values of the path and query parameters, by name. */
   readonly parameters?: Readonly<Record<string, string | number>>;
   readonly json?: object;
   /** The lines of an NDJSON body. */
@@ -18,7 +21,10 @@ export interface Example {
 interface Section {
   readonly name: string;
   readonly description: string;
-  /** By route, as `Operations`. A node's document has only the routes that it serves. */
+  /**
+   * The examples by route, such as `GET /messages/:seq`. A node's document has only the routes that the node
+   * serves.
+   */
   readonly examples: Readonly<Record<string, Example>>;
 }
 

@@ -1,9 +1,9 @@
 /**
- * Defines how a route is described for `GET /openapi.json`. The schemas of a request are those that
- * validate it.
+ * Defines how a route is described for `GET /openapi.json`. A description uses the same zod schemas that
+ * validate the route's requests.
  *
- * The common part is left out of a description: the responses that every route can give (400 for an unknown
- * parameter, 401, 403, 421, 500) and the headers that every response has.
+ * A description omits the responses that all routes share (400 for an unknown parameter, 401, 403, 421, 500),
+ * which document.ts adds. It also omits the headers that every response has.
  */
 import type { z } from 'zod';
 import type { ProblemKind } from '../problem-kinds';
@@ -16,11 +16,11 @@ export interface DescribedResponse {
   readonly description: string;
   /** A response without `content` has no body. */
   readonly content?: Contents;
-  /** What each header says, by its name. */
+  /** The description of each response header, by its name. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** A route: what it does, takes and answers. */
+/** The description of one route. */
 export interface Operation {
   /** A few words, as in a table of contents. */
   readonly summary: string;
@@ -29,15 +29,16 @@ export interface Operation {
   /** The parameters in the path, each with a description. */
   readonly path?: z.ZodObject;
   readonly query?: z.ZodObject;
+  /** The description of each request header, by its name. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Contents;
-  /** By status. */
+  /** The responses that are not problems, by status. */
   readonly responses: Readonly<Record<number, DescribedResponse>>;
-  /** The problems that it can answer, beside the common ones. */
+  /** The problems with which the route can answer, in addition to those of all routes. */
   readonly problems?: readonly ProblemKind[];
 }
 
-/** Descriptions by method and path, as the router has them: `GET /messages/:seq`. */
+/** The descriptions of routes, by method and path in the router's syntax, such as `GET /messages/:seq`. */
 export type Operations = Readonly<Record<string, Operation>>;
 
 /** Describes a response whose body is one JSON value. */

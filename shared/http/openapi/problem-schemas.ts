@@ -1,6 +1,7 @@
 /**
- * The schema of each problem: what all have in common (RFC 9457), and the members of its own. A
- * problem that is not in `MEMBERS` has none.
+ * Builds the schema of each kind of problem for the OpenAPI document. Every schema has the standard fields of
+ * RFC 9457, and the optional fields `stored` and `appended`. `MEMBERS` lists the further fields of those
+ * kinds that have any.
  */
 import { z } from 'zod';
 import { PROBLEM_KINDS, PROBLEM_ROWS } from '../problem-kinds';
@@ -9,12 +10,18 @@ import { ACKS, MISSING_NODE, WHOLE } from './schemas';
 const LINES = z.array(z.int().min(1)).optional().describe('The affected line numbers, from 1.');
 const FAULT = z.strictObject({ path: z.string(), message: z.string(), line: z.int().min(1).optional() });
 
+/**
+ * The fields of a request that the master refuses in its current state: the quorum, and the missing members.
+ */
 const REFUSED = {
   quorum: z.strictObject({ required: WHOLE, alive: WHOLE }).optional(),
   missing: z.array(MISSING_NODE).optional(),
 };
 
-/** An append that is in the log of the master, or several. */
+/**
+ * The fields of a single or bulk append that is in the master's log, but whose wait has ended without a
+ * receipt.
+ */
 const UNRESOLVED = {
   seq: WHOLE.optional(),
   id: z.string().optional(),
@@ -28,7 +35,7 @@ const UNRESOLVED = {
 
 const POSITION = { minSeq: WHOLE.optional(), head: WHOLE.optional() };
 
-/** The members of a problem beside the common ones, by its key in `PROBLEM_KINDS`. */
+/** The fields that a problem has in addition to the common fields, by its key in `PROBLEM_KINDS`. */
 const MEMBERS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawShape } = {
   invalidRequest: { errors: z.array(FAULT).describe('Every validation error, with its location.'), lines: LINES },
   unsatisfiable: { w: WHOLE, nodes: WHOLE },
@@ -100,12 +107,12 @@ const APPENDED = z
   .optional()
   .describe('This request appended nothing: `stored` is unknown only because of earlier attempts.');
 
-/** Name of the schema for a problem with this name. */
+/** Returns the name under which the document lists the schema of the problem `name`. */
 export function problemSchemaId(name: string): string {
   return `problem.${name}`;
 }
 
-/** The schemas by the problem's name. */
+/** Returns the schema of every kind of problem, by the problem's name. */
 export function problemSchemas(): ReadonlyMap<string, z.ZodType> {
   const keys = Object.keys(PROBLEM_KINDS) as (keyof typeof PROBLEM_KINDS)[];
   return new Map(

@@ -1,4 +1,7 @@
-/** The schemas that responses of several routes have in common. They describe; nothing is parsed by them. */
+/**
+ * Defines the schemas that the responses of several routes share. They serve the OpenAPI document and the
+ * TypeScript types of responses. The node does not validate its responses against them.
+ */
 import { z } from 'zod';
 import type { Entry, EveryField } from '#protocol/entry';
 
@@ -6,7 +9,7 @@ import type { Entry, EveryField } from '#protocol/entry';
 export type Described<Schema extends z.ZodType> = DeepReadonly<z.output<Schema>>;
 type DeepReadonly<Value> = { readonly [Key in keyof Value]: DeepReadonly<Value[Key]> };
 
-/** A seq, or a number of entries; 0 is "nothing yet". */
+/** A whole number of 0 or more, such as a count or a seq. A seq of 0 means that there is no entry yet. */
 export const WHOLE = z.int().min(0);
 const SEQ = z.int().min(1);
 
@@ -26,12 +29,12 @@ export const ENTRY = z
   } satisfies EveryField<Entry>)
   .meta({ id: 'Entry', description: 'An entry of the log.' });
 
-/** The path of routes for one entry. */
+/** The path parameters of the routes for one entry. */
 export const SEQ_PATH = z.strictObject({ seq: SEQ.describe('The number of the entry.') });
 
 export const ACKS = z.array(z.string()).describe('Names of the nodes that are known to hold it.');
 
-/** A member that may be the reason why nothing is appended. */
+/** A member whose absence may be the reason why the master refuses appends. */
 export const MISSING_NODE = z.strictObject({
   id: z.string(),
   status: z.enum(['Unknown', 'Healthy', 'Suspected', 'Unhealthy']),
@@ -43,7 +46,7 @@ export const SHORTAGE = z
   .strictObject({ freeBytes: WHOLE, freeBytesMin: WHOLE.describe('DISK_FREE_MIN.') })
   .describe('Free disk space is below DISK_FREE_MIN: writes are refused.');
 
-/** What every read says of the log that it was made of. */
+/** The response headers in which a read describes the node's log, with their descriptions. */
 export const READ_HEADERS = {
   'Rlog-Log': "The log's identity.",
   'Rlog-First': 'The lowest seq that is kept: those before it were trimmed.',

@@ -6,14 +6,17 @@ import { isOnLoopback } from '../known-host';
 const HOST = /^(?:[\w.-]+|\[[0-9a-f:.]+\])(?::[0-9]{1,5})?$/i;
 
 /**
- * PUBLIC_URL, or else the address at which the request arrived. Tools send their tokens to this URL, so
- * the `Host` header is used only if it is loopback, where a tunnel or a container may change the port.
+ * Returns PUBLIC_URL, or else the local address at which the request arrived.
+ *
+ * Tools send their tokens to this URL, so the `Host` header of the request is trusted only if it names
+ * loopback. In that case the header is preferred, because a tunnel or a container may have changed the port.
  */
 export function serverUrl({ req, protocol }: Pick<Context, 'req' | 'protocol'>, publicUrl: string | null): string {
   if (publicUrl !== null) return publicUrl.replace(/\/+$/, '');
   const { host = '' } = req.headers;
   if (HOST.test(host) && isOnLoopback(host)) return `${protocol}://${host}`;
   const { localAddress = 'localhost', localPort } = req.socket;
+  // This removes the prefix of an IPv4-mapped address, and the zone of an IPv6 address.
   const address = localAddress.replace(/^::ffff:(?=.*\.)|%.*$/g, '');
   return `${protocol}://${isIPv6(address) ? `[${address}]` : address}:${localPort}`;
 }

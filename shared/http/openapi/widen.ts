@@ -1,11 +1,16 @@
 /**
- * Widens the JSON schemas that zod writes to what clients may rely on (docs/compatibility.md). The zod
- * schemas stay exact, because the compiler compares them with the types of this release.
+ * Loosens the JSON Schemas that zod generates, so that they promise only what clients may rely on
+ * (docs/compatibility.md). A client that is generated from the document then also accepts the responses of
+ * later releases. The zod schemas stay exact, because the compiler compares them with the types of this
+ * release.
  */
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Widens every schema in `schema`, as that of a request body (`input`) or of a response (`output`). */
+/**
+ * Widens `schema` and all schemas nested in it. `io` is `input` for a request body, and `output` for a
+ * response.
+ */
 export function widen(schema: Json, io: 'input' | 'output'): Json {
   const rule = io === 'input' ? withNullableMembers : opened;
   return JSON.parse(JSON.stringify(schema), (_, part: unknown) =>
@@ -13,7 +18,10 @@ export function widen(schema: Json, io: 'input' | 'output'): Json {
   ) as Json;
 }
 
-/** A later release may add members to an object, and values to an enumeration. One value is a constant. */
+/**
+ * Allows unknown fields in an object and unknown values in an enumeration, because a later release may add
+ * them. An enumeration with a single value is a constant, and stays closed.
+ */
 function opened(schema: Json): Json {
   const { additionalProperties, ...open } = schema;
   if (additionalProperties === false) return open;
@@ -21,7 +29,7 @@ function opened(schema: Json): Json {
   return Array.isArray(known) && known.length > 1 ? { ...rest, anyOf: [{ type, enum: known }, { type }] } : schema;
 }
 
-/** An optional member that is null counts as absent. */
+/** Allows null for the optional fields of an object, because the node treats null as absent. */
 function withNullableMembers(schema: Json): Json {
   const { properties, required = [] } = schema as { properties?: Record<string, Json>; required?: string[] };
   if (properties === undefined) return schema;

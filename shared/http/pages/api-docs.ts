@@ -1,7 +1,7 @@
 /**
  * Serves `GET /docs` and the files that it loads: Swagger UI, and the script that starts it
- * (packages/console/api-docs). The build puts them into dist/api-docs. Each is read when it is first
- * requested. Like the console's files they hold no data, and need no token.
+ * (packages/console/api-docs). The build puts these files into dist/api-docs. Each file is read on its first
+ * request, and then cached. Like the console's files, they hold no data and need no token.
  */
 import { join } from 'node:path';
 import type { Context } from 'koa';
@@ -17,7 +17,7 @@ const SCRIPTS = ['swagger-ui-bundle.js', 'api-docs.js'];
 
 const files = new Map<string, Promise<StaticFile | null>>();
 
-/** Links are relative, because a proxy may serve the node below a path. */
+/** Answers with the page. Its links are relative, because a proxy may serve the node below a path. */
 export function sendApiDocs(ctx: Context): void {
   const root = ctx.path.endsWith('/') ? '..' : '.';
   const { text } = html`<!doctype html>
@@ -40,7 +40,10 @@ ${SCRIPTS.map((name) => html`<script defer src="${root}/assets/${name}"></script
   respondWithText(ctx, { status: 200, headers, text });
 }
 
-/** False: the page has no such file, or it is not built, and nothing was answered. */
+/**
+ * Answers with the asset `name`. Returns false without answering if the page has no such asset, or it is not
+ * built.
+ */
 export async function sendApiDocsAsset(ctx: Context, name: string): Promise<boolean> {
   if (!STYLES.includes(name) && !SCRIPTS.includes(name)) return false;
   const reading = files.get(name) ?? readStatic(join(BUILT, name)).catch(nullIfMissing);
@@ -49,9 +52,10 @@ export async function sendApiDocsAsset(ctx: Context, name: string): Promise<bool
   try {
     file = await reading;
   } finally {
+    // A missing file or a failed read is not cached, so that the next request tries again.
     if (file === null) files.delete(name);
   }
-  // The names stay the same across releases, so browsers revalidate.
+  // The file names stay the same across releases, so browsers must revalidate their cached copies.
   if (file !== null) send(ctx, file, 'no-cache');
   return file !== null;
 }

@@ -1,10 +1,11 @@
 /**
- * Serves the built console (dist/console): its page at `GET /` for a browser, and what the page loads
- * at `GET /assets/<name>`. The files are read and compressed when the first browser asks, and are kept
- * in memory. A build that has no console answers `GET /` with a page of links.
+ * Serves the built console (dist/console): its page at `GET /` for a browser, and the page's assets at
+ * `GET /assets/<name>`. The files are read and compressed on the first request, and then kept in memory. If
+ * the build has no console, index-route.ts answers `GET /` with a page of links.
  *
- * They are the same for everybody and hold no data, so they need no token: a browser cannot send one
- * with its first request. The names of assets have a hash of their content, so they never change.
+ * The files need no token, because a browser cannot send one with its first request. That is safe, since they
+ * are the same for everybody and hold no data. The name of an asset includes a hash of its content, so
+ * browsers may cache assets as immutable.
  */
 import { createHash } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
@@ -18,10 +19,13 @@ import { packageFolderOf } from '#process/version';
 import { PROBLEM_KINDS, sendProblem } from '../problem';
 import { prefersHtml } from './html';
 
-/** In dist; next to sources there is none. */
+/** The folder of the built console in dist. It does not exist if the node runs from its sources. */
 const BUILT = join(packageFolderOf(__dirname), 'console');
 
-/** All that the page needs is of this origin. Assets have it too: a worker obeys its own. */
+/**
+ * The Content-Security-Policy of the console and of `/docs`, which load nothing from other origins. Assets
+ * carry the policy too, because a web worker obeys the policy of its own script and not that of the page.
+ */
 export const POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -41,14 +45,17 @@ const MEDIA_TYPES: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 };
 
-/** Ends at a twentieth of the time of the best quality, with a few percent more bytes. */
+/**
+ * This quality compresses in a twentieth of the time of the best quality, and yields a few percent more
+ * bytes.
+ */
 const BROTLI = { params: { [constants.BROTLI_PARAM_QUALITY]: 6 } };
-/** The smallest first. */
+/** The encodings in the order of preference, which is the smallest output first. */
 const ENCODINGS = ['br', 'gzip', 'identity'] as const;
 
 export interface StaticFile {
   readonly mediaType: string;
-  /** Hash of the content. */
+  /** The hash of the uncompressed content, from which the ETag is built. */
   readonly hash: string;
   readonly bytes: Readonly<Record<(typeof ENCODINGS)[number], Buffer>>;
 }
@@ -64,7 +71,7 @@ export class ConsoleFiles {
 
   constructor(private readonly directory = BUILT) {}
 
-  /** Answers with the page; false: this build has none, and nothing was answered. */
+  /** Answers with the console's page. Returns false without answering if the console is not built. */
   async sendPage(ctx: Context): Promise<boolean> {
     const files = await this.read();
     if (files === null) return false;
@@ -83,7 +90,10 @@ export class ConsoleFiles {
     });
   }
 
-  /** A build that is not there may be there later. */
+  /**
+   * Returns the cached files, or null if the console is not built. Null is not cached, since a build may
+   * follow.
+   */
   private async read(): Promise<Console | null> {
     this.reading ??= readConsole(this.directory);
     const files = await this.reading;
@@ -92,7 +102,7 @@ export class ConsoleFiles {
   }
 }
 
-/** Null: there is none. */
+/** Reads the console's page and assets from `directory`. Returns null if the folder or a file is missing. */
 async function readConsole(directory: string): Promise<Console | null> {
   try {
     const names = await readdir(join(directory, 'assets'));
@@ -112,6 +122,10 @@ export async function readStatic(path: string): Promise<StaticFile> {
   return { mediaType, hash, bytes: { br, gzip: gzipped, identity } };
 }
 
+/**
+ * Answers with a file in the best encoding that the client accepts, or with 304. `caching` is the
+ * Cache-Control.
+ */
 export function send(ctx: Context, { mediaType, hash, bytes }: StaticFile, caching: string): void {
   const sent = ENCODINGS.find((encoding) => ctx.acceptsEncodings(encoding) === encoding) ?? 'identity';
   ctx.status = 200;
@@ -126,7 +140,10 @@ export function send(ctx: Context, { mediaType, hash, bytes }: StaticFile, cachi
   ctx.body = bytes[sent];
 }
 
-/** Is this a request for what needs no token? The same path as JSON lists what there is, and needs one. */
+/**
+ * Returns whether the request is for a static file of the console or of `/docs`, which needs no token.
+ * `GET /` counts only if the client prefers HTML. As JSON it lists the node's routes, and needs a token.
+ */
 export function isConsoleFile(ctx: Context): boolean {
   if (ctx.method !== 'GET' && ctx.method !== 'HEAD') return false;
   return /^\/(?:assets\/|docs\/?$)/.test(ctx.path) || (ctx.path === '/' && prefersHtml(ctx));

@@ -1,6 +1,7 @@
 /**
- * Serves the description of this node's routes: as an OpenAPI document (`GET /openapi.json`), and as
- * a page that sends requests to them (`GET /docs`). Only what the node serves is in it.
+ * Serves the description of this node's routes as an OpenAPI document (`GET /openapi.json`), and as a Swagger
+ * UI page that can send requests to them (`GET /docs`). The document has only the routes that the node
+ * serves.
  */
 import type Router from '@koa/router';
 import type { OpenApiDocument } from '../openapi/document';
@@ -10,9 +11,11 @@ import { sendApiDocs } from './api-docs';
 import { sendJson } from './html';
 
 /**
- * Adds both routes. `operations` describes the routes of the role, also those that are off. It is called when
- * the document is first asked for, and loads its schemas only then: making them takes a fifth of the time in
- * which the HTTP adapter is loaded.
+ * Adds both routes. `operations` returns the descriptions of all routes of the role, including those that are
+ * turned off.
+ *
+ * `operations` is called, and the document's code is loaded, only when the document is first requested.
+ * Building the schemas at startup would take a fifth of the HTTP adapter's loading time.
  */
 export function addDocumentRoutes(
   router: Router,
@@ -30,7 +33,9 @@ export function addDocumentRoutes(
   router.get('/docs', sendApiDocs);
 }
 
-/** The routes of a router, as descriptions name them. HEAD goes with GET. */
+/**
+ * Returns the routes of a router in the form `GET /messages/:seq`. HEAD is omitted, because GET implies it.
+ */
 export function routesOf({ stack }: Router): readonly string[] {
   return stack.flatMap(({ methods, path }) =>
     methods.filter((method) => method !== 'HEAD').map((method) => `${method} ${String(path)}`),

@@ -1,6 +1,7 @@
 /**
- * Makes the few pages that a node shows to a browser. They load nothing: no script, no font, and
- * the one style sheet is in the page, so they work offline and under a strict policy.
+ * Renders the plain HTML pages of a node, such as the explanations at `/problems`, and provides a template
+ * tag that escapes values. These pages load no script or font, and their only style sheet is inline. They
+ * therefore work offline and under a strict Content-Security-Policy.
  */
 
 import { createHash } from 'node:crypto';
@@ -14,7 +15,7 @@ export class Html {
 
 type Part = string | number | Html | readonly Html[];
 
-/** A template whose values are escaped, unless they are `Html`. */
+/** A template tag that escapes the interpolated values, unless they are `Html`. */
 export function html(texts: TemplateStringsArray, ...parts: readonly Part[]): Html {
   return new Html(texts.map((text, at) => (at === 0 ? text : textOf(parts[at - 1] ?? '') + text)).join(''));
 }
@@ -34,7 +35,10 @@ table{border-collapse:collapse;width:100%}
 th,td{text-align:left;vertical-align:top;padding:.3rem .8rem .3rem 0;border-bottom:1px solid #8884}
 summary{cursor:pointer;padding:.3rem 0}details{border-bottom:1px solid #8884}details>*:not(summary){margin-left:1rem}`;
 
-/** The style sheet is allowed by its hash; nothing else is loaded, sent or framed. */
+/**
+ * The policy allows the inline style sheet by its hash. It forbids loading anything, sending forms and
+ * framing.
+ */
 const PAGE_POLICY = [
   "default-src 'none'",
   `style-src 'sha256-${createHash('sha256').update(STYLE).digest('base64')}'`,
@@ -43,12 +47,12 @@ const PAGE_POLICY = [
   "frame-ancestors 'none'",
 ].join('; ');
 
-/** Does the client prefer HTML to JSON, as a browser does? */
+/** Returns whether the client prefers HTML to JSON, as a browser does. */
 export function prefersHtml(ctx: Context): boolean {
   return ctx.headers.accept !== undefined && ctx.accepts('json', 'html') === 'html';
 }
 
-/** Answers with a page. */
+/** Answers with a complete HTML page that has `title` as its heading, followed by `body`. */
 export function sendPage(ctx: Context, title: string, body: Html): void {
   const page = html`<!doctype html>
 <html lang="en">
@@ -75,7 +79,10 @@ ${body}
   respondWithText(ctx, { status: 200, headers, text: page.text });
 }
 
-/** Answers with a value as JSON, where a browser would get a page. */
+/**
+ * Answers with a value as JSON. It sets `Vary: Accept`, for routes at which a browser would get a page
+ * instead.
+ */
 export function sendJson(ctx: Context, value: unknown): void {
   const headers = ['Content-Type', JSON_CONTENT_TYPE, 'Vary', 'Accept'];
   respondWithText(ctx, { status: 200, headers, text: JSON.stringify(value) });

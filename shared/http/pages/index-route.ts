@@ -1,6 +1,7 @@
 /**
- * Serves `GET /`: what there is at this node, as JSON; for a browser the console, or a page of links
- * where none is built. The links are the routes themselves, so a new one is in it.
+ * Serves `GET /`. A program gets the links to this node's endpoints as JSON. A browser gets the console, or a
+ * page of the same links if the console is not built. The links are derived from the router, so a new route
+ * appears without a change here.
  */
 import type Router from '@koa/router';
 import { basePathOf } from '../base-path';
@@ -10,9 +11,9 @@ import { ConsoleFiles } from './console-files';
 import { html, prefersHtml, sendJson, sendPage } from './html';
 
 /**
- * Adds the route, and those of the files that the console and /docs load.
- * @param role what this node is to the log
- * @param operations descriptions of its routes; called when the page is asked for
+ * Adds `GET /`, and the route of the files that the console and `/docs` load.
+ * @param operations returns the descriptions of the node's routes. It is called only when the links are
+ * requested.
  */
 export function addIndexRoute(
   router: Router,
@@ -31,13 +32,13 @@ export function addIndexRoute(
 }
 
 interface Link {
-  /** `messages` for `/messages`. */
+  /** The path without its leading slash and its extension, such as `openapi` for `/openapi.json`. */
   readonly name: string;
   readonly path: string;
   readonly summary: string;
 }
 
-/** What can be opened without a parameter. */
+/** Returns a link for each GET route that needs no path or query parameter, except for `/` itself. */
 function linksOf({ stack }: Router, operations: Operations): readonly Link[] {
   return stack.flatMap(({ methods, paramNames, path: template }) => {
     const path = String(template);

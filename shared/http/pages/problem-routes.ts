@@ -1,6 +1,6 @@
 /**
- * Serves the explanation of every problem, at the URI that a problem has as its `type`: `GET
- * /problems/<name>`, and all of them at `GET /problems`. A browser gets a page, others get JSON.
+ * Serves the explanations of problems. `GET /problems/<name>`, the URI in a problem's `type`, explains one
+ * kind, and `GET /problems` lists all kinds. A browser gets a page, and other clients get JSON.
  */
 import type Router from '@koa/router';
 import { basePathOf } from '../base-path';
@@ -8,7 +8,7 @@ import { sendProblem } from '../problem';
 import { PROBLEM_KINDS, PROBLEM_ROWS, type ProblemRow } from '../problem-kinds';
 import { html, prefersHtml, sendJson, sendPage } from './html';
 
-/** What is said of a problem that names no other. */
+/** The `stored` text of the kinds that have none in problem-kinds.ts. */
 const NOTHING_STORED = 'Nothing is stored or changed.';
 
 /** A problem, as `GET /problems/<name>` shows it. */
@@ -16,7 +16,6 @@ interface Explanation extends Required<ProblemRow> {
   readonly type: string;
 }
 
-/** Adds both routes. */
 export function addProblemRoutes(router: Router): void {
   router.get('/problems', (ctx) => {
     if (prefersHtml(ctx)) sendPage(ctx, 'Problems', listOf(EXPLANATIONS, basePathOf(ctx)));
