@@ -15,7 +15,7 @@ const BY_SETTING = new WeakMap<AccessToken, ActiveToken>();
 
 export class ActiveToken {
   /** The index of the token's right in `RIGHTS`. A higher index includes the rights below it. */
-  readonly reach: number;
+  readonly rightIndex: number;
   digest: Buffer;
   /**
    * The unfinished requests of this token, or null for a token from an environment variable, which cannot
@@ -31,7 +31,7 @@ export class ActiveToken {
   }
 
   private constructor({ right, token, file }: AccessToken) {
-    this.reach = RIGHTS.indexOf(right);
+    this.rightIndex = RIGHTS.indexOf(right);
     this.digest = digestOf(token);
     this.requests = file === null ? null : new OpenRequests();
   }

@@ -179,7 +179,8 @@ async function answer(adapter: HttpAdapter, ctx: Context, next: Next): Promise<v
   if (logger.isLevelEnabled('debug')) logWhenDone(logger, ctx);
   try {
     await handle(adapter, ctx, next);
-    if (textResponseOf(ctx) === undefined && ctx.body === undefined && ctx.status === 404) answerUnrouted(adapter, ctx);
+    const isUnanswered = textResponseOf(ctx) === undefined && ctx.body === undefined && ctx.status === 404;
+    if (isUnanswered) answerUnrouted(adapter, ctx);
   } catch (error) {
     answerError(logger, ctx, error);
   }
@@ -257,11 +258,11 @@ export function reportStalledReader(ctx: Context): void {
 
 function logStalledReader(logger: Logger, ctx: Context): void {
   const { remoteAddress: address, remotePort: port } = ctx.req.socket;
-  logEvent(logger, 'warn', 'http.reader-cut-off', { address, port, ...factsOf(ctx) });
+  logEvent(logger, 'warn', 'http.reader-cut-off', { address, port, ...logFieldsOf(ctx) });
 }
 
 /** Returns the fields that identify a request in a log line. */
-function factsOf(ctx: Context): object {
+function logFieldsOf(ctx: Context): object {
   return { method: ctx.method, path: ctx.path, requestId: requestIdOf(ctx), grant: grantOf(ctx)?.name ?? undefined };
 }
 
@@ -269,8 +270,8 @@ function factsOf(ctx: Context): object {
  * Chooses the id of a new request: the client's X-Request-Id if it is acceptable, and otherwise a random id.
  */
 function requestIdFor(ctx: Context): string {
-  const theirs = ctx.req.headers['x-request-id'];
-  return typeof theirs === 'string' && REQUEST_ID_PATTERN.test(theirs) ? theirs : randomUUID();
+  const givenId = ctx.req.headers['x-request-id'];
+  return typeof givenId === 'string' && REQUEST_ID_PATTERN.test(givenId) ? givenId : randomUUID();
 }
 
 /** Matches the paths that people guess instead of `/messages`, also below a prefix such as `/api`. */
@@ -312,7 +313,7 @@ function methodsAt(ctx: Context): readonly string[] {
 function answerError(logger: Logger, ctx: Context, error: unknown): void {
   const problem = problemOf(error);
   if (problem === null || problem.kind === PROBLEM_KINDS.internal) {
-    logEvent(logger, 'error', 'http.request-failed', { err: error, ...factsOf(ctx) });
+    logEvent(logger, 'error', 'http.request-failed', { err: error, ...logFieldsOf(ctx) });
   }
   sendProblem(ctx, problem ?? INTERNAL);
 }
@@ -332,13 +333,14 @@ function logStreamError(logger: Logger, error: unknown, ctx?: Context): void {
     if (ctx.state.loggedError === error) return;
     ctx.state.loggedError = error;
   }
-  const facts = ctx === undefined ? {} : factsOf(ctx);
+  const facts = ctx === undefined ? {} : logFieldsOf(ctx);
   const code = systemErrorCode(error);
-  if (code !== undefined && CLIENT_LEFT.has(code)) logEvent(logger, 'debug', 'http.client-left', { ...facts, code });
+  if (code !== undefined && CLIENT_LEFT_CODES.has(code))
+    logEvent(logger, 'debug', 'http.client-left', { ...facts, code });
   else logEvent(logger, 'error', 'http.answer-cut', { ...facts, err: error });
 }
 
-const CLIENT_LEFT = new Set(['ECONNRESET', 'EPIPE', 'ECONNABORTED', 'ERR_STREAM_PREMATURE_CLOSE']);
+const CLIENT_LEFT_CODES = new Set(['ECONNRESET', 'EPIPE', 'ECONNABORTED', 'ERR_STREAM_PREMATURE_CLOSE']);
 
 function logWhenDone(logger: Logger, ctx: Context): void {
   const startedAt = performance.now();
@@ -346,7 +348,7 @@ function logWhenDone(logger: Logger, ctx: Context): void {
   onClose(res, () => {
     const elapsedMs = Math.round((performance.now() - startedAt) * 10) / 10;
     logEvent(logger, 'debug', 'http.request-done', {
-      ...factsOf(ctx),
+      ...logFieldsOf(ctx),
       path,
       status: res.statusCode,
       elapsedMs,

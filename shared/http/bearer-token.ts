@@ -29,15 +29,15 @@ import { isConsoleFile } from './pages/console-files';
 import { PROBE_PATHS } from './probe-routes';
 import { isAppend, PROBLEM_KINDS, type Problem } from './problem';
 
-const UNKNOWN: Problem = {
+const NO_TOKEN: Problem = {
   kind: PROBLEM_KINDS.unauthorized,
   detail: 'send the header "Authorization: Bearer <token>" with a token of this log',
   headers: { 'WWW-Authenticate': 'Bearer' },
 };
 
-const REFUSED: Problem = { ...UNKNOWN, detail: `the token was refused; ${UNKNOWN.detail}` };
+const WRONG_TOKEN: Problem = { ...NO_TOKEN, detail: `the token was refused; ${NO_TOKEN.detail}` };
 
-const READS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
+const READ_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
 const LEASE_PATH = /^\/leases\/[^/]+\/?$/i;
 
 /**
@@ -64,32 +64,33 @@ export function tokenGuard(
     readOnChange([file], reread, { logger, until: stopping });
     return token;
   });
-  const named = grants && GrantGuard.of(grants);
+  const grantGuard = grants && GrantGuard.of(grants);
   // A grant must not share a token with a token setting. A changed token file can cause or end such a clash,
   // so it also reloads the grants.
   const files = tokens.flatMap(({ file }) => file ?? []);
   const reload = (): void => {
-    named?.reload(new Map(tokens.map(variableOf)));
+    grantGuard?.reload(new Map(tokens.map(digestAndVariableOf)));
     for (const message of grants?.suspicions ?? [])
       logEvent(logger, 'warn', 'settings.suspicious', { variable: 'GRANTS_FILE', message });
   };
   if (grants) readOnChange([grants.file, ...files], reload, { logger, until: stopping });
   return (ctx) => {
     const given = /^bearer +(.*)$/i.exec(ctx.req.headers.authorization ?? '')?.[1];
-    const grant = given === undefined ? undefined : named?.admit(ctx, given);
+    const grant = given === undefined ? undefined : grantGuard?.admit(ctx, given);
     if (grant !== undefined) {
       ctx.state.grant = grant;
       return rightFor(ctx) === 'operate' ? needsOperator(grant) : routeRefusal(ctx, grant, router);
     }
     const token = given === undefined ? null : strongestMatch(digestOf(given), known);
     if (token === null && (PROBE_PATHS.has(ctx.path) || isConsoleFile(ctx))) return null;
-    if (token === null) return given === undefined ? UNKNOWN : REFUSED;
+    if (token === null) return given === undefined ? NO_TOKEN : WRONG_TOKEN;
     token.admit(ctx.res);
-    const { reach } = token;
-    if (reach === RIGHTS.length - 1 || PROBE_PATHS.has(ctx.path)) return null;
+    const { rightIndex } = token;
+    const mayDoEverything = rightIndex === RIGHTS.length - 1;
+    if (mayDoEverything || PROBE_PATHS.has(ctx.path)) return null;
     if (grants) ctx.state.grant = UNNAMED;
     const needed = rightFor(ctx);
-    return reach >= RIGHTS.indexOf(needed) ? null : notPermitted(RIGHTS[reach], needed);
+    return rightIndex >= RIGHTS.indexOf(needed) ? null : notPermitted(RIGHTS[rightIndex], needed);
   };
 }
 
@@ -97,7 +98,7 @@ export function tokenGuard(
  * Returns the hex digest of a setting's current token, and the name of its variable. The token's file is read
  * again first, because the watcher of that file may not have seen a change yet.
  */
-function variableOf(setting: AccessToken): [digest: string, variable: string] {
+function digestAndVariableOf(setting: AccessToken): [digest: string, variable: string] {
   const token = ActiveToken.of(setting);
   try {
     if (setting.file !== null) token.replace(readTokenFile(setting.file));
@@ -111,7 +112,7 @@ function variableOf(setting: AccessToken): [digest: string, variable: string] {
 function strongestMatch(digest: Buffer, known: readonly ActiveToken[]): ActiveToken | null {
   let match: ActiveToken | null = null;
   for (const token of known)
-    if (timingSafeEqual(token.digest, digest) && (match === null || token.reach > match.reach)) match = token;
+    if (timingSafeEqual(token.digest, digest) && (match === null || token.rightIndex > match.rightIndex)) match = token;
   return match;
 }
 
@@ -120,11 +121,11 @@ function strongestMatch(digest: Buffer, known: readonly ActiveToken[]): ActiveTo
  * `operate`.
  */
 function rightFor(ctx: Context): Right {
-  if (READS.has(ctx.method)) return 'read';
+  if (READ_METHODS.has(ctx.method)) return 'read';
   return isAppend(ctx) || LEASE_PATH.test(ctx.path) ? 'append' : 'operate';
 }
 
-const DOES: Readonly<Record<Right, string>> = {
+const RIGHT_DESCRIPTIONS: Readonly<Record<Right, string>> = {
   read: 'reads',
   append: 'appends and reads',
   operate: 'may do everything',
@@ -134,7 +135,7 @@ function notPermitted(right: Right | undefined, needed: Right): Problem {
   const variable = needed === 'append' ? 'APPEND_TOKEN or API_TOKEN' : 'API_TOKEN';
   return {
     kind: PROBLEM_KINDS.notPermitted,
-    detail: `this token ${DOES[right ?? 'read']}, and no more; this request needs ${variable}`,
+    detail: `this token ${RIGHT_DESCRIPTIONS[right ?? 'read']}, and no more; this request needs ${variable}`,
     headers: INSUFFICIENT_SCOPE,
   };
 }

@@ -34,15 +34,15 @@ export function isOnLoopback(host: string): boolean {
  * too, because it does not come from a browser.
  */
 export function hostGuard({ publicUrl }: Pick<Address, 'publicUrl'>): (ctx: Context) => Problem | null {
-  const own = publicUrl === null ? null : new URL(publicUrl).hostname.replace(BRACKETS, '');
+  const publicHost = publicUrl === null ? null : new URL(publicUrl).hostname.replace(BRACKETS, '');
   // The last accepted header is cached, because most requests name the same host as the previous request.
-  let served: string | undefined;
+  let lastAccepted: string | undefined;
   return (ctx) => {
     const { host } = ctx.req.headers;
-    if (host === undefined || host === served) return null;
+    if (host === undefined || host === lastAccepted) return null;
     const name = nameIn(host);
-    if (isLoopback(name) || name === own) {
-      served = host;
+    if (isLoopback(name) || name === publicHost) {
+      lastAccepted = host;
       return null;
     }
     const detail = `this node serves localhost, and not ${host}; to reach it by that name set PUBLIC_URL or a token`;

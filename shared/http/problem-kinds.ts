@@ -18,7 +18,7 @@ export interface ProblemRow {
   readonly remedy: string;
 }
 
-const AS_SAID =
+const SEE_STORED_FIELD =
   'For an append see the field "stored": false (in no log, now or later), true (in the log of the master) or "unknown".';
 
 const UNMET_CONDITION =
@@ -160,7 +160,7 @@ export const PROBLEM_KINDS = {
     title: 'An earlier entry of this producer was lost',
     meaning:
       'An entry that the producer names is not in the log: a failover or a restore dropped it, or the log was replaced.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy: 'Resend from the first lost entry. Entries acknowledged with w=majority survive a failover.',
   },
   wrongExpectedSeq: {
@@ -326,7 +326,7 @@ export const PROBLEM_KINDS = {
     status: 502,
     title: 'Another node does not answer',
     meaning: 'This node proxied the request, and the target node did not respond.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy: 'Contact the target node directly, or check why it is unreachable. Retry an append with the same id.',
   },
   noQuorum: {
@@ -335,7 +335,7 @@ export const PROBLEM_KINDS = {
     title: 'Read-only: no quorum',
     meaning:
       'An append needs a majority of the nodes and of the voters. "missing" names the unreachable nodes; a node that is back with a new store has no vote yet.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy: 'Start the missing nodes. If a majority has lost its stores, "detail" asks for a force. Reads still work.',
   },
   recovering: {
@@ -343,7 +343,7 @@ export const PROBLEM_KINDS = {
     status: 503,
     title: 'The master is starting or recovering',
     meaning: 'The master is being elected, or is catching up.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy: 'Retry after "Retry-After". If it persists, "waitingFor" in /health names the cause.',
   },
   anotherLog: {
@@ -351,7 +351,7 @@ export const PROBLEM_KINDS = {
     status: 503,
     title: 'The members hold another log',
     meaning: 'Most members hold another log than this master.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy:
       'Find out which log is the right one, and stop or wipe the nodes with the other: docs/operations/recovery.md.',
   },
@@ -360,7 +360,7 @@ export const PROBLEM_KINDS = {
     status: 503,
     title: 'This node is not the master',
     meaning: 'Another process is the master of this log, and this one is a standby.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy: 'Send the request to the master: "holderUrl" in /health.',
   },
   deposed: {
@@ -368,7 +368,7 @@ export const PROBLEM_KINDS = {
     status: 503,
     title: 'The master has changed',
     meaning: 'This master lost its leadership while the request waited.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy: 'Retry an append with the same id at the new master: it is stored at most once.',
   },
   idsPending: {
@@ -376,7 +376,7 @@ export const PROBLEM_KINDS = {
     status: 503,
     title: 'Some of the lines are not committed yet',
     meaning: 'Only some ids of this atomic append are in the log, and a failover may still drop their entries.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy: 'Retry the whole request after "Retry-After". Once they are committed, the answer is ids-known.',
   },
   outOfOrder: {
@@ -384,7 +384,7 @@ export const PROBLEM_KINDS = {
     status: 503,
     title: 'The append is out of order',
     meaning: 'This master has not accepted the request that Rlog-Order names, or an earlier line of this request.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy: 'Resend the unacknowledged appends in order, with the same ids and a higher request number.',
   },
   overloaded: {
@@ -392,7 +392,7 @@ export const PROBLEM_KINDS = {
     status: 503,
     title: 'The node is overloaded',
     meaning: 'A limit of the node is reached: bytes in flight, waiting clients or readers.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy: 'Retry after "Retry-After".',
   },
   storage: {
@@ -401,7 +401,7 @@ export const PROBLEM_KINDS = {
     title: 'The log cannot be read or written',
     meaning:
       'The disk of the node, or of too many voters, is nearly full (DISK_FREE_MIN), or a read or write has failed.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy: 'Trim the log or enlarge the disks that "full" in /health names. Then retry.',
   },
   lost: {
@@ -410,7 +410,7 @@ export const PROBLEM_KINDS = {
     title: 'Corruption has destroyed what the answer depends on',
     meaning:
       'The index of trimmed entries is damaged, and no other voter has a copy. The node cannot tell the version or position of this stream, or whether this id was used, and it cannot make a full backup.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy:
       'A retry does not help. "losses" in /health names the damage. Use another stream or id, or restore a backup.',
   },
@@ -440,7 +440,7 @@ export const PROBLEM_KINDS = {
     status: 503,
     title: 'This node is shutting down',
     meaning: 'The node was stopped while the request waited.',
-    stored: AS_SAID,
+    stored: SEE_STORED_FIELD,
     remedy: 'Retry an append with the same id: it is stored at most once. Read from another node.',
   },
   writeConcernTimeout: {

@@ -98,8 +98,11 @@ export function refuseQueries(router: Router): Middleware {
   return async (ctx, next) => {
     if (ctx.querystring === '') return next();
     const { route, pathAndMethod } = router.match(ctx.path, ctx.method);
-    if (!route || pathAndMethod.some(({ stack }) => stack.some((handler) => readers.has(handler as Middleware))))
-      return next();
+    if (!route) return next();
+    const validatesOwnQuery = pathAndMethod.some(({ stack }) =>
+      stack.some((handler) => readers.has(handler as Middleware)),
+    );
+    if (validatesOwnQuery) return next();
     const names = Object.keys(withoutCacheBuster(ctx.query));
     return names.length === 0 ? next() : sendProblem(ctx, invalidRequest(unknownNames(names, [])));
   };

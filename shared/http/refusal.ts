@@ -17,7 +17,7 @@ import { isAppend, type Problem, sendProblem } from './problem';
 export const MAYBE_STORED_BEFORE = { stored: 'unknown', appended: false } as const;
 
 /** The statuses of invalid requests. An earlier attempt of the same request would have been refused too. */
-const INVALID = [400, 404, 413, 415];
+const INVALID_STATUSES = [400, 404, 413, 415];
 /**
  * Matches the key `"id"`, also if its letters are written as JSON escapes. The same text inside a JSON string
  * does not match, because its quotes are escaped there.
@@ -33,9 +33,9 @@ const SCAN_MS_MAX = 1_000;
 /** Answers the request with `problem`, and adds the field `stored` if the request is an append. */
 export async function sendRefusal(ctx: Context, problem: Problem): Promise<void> {
   if (!isAppend(ctx)) return sendProblem(ctx, problem);
-  const mayBeRetry = !INVALID.includes(problem.kind.status) && (await mayHaveId(ctx));
-  const fate = mayBeRetry ? MAYBE_STORED_BEFORE : { stored: false };
-  sendProblem(ctx, { ...problem, members: { ...problem.members, ...fate } });
+  const mayBeRetry = !INVALID_STATUSES.includes(problem.kind.status) && (await mayHaveId(ctx));
+  const storedFields = mayBeRetry ? MAYBE_STORED_BEFORE : { stored: false };
+  sendProblem(ctx, { ...problem, members: { ...problem.members, ...storedFields } });
 }
 
 /**

@@ -33,17 +33,17 @@ export const ANY_ORIGIN = '*';
 
 /** Holds a prepared list of headers for each allowed origin, and one list for all other requests. */
 export class ResponseHeaders {
-  private readonly ofPages: ReadonlyMap<string, Headers>;
+  private readonly byOrigin: ReadonlyMap<string, Headers>;
   private readonly others: Headers;
 
   /**
-   * @param named the allowed origins, each `https://host:port` or `ANY_ORIGIN`. An empty list turns CORS off.
+   * @param allowedOrigins each is `https://host:port` or `ANY_ORIGIN`. An empty list turns CORS off.
    */
-  constructor(named: readonly string[]) {
-    const isAny = named.includes(ANY_ORIGIN);
-    const origins = isAny ? [ANY_ORIGIN] : named;
-    const varies = isAny || named.length === 0 ? [] : ['Vary', 'Origin'];
-    const forPage = (origin: string) => [
+  constructor(allowedOrigins: readonly string[]) {
+    const isAny = allowedOrigins.includes(ANY_ORIGIN);
+    const origins = isAny ? [ANY_ORIGIN] : allowedOrigins;
+    const varies = isAny || allowedOrigins.length === 0 ? [] : ['Vary', 'Origin'];
+    const headersFor = (origin: string) => [
       ...SECURITY,
       ...varies,
       'Access-Control-Allow-Origin',
@@ -51,14 +51,14 @@ export class ResponseHeaders {
       'Access-Control-Expose-Headers',
       EXPOSED,
     ];
-    this.ofPages = new Map(origins.map((origin) => [origin, forPage(origin)]));
-    this.others = this.ofPages.get(ANY_ORIGIN) ?? [...SECURITY, ...varies];
+    this.byOrigin = new Map(origins.map((origin) => [origin, headersFor(origin)]));
+    this.others = this.byOrigin.get(ANY_ORIGIN) ?? [...SECURITY, ...varies];
   }
 
   /** Returns the headers for the response to a request, according to its `Origin`. */
   for({ req }: Context): Headers {
     const { origin } = req.headers;
-    return origin === undefined ? this.others : (this.ofPages.get(origin) ?? this.others);
+    return origin === undefined ? this.others : (this.byOrigin.get(origin) ?? this.others);
   }
 
   /**
@@ -70,7 +70,7 @@ export class ResponseHeaders {
     if (ctx.req.method !== 'OPTIONS') return false;
     const { origin, 'access-control-request-method': method } = ctx.req.headers;
     if (origin === undefined || method === undefined) return false;
-    if (!this.ofPages.has(origin) && !this.ofPages.has(ANY_ORIGIN)) return false;
+    if (!this.byOrigin.has(origin) && !this.byOrigin.has(ANY_ORIGIN)) return false;
     ctx.status = 204;
     ctx.set('Access-Control-Allow-Methods', METHODS);
     ctx.set('Access-Control-Allow-Headers', ALLOWED);

@@ -61,14 +61,14 @@ const CLOSE_MS_MAX = 5_000;
  * The number of file descriptors that clients cannot use. They are reserved for the runtime (about 25), the
  * connections to the broker, and the files of the log and its id index.
  */
-const DESCRIPTORS_KEPT = 128;
+const RESERVED_DESCRIPTORS = 128;
 /** A connection needs one descriptor for its socket, and its request may open another to read the log. */
 const DESCRIPTORS_PER_CONNECTION = 2;
 /**
  * Even if the limit on open files is absurdly low, this many connections are allowed for probes and an
  * operator.
  */
-const CONNECTIONS_LEAST = 8;
+const CONNECTIONS_MIN = 8;
 
 /**
  * Returns the maximum number of connections for a limit on open files (`ulimit -n`). Returns infinity if
@@ -76,7 +76,7 @@ const CONNECTIONS_LEAST = 8;
  */
 export function connectionsMaxOf(descriptorsMax: number | 'unlimited' | undefined): number {
   if (typeof descriptorsMax !== 'number') return Number.POSITIVE_INFINITY;
-  return Math.max(CONNECTIONS_LEAST, Math.floor((descriptorsMax - DESCRIPTORS_KEPT) / DESCRIPTORS_PER_CONNECTION));
+  return Math.max(CONNECTIONS_MIN, Math.floor((descriptorsMax - RESERVED_DESCRIPTORS) / DESCRIPTORS_PER_CONNECTION));
 }
 
 /** The process's resource limits. They are cached, because creating a process report takes milliseconds. */
@@ -145,7 +145,7 @@ export class HttpServer {
     const connected = certificate === null ? 'connection' : 'secureConnection';
     this.server.on(connected, (socket: Socket) => this.watchConnection(socket));
     this.server.on('request', (_, response) => this.watchResponse(response));
-    this.server.on('clientError', (error, socket) => this.refuseGarbage(error, socket));
+    this.server.on('clientError', (error, socket) => this.answerClientError(error, socket));
   }
 
   /** Aborts at the start of `close`. */
@@ -235,17 +235,17 @@ export class HttpServer {
    * a response is in progress on that connection, nothing is sent, because the bytes of the two responses
    * would mix.
    */
-  private refuseGarbage(error: NodeJS.ErrnoException, socket: Duplex): void {
+  private answerClientError(error: NodeJS.ErrnoException, socket: Duplex): void {
     const isBusy = (this.pending.get(socket) ?? 0) > 0;
     if (!socket.writable || isBusy || error.code === 'ECONNRESET') {
       socket.destroy();
       return;
     }
-    socket.end(rawResponse(garbageProblem(error.code)));
+    socket.end(rawResponse(clientErrorProblem(error.code)));
   }
 }
 
-function garbageProblem(code: string | undefined): Problem {
+function clientErrorProblem(code: string | undefined): Problem {
   if (code === 'HPE_HEADER_OVERFLOW') {
     return { kind: PROBLEM_KINDS.headersTooLarge, detail: 'the headers exceed the size limit' };
   }

@@ -76,8 +76,8 @@ export function invalidBody(what: string): JsonBody {
 
 /** Decodes a body as UTF-8, without the byte order mark that some editors put at the start of a file. */
 export function textOf(bytes: Buffer): string {
-  const isMarked = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
-  return bytes.toString('utf8', isMarked ? 3 : 0);
+  const hasBom = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
+  return bytes.toString('utf8', hasBom ? 3 : 0);
 }
 
 /**
@@ -97,10 +97,10 @@ export function contentTypeProblem(request: IncomingMessage): Problem | null {
   const given = contentType === undefined ? 'no Content-Type was given' : `not ${contentType}`;
   return {
     kind: PROBLEM_KINDS.unsupportedMediaType,
-    detail: `the body must be application/json in UTF-8; ${given}: ${CURE}`,
+    detail: `the body must be application/json in UTF-8; ${given}: ${CONTENT_TYPE_HINT}`,
     headers: { Accept: 'application/json' },
   };
 }
 
 /** `curl -d` sends application/x-www-form-urlencoded unless it is told otherwise. */
-const CURE = 'set the header "content-type: application/json", or use curl --json';
+const CONTENT_TYPE_HINT = 'set the header "content-type: application/json", or use curl --json';

@@ -102,7 +102,7 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
       const done = settle;
       settle = null;
       chunks = [];
-      clearTimeout(watch);
+      clearTimeout(stallTimer);
       if (done !== null && 'problem' in result) budget?.give(taken);
       if (body !== request) {
         request.unpipe();
@@ -114,11 +114,11 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
     const fail = () => {
       if (settle !== null && !body.readableEnded) end({ problem: broken() });
     };
-    let seen = 0;
-    const watch = setTimeout(() => {
-      if (size - seen < leastProgress(size, stalledMs)) return end({ problem: stalled(stalledMs) });
-      seen = size;
-      watch.refresh();
+    let sizeAtLastCheck = 0;
+    const stallTimer = setTimeout(() => {
+      if (size - sizeAtLastCheck < minProgressBytes(size, stalledMs)) return end({ problem: stalled(stalledMs) });
+      sizeAtLastCheck = size;
+      stallTimer.refresh();
       return undefined;
     }, stalledMs);
     body.on('data', (chunk: Buffer) => {
@@ -148,7 +148,7 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
  * arrived. A large body must keep up a minimum rate. Otherwise a client could hold much of the budget by
  * sending a byte now and then.
  */
-function leastProgress(size: number, ms: number): number {
+function minProgressBytes(size: number, ms: number): number {
   return size < SLOW_BODY_BYTES ? 1 : (SLOW_BYTES_PER_S * ms) / 1_000;
 }
 

@@ -38,7 +38,8 @@ export class RefusalLog {
    */
   record(ctx: Context, { kind }: Problem): void {
     const isOverload = kind === PROBLEM_KINDS.overloaded;
-    if ((kind !== PROBLEM_KINDS.notPermitted && !isOverload) || ctx.state.isRefusalCounted === true) return;
+    const isRefusal = kind === PROBLEM_KINDS.notPermitted || isOverload;
+    if (!isRefusal || ctx.state.isRefusalCounted === true) return;
     if (!isOverload && OPTIONAL_PATHS.has(ctx.path)) return;
     ctx.state.isRefusalCounted = true;
     const grant = grantOf(ctx)?.name ?? undefined;

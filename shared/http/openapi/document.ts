@@ -137,7 +137,7 @@ function withoutNull({ default: fallback, type, anyOf, ...schema }: Json): Json 
   return {
     ...schema,
     ...(types === undefined ? {} : { type: Array.isArray(types) && types.length === 1 ? types[0] : types }),
-    ...(choices.length === 1 ? choices[0] : choices.length > 1 ? { anyOf: choices } : {}),
+    ...(choices.length > 1 ? { anyOf: choices } : choices[0]),
     ...(fallback === undefined || fallback === null ? {} : { default: fallback }),
   };
 }
@@ -152,9 +152,9 @@ function headerParameters(headers: Readonly<Record<string, string>>): readonly J
 }
 
 function responseOf({ description, content, headers }: DescribedResponse, schemas: Record<string, Json>): Json {
-  const described = Object.entries(headers ?? {}).map(([name, said]) => [
+  const described = Object.entries(headers ?? {}).map(([name, meaning]) => [
     name,
-    { description: said, schema: { type: 'string' } },
+    { description: meaning, schema: { type: 'string' } },
   ]);
   return {
     description,
@@ -175,14 +175,14 @@ function responseOf({ description, content, headers }: DescribedResponse, schema
  * one line.
  */
 function contentOf(contents: Contents, io: 'input' | 'output', schemas: Record<string, Json>): Json {
-  const plain = io === 'output' ? contents['application/json'] : undefined;
-  const list = plain instanceof z.ZodArray ? jsonOf(plain, io, schemas) : null;
+  const jsonBody = io === 'output' ? contents['application/json'] : undefined;
+  const list = jsonBody instanceof z.ZodArray ? jsonOf(jsonBody, io, schemas) : null;
   const entries = Object.entries(contents).map(([mediaType, schema]) => {
     const json = jsonOf(schema, io, schemas);
     if (mediaType === 'text/event-stream' && list !== null)
       return [mediaType, { schema: { ...list, description: 'Each item is the data of one event.' } }];
     if (mediaType !== NDJSON) return [mediaType, { schema: json }];
-    const data = plain === undefined ? { type: 'string' } : (list ?? json);
+    const data = jsonBody === undefined ? { type: 'string' } : (list ?? json);
     return [mediaType, { schema: { ...data, description: 'One JSON value per line.' }, 'x-itemSchema': json }];
   });
   return Object.fromEntries(entries) as Json;
@@ -205,10 +205,10 @@ function forwardingProblems(problems: readonly ProblemRow[]): readonly ProblemRo
 function problemResponses(kinds: readonly ProblemRow[]): Json {
   const statuses = [...new Set(kinds.map(({ status }) => status))].sort((a, b) => a - b);
   const responses = statuses.map((status) => {
-    const here = kinds.filter((kind) => kind.status === status);
-    const refs = here.map(({ name }) => ({ $ref: `#/components/schemas/${problemSchemaId(name)}` }));
+    const withStatus = kinds.filter((kind) => kind.status === status);
+    const refs = withStatus.map(({ name }) => ({ $ref: `#/components/schemas/${problemSchemaId(name)}` }));
     const schema = refs.length === 1 ? refs[0] : { anyOf: refs };
-    const description = here.map(({ name, title }) => `\`${name}\`: ${title}.`).join(' ');
+    const description = withStatus.map(({ name, title }) => `\`${name}\`: ${title}.`).join(' ');
     return [status, { description, content: { [PROBLEM_MEDIA_TYPE]: { schema } } }];
   });
   return Object.fromEntries(responses) as Json;

@@ -12,7 +12,7 @@ type Json = Readonly<Record<string, unknown>>;
  * response.
  */
 export function widen(schema: Json, io: 'input' | 'output'): Json {
-  const rule = io === 'input' ? withNullableMembers : opened;
+  const rule = io === 'input' ? withNullableMembers : withUnknownAllowed;
   return JSON.parse(JSON.stringify(schema), (_, part: unknown) =>
     typeof part === 'object' && part !== null && 'type' in part ? rule(part) : part,
   ) as Json;
@@ -22,7 +22,7 @@ export function widen(schema: Json, io: 'input' | 'output'): Json {
  * Allows unknown fields in an object and unknown values in an enumeration, because a later release may add
  * them. An enumeration with a single value is a constant, and stays closed.
  */
-function opened(schema: Json): Json {
+function withUnknownAllowed(schema: Json): Json {
   const { additionalProperties, ...open } = schema;
   if (additionalProperties === false) return open;
   const { type, enum: known, ...rest } = schema;

@@ -23,11 +23,11 @@ export function addDocumentRoutes(
   operations: () => Operations,
   publicUrl: string | null = null,
 ): void {
-  let made: OpenApiDocument | null = null;
+  let cached: OpenApiDocument | null = null;
   const document = () => {
     const { openApiDocument } = require('../openapi/document') as typeof import('../openapi/document');
-    made ??= openApiDocument(role, served(router, operations()));
-    return made;
+    cached ??= openApiDocument(role, served(router, operations()));
+    return cached;
   };
   router.get('/openapi.json', (ctx) => sendJson(ctx, { ...document(), servers: [{ url: serverUrl(ctx, publicUrl) }] }));
   router.get('/docs', sendApiDocs);
