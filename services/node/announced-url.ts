@@ -1,14 +1,15 @@
-/** The address that a node tells the others, which send clients there. */
+/** Chooses the HTTP address that a node announces to the other nodes, which redirect clients to it. */
 import type { Logger } from 'pino';
 import { isOnLoopback } from '#http/known-host';
 import { logEvent } from '#process/logger';
 import type { NodeSettings } from '#process/node-settings';
 
 /**
- * PUBLIC_URL, or else where the server listens. A node that listens on all addresses does not know by
- * which of them others reach it, and names loopback. That is right only while all run on one machine,
- * so it is logged.
- * @param url where clients on this machine reach the server
+ * Returns PUBLIC_URL if it is set, and otherwise the address at which the server listens.
+ *
+ * A node that listens on all addresses does not know by which of them others reach it, so it announces
+ * loopback. That only works while all nodes run on one machine, so a warning is logged.
+ * @param url the address at which clients on this machine reach the server
  */
 export function announcedUrl(
   { host, publicUrl }: Pick<NodeSettings['http'], 'host' | 'publicUrl'>,

@@ -1,6 +1,8 @@
 /**
- * Keeps batches within what the broker takes in one message, and names the record that is larger
- * than that alone: neither it nor what follows it reaches a node that lacks it.
+ * Keeps batches of records within the broker's limit for one message (`max_message_size`).
+ *
+ * A record may exceed that limit by itself. Neither that record nor any later one can then reach a node that
+ * lacks it, so this file warns the operator.
  */
 
 import { MessageLimit } from '#amqp/message-limit';
@@ -11,7 +13,7 @@ import { fittingRecords, messageBytesOf } from '#protocol/wire/batch-size';
 import type { EntriesMessage } from '#protocol/wire/messages';
 
 export interface SizeEvents {
-  /** Bytes of the largest message that the broker takes, as it says now. */
+  /** The broker's limit for one message has changed to `bytesMax`. */
   messageLimitChanged(bytesMax: number): void;
   trace: Trace;
 }
@@ -29,7 +31,9 @@ export class BatchSizes {
     });
   }
 
-  /** The record that the broker does not take, and what to do, as a sentence; null: none is known. */
+  /**
+   * A sentence that names the record that is too large and the remedy, or null if no such record is known.
+   */
   get warning(): string | null {
     return this.tooLarge;
   }
@@ -38,27 +42,33 @@ export class BatchSizes {
     this.session = session;
   }
 
-  /** A trial is as large as a batch, so it goes to this session while that is open. */
+  /**
+   * Sends the trial messages of `learn` over `bulk` while that session is open, because a trial is as large
+   * as a batch.
+   */
   prefer(bulk: AmqpSession): void {
     this.bulk = bulk;
   }
 
   /**
-   * Resolves when it is known whether the broker takes a message of this size, or that it does not
-   * say. Never rejects.
+   * Finds out whether the broker accepts a message of this size, by a trial message if necessary. It also
+   * resolves if there is no session or the broker does not answer, and never rejects.
    */
   async learn(bytes: number): Promise<void> {
     const session = this.bulk?.isOpen === true ? this.bulk : this.session;
     if (session !== null) await this.limit.learn(session, bytes);
   }
 
-  /** The batch with as many of its records as go through; null: not even one does. */
+  /**
+   * Shortens the batch to the records that fit into one message. Returns null if even its first record is too
+   * large.
+   */
   fitted(message: EntriesMessage): EntriesMessage | null {
     const records = fittingRecords(message.records, this.limit.bytesMax);
     const [first] = message.records;
     if (records.length > 0 || first === undefined) return { ...message, records };
     this.noteTooLarge(first);
-    // A later fetch may find that the broker takes more.
+    // The operator may have raised the limit, so it is tested again for the next fetch.
     const bytes = messageBytesOf(first.bytes.length);
     void this.learn(bytes).then(() => {
       if (bytes <= this.limit.bytesMax) this.tooLarge = null;
@@ -66,7 +76,7 @@ export class BatchSizes {
     return null;
   }
 
-  /** The broker has confirmed a batch of this size. */
+  /** Notes that the broker has confirmed a batch of this size. */
   noteTaken(bytes: number): void {
     this.limit.noteTaken(bytes);
     this.tooLarge = null;

@@ -1,11 +1,14 @@
 /**
- * Implements the part of the broker adapter that both roles share. A session takes one exclusive queue, which
- * is the adapter's lock and its address for answers, and consumes it. Messages that the protocol repeats are
- * sent through an outbox.
+ * Implements the part of the broker adapter that both roles share.
  *
- * Deliveries that come before `up` are kept until then, so that no message comes before it.
- * Messages that cannot be read are counted, reported and dropped. A callback that throws is a
- * broken invariant of the owner; it does not end the session.
+ * Each session declares and consumes one exclusive queue, the adapter's *own queue*. The queue is both a lock
+ * and the address for answers. Messages that the protocol repeats are sent through an outbox, which may drop
+ * them.
+ *
+ * - Deliveries that arrive before the `up` event are held until then, so the owner sees no message before
+ *   `up`.
+ * - Messages that cannot be parsed are counted, reported and dropped.
+ * - A callback that throws means that an invariant of the owner is broken. It does not end the session.
  */
 
 import type { ConsumeMessage } from 'amqplib/callback_api';
@@ -27,77 +30,87 @@ import { type Topology, topologyOf } from '#protocol/topology';
 import type { WireMessage } from '#protocol/wire/messages';
 import { BatchSizes, type SizeEvents } from './batch-sizes';
 
-/** The settings of a broker adapter. */
 export interface AdapterOptions {
   readonly brokers: BrokerAddresses;
-  /** File with the authorities of the broker's certificate; left out: those that Node knows. */
+  /** The file with the CA certificates for the broker. Without one, those of Node.js apply. */
   readonly caFile?: string | null;
-  /** AMQP heartbeat in seconds. */
+  /** The AMQP heartbeat, in seconds. */
   readonly heartbeatS: number;
   readonly connections: 1 | 2;
   readonly topology: Topology;
   readonly node: string;
   /**
-   * How long no other node may be heard before the broker is probed. The limit grows with each broker
-   * that was left in vain.
+   * The time without a message from any other node after which the brokers are probed. It grows with each
+   * broker that was left without ending the silence.
    */
   readonly silence: RetryPolicy;
 }
 
-/** Longer than a change of master takes. */
+/** Even the shortest of these silences lasts longer than a change of master. */
 const SILENCE: RetryPolicy = { delayMsMin: 30_000, delayMsMax: 600_000 };
 
 /**
  * The events of a broker adapter. No callback may block. `down` follows each `up`, unless `close` was called.
  */
 export interface AdapterEvents extends SizeEvents {
-  /** Another process has the exclusive queue. Called once until this adapter was up again. */
+  /**
+   * Another process holds the exclusive queue. The event is not repeated until this adapter has been up
+   * again.
+   */
   locked(): void;
   /** The session has ended, and with it the exclusive queue. */
   down(error: AmqpError): void;
-  /** The broker blocks publishers for this reason; null: no longer. */
+  /** The broker blocks publishers for this reason. Null means that it has unblocked them. */
   blockedChanged(reason: string | null): void;
-  /** Why the broker gives this node no session, in its words; null: it does. */
+  /**
+   * The broker gives this node no session, for this reason in its own words. Null means that the trouble is
+   * over.
+   */
   troubleChanged(reason: string | null): void;
-  /** Something that is not a wire message was dropped. */
+  /** A delivery was dropped because it is not a valid wire message. */
   malformed(what: Malformed): void;
-  /** One of these callbacks threw: a broken invariant of the owner. */
+  /** One of these callbacks has thrown, so an invariant of the owner is broken. */
   callbackThrew(error: unknown): void;
 }
 
-/** The status of a broker adapter. */
 export interface AdapterStatus extends LinkStatus {
   /** Another process has the exclusive queue. */
   readonly lockedOut: boolean;
-  /** Messages dropped since the start: the buffer was full, or the session blocked or missing. */
+  /**
+   * The number of outgoing messages dropped since the start, because the buffer was full or the session was
+   * blocked or missing.
+   */
   readonly dropped: number;
-  /** Messages since the start that could not be read. */
+  /** The number of deliveries since the start that could not be parsed. */
   readonly malformed: number;
 }
 
-/** The shared part of a role's broker adapter. `Ready`: the result of setting up a session. */
+/** The shared part of a role's broker adapter. `Ready` is the result of setting up a session. */
 export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Events extends AdapterEvents> {
   protected readonly outbox = new Outbox();
   protected readonly link: AmqpLink<Ready>;
-  /** What the broker takes in one message, as it turns out. */
   readonly sizes: BatchSizes;
   private lockedOut = false;
   private malformed = 0;
-  /** Time until which the exclusive queue is not taken, in monotonic milliseconds. */
+  /** The exclusive queue is not taken before this time, in milliseconds of the monotonic clock. */
   private restsUntilMs = 0;
-  /** When a message of another node came last, or could first come, by the monotonic clock. */
+  /**
+   * The time at which the present silence began, in milliseconds of the monotonic clock. A message from
+   * another node resets it, and so do a new session and the start or end of a broker alarm.
+   */
   private heardAtMs = 0;
-  /** Brokers in a row that were left because no other node was heard. */
+  /** The number of consecutive brokers that were left because no other node was heard. */
   private silentBrokers = 0;
   /** Called when this node's own probe has arrived. */
   private onProbe: () => void = () => undefined;
-  /** Deliveries that came before `up`, a few at most. Null: deliveries are passed on at once. */
+  /** The few deliveries that arrived before `up`. While this is null, deliveries are passed on at once. */
   private held: ConsumeMessage[] | null = null;
 
   /**
-   * @param ownQueue name of the exclusive queue; a session may replace it
-   * @param shape how its sessions differ from those of `options`
-   * @param sizes the batch sizes of this adapter's anchor; omitted if the adapter has no anchor
+   * @param ownQueue the name of the exclusive queue, which a session may replace
+   * @param shape link options that replace or add to those of `options`
+   * @param sizes the batch sizes of this adapter's anchor, which is the link whose broker it follows
+   * (shared/amqp/link.ts). An adapter without an anchor omits them.
    */
   protected constructor(
     protected readonly options: Options,
@@ -153,23 +166,23 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
 
   protected abstract setUp(session: AmqpSession): Promise<Ready>;
 
-  /** Must call `reportUp`. */
+  /** Called when `setUp` has succeeded. An implementation must call `reportUp`. */
   protected abstract becomeUp(ready: Ready, session: AmqpSession): void;
 
-  /** Takes a delivery of another process from `queue`. */
+  /** Handles a delivery from `queue` that is not a probe. */
   protected abstract take(queue: string, delivery: ConsumeMessage): void;
 
-  /** As in `LinkRole`. */
+  /** Returns the delay of the first attempts to reconnect, or null if they back off as usual. */
   protected quickRetryMs(): number | null {
     return null;
   }
 
-  /** Things that keep the broker from its work although the session lives, for people. */
+  /** Sentences for the operator about problems at the broker that do not end the session. */
   get warnings(): readonly string[] {
     return this.sizes.warning === null ? [] : [this.sizes.warning];
   }
 
-  /** Something of the broker's keeps this session from its work; null: nothing does. */
+  /** Reports that a problem at the broker keeps this session from its work. Null clears the report. */
   protected tellTrouble(reason: string | null): void {
     this.link.tellTrouble(reason);
   }
@@ -189,7 +202,7 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
     for (const delivery of held) this.call(() => this.receive(this.ownQueue, delivery));
   }
 
-  /** Another process has the exclusive queue. */
+  /** Logs and reports that another process holds the exclusive queue, unless that is known already. */
   protected becomeLockedOut(level: TraceLevel, event: LogEvent, queue: string): void {
     if (this.lockedOut) return;
     this.lockedOut = true;
@@ -202,6 +215,7 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
     this.restsUntilMs = performance.now() + delayMs;
   }
 
+  /** Waits until the delay of `restFor` is over, or the session ends. */
   protected async rest(session: AmqpSession): Promise<void> {
     const restMs = this.restsUntilMs - performance.now();
     if (restMs > 0) await pause(restMs, session.signal);
@@ -227,19 +241,22 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
     this.take(queue, delivery);
   }
 
-  /** Has this node work that needs no other node? Then it stays with its broker. */
+  /** Returns whether this node has work that needs no other node. Such a node stays with a silent broker. */
   protected worksAlone(): boolean {
     return false;
   }
 
   /**
-   * Ends the session, and so goes on to the next broker, when this one is cut off from the others. Long
-   * silence only raises the suspicion, because the other nodes may be stopped. A broker that blocks
-   * publishers silences all nodes, and gives none a new session. Runs as long as the session.
+   * Ends the session if its broker is cut off from the other brokers, so that the link tries the next one.
+   * Runs for as long as the session lasts.
+   *
+   * A long silence only raises the suspicion, because the other nodes may simply be stopped. A lost probe
+   * confirms it.
    */
   private async leaveSilentBroker(session: AmqpSession): Promise<void> {
     const { silence } = this.options;
     const silentMsMax = retryDelayMs(silence, this.silentBrokers + 1, Math.random());
+    // A broker that blocks publishers silences all nodes, and would give none of them a new session.
     const isSuspect = (): boolean =>
       performance.now() - this.heardAtMs >= silentMsMax && !session.publish.isBlocked && !this.worksAlone();
     this.heardAtMs = performance.now();
@@ -254,9 +271,9 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
   }
 
   /**
-   * Sends a probe to this node's own queue through each address, on a connection of its own. The present
-   * address is among them, because it may be a load balancer.
-   * @returns an address that takes a connection and does not deliver the probe; null: there is none
+   * Sends a probe to this node's own queue through each broker address, on a separate connection. The present
+   * address is included, because it may be a load balancer.
+   * @returns an address that accepts a connection but does not deliver the probe, or null if there is none
    */
   private async findUnlinkedBroker(session: AmqpSession): Promise<string | null> {
     for (const url of this.options.brokers.all) {
@@ -268,7 +285,7 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
     return null;
   }
 
-  /** Reads a wire message. @returns null when it is none, which was reported */
+  /** Parses a delivery. If it is not a wire message, reports that and returns null. */
   protected read(queue: string, delivery: ConsumeMessage): WireMessage | null {
     const read = readWire(queue, delivery);
     if ('message' in read) return read.message;
@@ -278,8 +295,9 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
   }
 
   /**
-   * False: dropped, and repeated by the protocol. `expiresMs` null: the message may wait in a queue
-   * for ever. Of a batch it sends as many records as the broker takes in one message.
+   * Sends a message through the outbox. A batch is shortened to the records that fit into one AMQP message.
+   * @param expiresMs the time for which the message may wait in a queue, or null for no limit
+   * @returns false if the message was dropped, in which case the protocol repeats it
    */
   protected post(
     to: { readonly exchange: string; readonly routingKey: string },
@@ -294,7 +312,7 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
     return this.outbox.send({ ...to, body: bodyOf(fitting), properties });
   }
 
-  /** The AMQP headers of a message that this node posts; undefined: none. */
+  /** Returns the AMQP headers for a message that this node posts, or undefined if it needs none. */
   protected headersOf(_message: WireMessage): Envelope['headers'] {
     return undefined;
   }

@@ -1,10 +1,10 @@
 /**
- * Drives the machine of a node: gives it events and ticks, and performs the effects that both roles
- * have. These are the effects on the store and on the process. A driver decides nothing about the
- * log.
+ * Drives a node's core, the state machine of its role. The driver feeds events and ticks to the core, and
+ * performs the effects that both roles have, which act on the store and on the process. A driver decides
+ * nothing about the log.
  *
- * Each role adds its own effects in an exhaustive switch (`perform`), so that a new kind of effect
- * does not compile until it is performed.
+ * Each role adds its own effects in an exhaustive switch (`perform`), so that a new kind of effect does not
+ * compile until it is performed.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -27,28 +27,31 @@ import type { ReplicationLog } from './replication-log';
 import type { Node } from './role';
 import { SnapshotExchange } from './snapshot-exchange';
 
-/** The first pause before the store is asked again for what it refused. */
+/** The first backoff before an operation that the store has refused is retried. */
 const STORE_RETRY_MS = 500;
-/** The pause doubles up to this. Free space can return unnoticed, whereas a repair ends the pause. */
+/**
+ * The backoff doubles up to these limits. The limit for a full disk is low, because free space can return
+ * unnoticed. Progress of a repair ends the backoff early.
+ */
 const STORE_RETRY_MS_MAX = { full: 2_000, repairing: 60_000 };
 
-/** How often the store may free what its repairs have set aside. */
+/** The interval at which the store is asked to delete the records that its repairs have set aside. */
 const PRUNE_MS = 1_000;
 
 /**
- * How long the files of trimmed records are kept for backups that are being sent. Backups may follow each
- * other without a pause, and a busy log fills a file of 64 MiB in a minute.
+ * The longest time for which a drop of trimmed records waits for running backups. The wait needs a limit:
+ * backups may follow each other without a pause, and a busy log fills a file of 64 MiB in a minute.
  */
 const BACKUP_WAIT_MS = 10 * 60_000;
 
-/** Effects that both machines have. */
+/** The effects that the cores of both roles have. */
 export type SharedEffect =
   | LogEffect
   | { readonly do: 'saveHardState'; readonly hardState: HardState }
   | { readonly do: 'renewStore' }
   | { readonly do: 'halt'; readonly why: string };
 
-/** The events that report the end of these effects. `random` in [0, 1). */
+/** The events that report the results of the shared effects. `random` is a number in [0, 1). */
 export type SharedEvent =
   | { readonly type: 'stored'; readonly generation: number; readonly checksum: number; readonly random: number }
   | {
@@ -64,12 +67,12 @@ export type SharedEvent =
 
 /** A core, as its driver uses it. */
 interface Machine<Event, Effect> {
-  /** URL of this node's HTTP adapter, as other nodes learn it. */
+  /** The URL of this node's HTTP adapter, as the other nodes learn it. */
   httpUrl: string;
-  /** Whether the store takes entries. */
+  /** Whether the disk has enough free space for new entries. */
   hasSpace: boolean;
   readonly view: { readonly mayUseReserve: boolean };
-  /** Takes an event. `now`: milliseconds of a monotonic clock. */
+  /** Handles an event. `now` is in milliseconds of the monotonic clock. */
   step(now: number, event: Event): readonly Effect[];
 }
 
@@ -78,24 +81,22 @@ export interface StepObserver<Event, Effect> {
   observe(event: Event, effects: readonly Effect[]): void;
 }
 
-/** The parts of a driver. */
 export interface DriverParts<Event, Effect> {
   readonly machine: Machine<Event, Effect>;
   readonly settings: { readonly nodeId: string };
   readonly store: LogStore;
-  /** The backups that are made of the store. */
   readonly backups: Pick<BackupSource, 'isReading'>;
-  /** Called when the head or the commit index that readers see has changed. */
+  /** `moved` is called when the head or the commit index that readers see has changed. */
   readonly reader: { moved(): void };
   readonly broker: { start(): void; close(): Promise<void> };
   readonly logger: Logger;
-  /** Ends the process: an invariant or the store is broken. */
+  /** Ends the process, because an invariant or the store is broken. */
   readonly fail: (error: unknown) => void;
   /** Restarts the role within the process. Reopening the store repairs it. */
   readonly restart: (error: unknown) => void;
-  /** Left out or null: nobody traces the entries. */
+  /** Traces the entries. It is absent or null if tracing is off. */
   readonly tracing?: StepObserver<Event, Effect> | null;
-  /** Left out or null: LOG_REPLICATION is off. */
+  /** Writes the log lines of LOG_REPLICATION. It is absent or null if that setting is off. */
   readonly lines?: (StepObserver<Event, Effect> & { readonly log: ReplicationLog }) | null;
 }
 
@@ -166,23 +167,29 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   /** The epoch that this node follows, and its log, as its messages name them. */
   protected abstract get sender(): Sender;
 
-  /** The log that this node catches up with; null: none is known now. */
+  /** The log that this node is catching up with, or null if none is known at present. */
   protected abstract get peerLog(): PeerLog | null;
 
-  /** Sends a message of a snapshot or a repair. `to`: null for the master. */
+  /** Sends a message of a snapshot or a repair to the queue `to`, or to the master if `to` is null. */
   protected abstract sendSnapshot(to: string | null, message: WireMessage): void;
 
-  /** Called by the constructor, before the role's own fields are set. */
+  /**
+   * Returns what a repair needs of the role. The constructor calls this method before the fields of the
+   * subclass are set.
+   */
   protected abstract repairingRole(): RepairingRole;
 
-  /** Takes a message of a snapshot or a repair. @returns false for one that the machine takes */
+  /**
+   * Handles a message that belongs to a snapshot transfer or a repair. Returns false if the message is for
+   * the core instead.
+   */
   protected takeBesideCore(message: WireMessage, replyTo: string | null): boolean {
     if (message.type !== 'copy' && message.type !== 'copied') return this.repairer.receive(message, replyTo);
     this.run(this.snapshots.receive(() => performance.now(), message, replyTo));
     return true;
   }
 
-  /** Tells the machine that time has passed. */
+  /** Tells the core that time has passed. */
   protected abstract tick(): void;
 
   protected performShared(effect: SharedEffect): void {
@@ -211,20 +218,23 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     }
   }
 
-  /** Runs work in the background. */
+  /** Lets `work` continue in the background, and handles its failure. */
   protected run(work: Promise<unknown>): void {
     work.catch((error: unknown) => this.handleFailure(error));
   }
 
-  /** Corruption is repaired. Any other failure ends the process, unless the node is stopping. */
+  /**
+   * Restarts the role after corruption, which repairs the store. Any other failure ends the process, unless
+   * the store was merely closed.
+   */
   private handleFailure(error: unknown): void {
     if (isDamage(error)) this.parts.restart(error);
     else if (!isClosing(error)) this.parts.fail(error);
   }
 
   /**
-   * Work on the store that has no answer but success: repeated while the disk is full, no file
-   * descriptor is free, or records that it needs are being repaired.
+   * Retries an operation on the store, with backoff, for as long as it fails with a transient error. That
+   * happens while the disk is full, no file descriptor is free, or records that it needs are being repaired.
    */
   protected async untilSpace<T>(work: () => Promise<T>): Promise<T> {
     const { store, logger } = this.parts;
@@ -238,6 +248,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
         if (!isRepairing(error)) logEvent(logger, 'warn', 'disk.waiting', { err: error });
         pauseMs = Math.min(pauseMs, STORE_RETRY_MS_MAX[isRepairing(error) ? 'repairing' : 'full']);
       }
+      // The backoff passes in short steps, so that progress of a repair can end it early.
       for (const endMs = waitedMs + pauseMs; waitedMs < endMs; waitedMs += STORE_RETRY_MS) {
         await new Promise((resolve) => setTimeout(resolve, STORE_RETRY_MS));
         if (!isDeepStrictEqual(store.damage, damage)) break;
@@ -251,8 +262,8 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       () => this.dispatch({ type: 'stored', generation, checksum: store.checksum, random: Math.random() }),
       (error: unknown) => {
         if (isClosing(error) || isDamage(error)) return this.handleFailure(error);
-        // Pruning starts before the event, which ends a campaign: only the campaign's source shows what may
-        // be freed.
+        // Pruning must start before the event is dispatched. The event ends a campaign, and with it
+        // `peerLog`, which shows the records that may be deleted.
         if (isTransient(error)) this.run(this.pruneSetAside());
         this.dispatch({ type: 'storeFailed', generation, ...writeFailureOf(error), random: Math.random() });
       },
@@ -266,7 +277,10 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     this.dispatch({ type: 'dropped', baseIndex: store.baseIndex, ...(isExact && { exactIndex: index }) });
   }
 
-  /** A failure stops nothing: the log does not depend on those folders. */
+  /**
+   * Lets the store delete set-aside records that are no longer needed. A failure of the store is only logged,
+   * because the log does not depend on those records.
+   */
   private async pruneSetAside(): Promise<void> {
     try {
       await this.parts.store.pruneSetAside(this.peerLog);
@@ -276,7 +290,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     }
   }
 
-  /** Resolves when no backup reads the store, or when the disk cannot wait for it. */
+  /** Waits until no backup reads the store, the disk runs short of space, or `BACKUP_WAIT_MS` has passed. */
   private async untilBackedUp(): Promise<void> {
     const { store, backups } = this.parts;
     const endsAt = performance.now() + BACKUP_WAIT_MS;
@@ -284,20 +298,23 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       await new Promise((resolve) => setTimeout(resolve, STORE_RETRY_MS));
   }
 
-  /** The reopened store begins with the snapshot. */
+  /** Restarts the role on a store that begins with the received snapshot. */
   private async installSnapshot(): Promise<void> {
     await this.untilSpace(() => this.parts.store.installSnapshot());
     this.parts.restart(new Error('this node is behind the retained log and must install a snapshot'));
   }
 
-  /** The reopened store has a new id and keeps its records. */
+  /** Restarts the role on a store that has a new id and the same records. */
   private async renewStore(): Promise<void> {
     await this.untilSpace(() => this.parts.store.renew());
     this.parts.restart(new Error('the store has lost acknowledged records and must reopen under a new store id'));
   }
 }
 
-/** Chosen once, so that a step costs nothing more where nobody observes it. */
+/**
+ * Returns the function that steps the core and informs the observers. It is chosen once, so that a step has
+ * no extra cost if there are no observers.
+ */
 function stepOf<Event, Effect>({ machine, tracing, lines }: DriverParts<Event, Effect>) {
   const observers = [tracing, lines].flatMap((each) => each ?? []);
   if (observers.length === 0) return (now: number, event: Event) => machine.step(now, event);
@@ -309,16 +326,16 @@ function stepOf<Event, Effect>({ machine, tracing, lines }: DriverParts<Event, E
 }
 
 /**
- * Whether a write failed because this node has closed its store. The node is stopping: no peer was
- * told of the write, and nothing is broken.
+ * Returns whether an operation failed because this role has closed its store. The role is then ending: no
+ * peer was told of the write, and nothing is broken.
  */
 function isClosing(error: unknown): boolean {
   return error instanceof StorageError && error.code === 'closed';
 }
 
 /**
- * The failure of a write as a machine's event carries it. An error that is not a `StorageError`
- * counts as fatal.
+ * Converts the error of a write to the fields of a core's event. An error that is not a `StorageError` counts
+ * as fatal.
  */
 export function writeFailureOf(error: unknown): { readonly fatal: boolean; readonly what: string } {
   if (error instanceof StorageError) return { fatal: error.fatal, what: error.message };

@@ -1,7 +1,9 @@
 /**
- * Answers fetches from the store, one at a time for each node. A fetch that comes meanwhile is
- * dropped, and the protocol repeats it. The answer ends before a hole, so that it may be empty.
- * Other damage restarts the role, which repairs the store. After any other fault of the store the fetch gets no answer.
+ * Answers the fetches of other nodes from the store, one at a time for each node. A second fetch from the
+ * same node is dropped meanwhile, and the protocol repeats it.
+ *
+ * An answer ends before a hole (damaged records that wait for a copy), so it may be empty. Other damage
+ * restarts the role, which repairs the store. After any other error of the store, the fetch gets no answer.
  */
 
 import type { Logger } from 'pino';
@@ -14,9 +16,8 @@ import { isRepairing } from '#storage/storage-fault';
 
 type Fetch = Extract<FetchEffect, { readonly do: 'serve' }>;
 
-/** Answers the fetches that a node receives. */
 export class FetchServer {
-  /** Nodes whose fetch is being answered. */
+  /** The nodes whose fetch is being answered. */
   private readonly serving = new Set<string>();
 
   constructor(
@@ -27,17 +28,20 @@ export class FetchServer {
     },
   ) {}
 
-  /** Runs `answer`, which reads the store and sends. Rejects with any error but a StorageError. */
+  /**
+   * Runs `answer`, which reads the store and sends the result. A `StorageError` is handled here, and any
+   * other error rejects.
+   */
   async serve(asker: string, answer: () => Promise<void>): Promise<void> {
     if (this.serving.has(asker)) return;
     this.serving.add(asker);
     try {
       await answer();
     } catch (err) {
-      // The node that asks is told so when it asks again.
+      // The asker learns of the trim when it repeats its fetch.
       if (err instanceof TrimmedError) return;
       if (!(err instanceof StorageError)) throw err;
-      // This node stops.
+      // This role is ending.
       if (err.code === 'closed') return;
       logEvent(this.parts.logger, 'error', 'fetch.failed', { err, peer: asker });
       if (err.code === 'damaged') this.parts.restart(err);
@@ -46,7 +50,10 @@ export class FetchServer {
     }
   }
 
-  /** The answer. It waits for no repair: the asker may be the node that this one is asking. */
+  /**
+   * Reads the answer to a fetch. It does not wait for the repair of a hole, because the asker may be the very
+   * node from which this node expects the copy.
+   */
   async read({ header, lastIndex, limit, withChecksum }: Fetch): Promise<MessageOf<'entries'>> {
     const { store } = this.parts;
     const limits = { to: lastIndex, maxBytes: BATCH_BYTES_MAX, maxRecords: limit, isImmediate: true };

@@ -1,4 +1,4 @@
-/** Opens a node with a fixed role: its settings, its logger and its host. */
+/** Starts a node with a fixed role: reads its settings, and creates its logger and its host. */
 import { steadyHeapGrowth } from '#process/heap';
 import type { ProcessHandle, RunningService } from '#process/lifecycle';
 import { createLogger, logEvent } from '#process/logger';
@@ -6,7 +6,10 @@ import type { NodeSettings } from '#process/node-settings';
 import { NodeHost } from './host/host';
 import type { MeasuredNode, Role } from './role';
 
-/** Opens a node and returns its stop. Throws a `ConfigError`, or if the store or port fails. */
+/**
+ * Starts the node, and resolves with the service that stops it. Rejects with a `ConfigError` for invalid
+ * settings, and also if the store or the port cannot be opened.
+ */
 export async function openNode<Settings extends NodeSettings, RoleNode extends MeasuredNode>(
   handle: ProcessHandle,
   { role, readSettings, createNode, createApp }: Role<Settings, RoleNode>,

@@ -1,4 +1,8 @@
-/** Performs the effects of a node's repairs (`#protocol/log/repair`), which run beside its core. */
+/**
+ * Performs the effects of a node's repair, which shared/protocol/log/repair.ts decides. A repair fills
+ * *holes*, which are ranges of damaged committed records, from the node's own disk or from other nodes. It
+ * runs beside the core of either role, and the driver offers it each message before the core.
+ */
 
 import type { Logger } from 'pino';
 import type { DropEffect } from '#protocol/log/drops';
@@ -11,10 +15,10 @@ import { isRepairing, isTransient } from '#storage/storage-fault';
 import { FetchServer } from './fetch-server';
 import type { SnapshotExchange } from './snapshot-exchange';
 
-/** What a repair needs of the node's role. */
+/** The functions that a repair needs from the node's role. */
 export interface RepairingRole {
   facts(): Pick<RepairFacts, 'node' | 'sender' | 'outline' | 'first' | 'isSuspect'>;
-  /** Sends the fetch so that this node gets it. */
+  /** Sends the fetch by a route that reaches `node`. */
   ask(node: string, message: MessageOf<'fetch'>): void;
 }
 
@@ -24,7 +28,7 @@ interface RepairerParts {
   readonly logger: Logger;
   /** The monotonic clock, in milliseconds. */
   readonly now: () => number;
-  /** Sends to a queue. */
+  /** Sends the message to the queue `to`. */
   readonly send: (to: string, message: WireMessage) => void;
   readonly snapshots: Pick<SnapshotExchange, 'take' | 'isBusy'>;
   readonly drop: (effect: DropEffect) => Promise<void>;
@@ -33,21 +37,33 @@ interface RepairerParts {
   readonly restart: (error: unknown) => void;
 }
 
-/** Longer than a round of a repair among five nodes. */
+/**
+ * Another node's hole is forgotten if that node has not asked for it for this time. The time is longer than a
+ * round of a repair among five nodes.
+ */
 const SOUGHT_MS = 15_000;
-/** A hard disk serves nothing else while it retries a bad sector, so rereads get an eleventh of its time. */
+/**
+ * After a reread, the disk rests for this multiple of the reread's duration. A hard disk serves nothing else
+ * while it retries a bad sector, so rereads may take only a small share of its time.
+ */
 const REST_FACTOR = 10;
 const REPAIR_MESSAGES: ReadonlySet<string> = new Set(['entries', 'trimmed', 'diverged', 'fetch', 'abandon']);
 
 export class Repairer {
   private readonly repair = new Repair();
   private readonly fetches: FetchServer;
-  /** By node: the first record beyond this node's log that it asks for. */
+  /**
+   * For each other node, the first damaged record beyond the end of this node's log for which it has asked.
+   * `at` is the time of its latest fetch for that record.
+   */
   private readonly sought = new Map<string, Unrepaired & { readonly at: number }>();
-  /** Operations of the store that are under way. The next question depends on their result. */
+  /**
+   * The number of store operations that are under way. The repair does not advance meanwhile, because its
+   * next request depends on their results.
+   */
   private working = 0;
   private rereading: Promise<void> | null = null;
-  /** Rounds before this time ask the other nodes without a reread. */
+  /** Rounds before this time skip the reread, and only ask the other nodes. */
   private restsUntil = 0;
 
   constructor(private readonly parts: RepairerParts) {
@@ -61,7 +77,10 @@ export class Repairer {
     for (const effect of this.repair.tick(this.parts.now(), this.facts)) this.perform(effect);
   }
 
-  /** Fills the holes whose read error has passed. Concurrent calls share one read. Never rejects. */
+  /**
+   * Reads the holes from the disk again, and fills those whose read error has passed. Concurrent calls share
+   * one read. Never rejects.
+   */
   async reread(): Promise<void> {
     const { store, now } = this.parts;
     this.repair.isRereadDue = false;
@@ -75,18 +94,18 @@ export class Repairer {
     await this.rereading;
   }
 
-  /** @returns false for a message that the core takes */
+  /** Handles a message that may belong to a repair. Returns false if the message is for the core instead. */
   receive(message: WireMessage, replyTo: string | null): boolean {
     if (!REPAIR_MESSAGES.has(message.type)) return false;
     if (message.type === 'fetch') this.recordSought(message);
-    // A force gives up no record that the disk can read again.
+    // The rest ends, because a force must not give up a record that the disk can read again.
     if (message.type === 'abandon') this.restsUntil = 0;
     const effects = this.repair.receive(this.parts.now(), message, replyTo, this.facts);
     for (const effect of effects ?? []) this.perform(effect);
     return effects !== null;
   }
 
-  /** This node's first hole; null: it has none that it needs. */
+  /** This node's first hole that needs a copy, or null if there is none. */
   get unrepaired(): Unrepaired | null {
     const { facts } = this;
     const { node, outline, baseIndex } = facts;
@@ -98,7 +117,10 @@ export class Repairer {
     return { node, index: hole.next, seq: outline.seqAt(hole.next), ...loss, ...trim };
   }
 
-  /** The hole of another node that keeps this one from catching up with it; null: none was heard of lately. */
+  /**
+   * Returns the hole of `node` that keeps this node from catching up with it, or null if `node` has not asked
+   * for such a hole lately.
+   */
   unrepairedOn(node: string): Unrepaired | null {
     const { role, now } = this.parts;
     for (const [name, { at, index }] of this.sought)
@@ -112,7 +134,12 @@ export class Repairer {
       this.sought.set(node, { ...repair, node, index, seq: expects.lastSeq, at: this.parts.now() });
   }
 
-  /** A snapshot has arrived. @returns false for one that may replace the log, which the core decides */
+  /**
+   * Handles a snapshot that has arrived. If this node's log already reaches the snapshot's end, the snapshot
+   * serves at most to replace damaged indexes.
+   * @returns false if the snapshot ends beyond this node's log. The core then decides whether it replaces the
+   * log.
+   */
   takeSnapshot({ lastIndex }: OutlineView): boolean {
     const { store, restart } = this.parts;
     if (lastIndex > store.durableIndex) return false;
@@ -162,7 +189,10 @@ export class Repairer {
     }
   }
 
-  /** After a fault that passes, such as a full disk, a later tick asks for the same again. Never rejects. */
+  /**
+   * Runs a store operation, during which the repair does not advance. After a transient error such as a full
+   * disk, a later tick repeats the request that led to the operation. Never rejects.
+   */
   private async work(operation: () => Promise<unknown>): Promise<void> {
     this.working += 1;
     const done = operation().catch((error: unknown) => {

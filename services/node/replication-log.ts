@@ -1,23 +1,26 @@
 /**
- * Writes the `replication.*` lines of LOG_REPLICATION=true, at a rate that a person can read.
+ * Writes the `replication.*` log lines of LOG_REPLICATION=true, at a rate that a person can read.
  *
- *     lines ──more than LINES_MAX of a kind in a second──▶ summaries ──a second within that limit──▶ lines
- *
- * Every event is either written or counted in a summary. Lines name seqs, never a client's text.
+ * Each event normally gets a line. If one kind of event occurs more than `LINES_MAX` times in a second, all
+ * events are only counted, and each second gets one summary. Single lines resume after a second within that
+ * limit. Lines name seqs, never a client's text.
  */
 import type { Logger } from 'pino';
 import { logEvent } from '#process/logger';
 import type { LogEvent } from '#protocol/log-events';
 import type { LogRecord } from '#protocol/record';
 
-/** For each step and peer, so that a script's burst of appends is logged whole in a cluster of any size. */
+/**
+ * The limit applies to each step and peer separately, so that a script's burst of appends is logged in full
+ * in a cluster of any size.
+ */
 const LINES_MAX = 30;
 const WINDOW_MS = 1_000;
 
 const PREFIX = 'replication.';
 type ReplicationEvent = Extract<LogEvent, `${typeof PREFIX}${string}`>;
 
-/** Entries from `first` to `seq`, both included. */
+/** The entries from `first` to `seq`, both included. */
 export interface Seqs {
   readonly first: number;
   readonly seq: number;
@@ -25,17 +28,18 @@ export interface Seqs {
 
 /** The replication lines of one role. */
 export class ReplicationLog {
-  /** Ends the present second; null: none has begun. */
+  /** The timer that ends the present second, or null if no second has begun. */
   private timer: NodeJS.Timeout | null = null;
   private readonly eventsByKind = new Map<string, number>();
   private isSummarising = false;
-  /** Of the events in this second that were not written: their numbers, and the entries that they name. */
+  /** The number of events in this second that got no line, by step. */
   private counts: Record<string, number> = {};
+  /** The range of the entries that those events name, or null if they name none. */
   private counted: Seqs | null = null;
 
   constructor(private readonly logger: Logger) {}
 
-  /** @param seqs null: the event concerns no entry of the log */
+  /** Logs or counts an event. `seqs` is null if the event concerns no entry of the log. */
   write(event: ReplicationEvent, seqs: Seqs | null, facts: object = {}): void {
     this.timer ??= setTimeout(() => this.flush(), WINDOW_MS).unref();
     const kind = 'peer' in facts ? `${event} ${facts.peer}` : event;
@@ -63,7 +67,7 @@ export class ReplicationLog {
   }
 }
 
-/** The entries among these records; null: all are control records. */
+/** Returns the range of the entries among these records, or null if all are control records. */
 export function seqsOf(records: readonly LogRecord[]): Seqs | null {
   const [first, last] = [records.find(({ control }) => control === null), records.at(-1)];
   return first === undefined || last === undefined ? null : { first: first.seq, seq: last.seq };

@@ -13,34 +13,40 @@ import type { MetricsPage } from './metrics/page';
 export interface NodeContext<Settings extends NodeSettings> {
   readonly settings: Settings;
   readonly store: LogStore;
-  /** Left out: those of the settings, from the first on. */
+  /**
+   * The broker addresses of the process. Without them, the node tries those of the settings, beginning with
+   * the first.
+   */
   readonly brokers?: BrokerAddresses;
-  /** The control connection of a promotable node. Left out: the role is fixed. */
+  /** The control connection of a promotable node. It is absent if the role is fixed. */
   readonly control?: PromotableLink;
   readonly logger: Logger;
-  /** Ends the process: an invariant or the store is broken. */
+  /** Ends the process, because an invariant or the store is broken. */
   readonly fail: (error: unknown) => void;
   /** Restarts the role within the process. Reopening the store repairs it. */
   readonly restart: (error: unknown) => void;
 }
 
-/** A node that is built and not started yet. */
+/** A node in one role. It does not connect to the broker before `start`. */
 export interface Node {
-  /** Starts to connect to the broker. `httpUrl`: URL of its HTTP adapter, as other nodes learn it. */
+  /**
+   * Starts to connect to the broker. `httpUrl` is the URL of the node's HTTP adapter, as the other nodes
+   * learn it.
+   */
   start(httpUrl: string): void;
   /**
-   * Answers every waiting client and refuses new ones. Left out if no client can wait.
-   * @param why `deposed`: the node goes on as a secondary; left out: it stops
+   * Answers every waiting client and refuses new ones. A role in which no client can wait omits this method.
+   * @param why `deposed` if the node changes its role. It is absent for a shutdown or a repair.
    */
   release?(why?: 'deposed'): void;
   /** Closes the connection to the broker, waits for the writes under way and closes the log. */
   stop(): Promise<void>;
 }
 
-/** A node that says how it does. */
+/** A node that provides metrics. */
 export interface MeasuredNode extends Node {
   readonly reader: LogReader;
-  /** The metrics of its role, read off its state now. */
+  /** Reads the role's metrics from its present state. */
   readings(): Promise<RoleReadings>;
 }
 
@@ -49,12 +55,12 @@ export interface HttpAdapterContext<Settings extends NodeSettings> extends NodeC
   readonly metrics: MetricsPage;
 }
 
-/** A role's own part of opening a node. */
+/** The functions with which `openNode` builds a node of one role. */
 export interface Role<Settings extends NodeSettings, RoleNode extends MeasuredNode> {
   readonly role: 'master' | 'secondary';
-  /** Throws a `ConfigError`. */
+  /** Throws a `ConfigError` if a setting is invalid. */
   readonly readSettings: () => Settings;
   readonly createNode: (context: NodeContext<Settings>) => RoleNode;
-  /** `stopping` aborts when the stop begins. */
+  /** `stopping` aborts when this instance of the role ends, for a shutdown or for a repair. */
   readonly createApp: (node: RoleNode, context: HttpAdapterContext<Settings>, stopping: AbortSignal) => Koa;
 }

@@ -1,7 +1,9 @@
 /**
- * Moves snapshots between nodes, in pieces. The node that needs one asks for each piece when it has
- * kept the last one, so it sets the pace; a question that is not answered is repeated. Its core has
- * decided that it needs the snapshot, and decides whether it is installed.
+ * Transfers snapshots of a store between nodes, in pieces.
+ *
+ * The receiver sets the pace. It requests a piece with `copy` once it has stored the previous one, and
+ * repeats a request that gets no answer. The sender answers with `copied`. The receiver's core or repair
+ * decides that a snapshot is needed, and later whether it is installed.
  */
 import type { Logger } from 'pino';
 import { logEvent } from '#process/logger';
@@ -10,9 +12,9 @@ import type { OutlineView } from '#protocol/log/outline';
 import type { MessageOf, Sender, WireMessage } from '#protocol/wire/messages';
 import { type LogStore, StorageError } from '#storage/log-store';
 
-/** Time after which a piece is asked for again. */
+/** The time after which a piece is requested again. */
 const RETRY_MS = 1_000;
-/** Without a piece for this long, a repair may ask another node. */
+/** A transfer counts as stalled after this time without a piece. A repair may then ask another node. */
 const STALLED_MS = 5_000;
 
 interface SnapshotExchangeParts {
@@ -20,15 +22,18 @@ interface SnapshotExchangeParts {
   readonly logger: Logger;
   /** The epoch that this node follows, and its log. */
   readonly sender: () => Sender;
-  /** Sends to a queue; null: to the master. */
+  /** Sends the message to the queue `to`, or to the master if `to` is null. */
   readonly send: (to: string | null, message: WireMessage) => void;
-  /** A snapshot is here and intact. */
+  /** Called when a whole snapshot has arrived and is intact. */
   readonly taken: (outline: OutlineView) => void;
 }
 
-/** The snapshots that a node sends and takes. Times are milliseconds of a monotonic clock. */
+/** Sends and receives the snapshots of one node. Times are milliseconds of the monotonic clock. */
 export class SnapshotExchange {
-  /** The one that is taken, and the piece that is asked for; null: none. */
+  /**
+   * The snapshot that is being received, or null. `offset` names the next piece, `askAt` is the time of the
+   * next request, and `heardAt` is the time of the last progress.
+   */
   private taking: {
     readonly to: string | null;
     readonly baseIndex: number;
@@ -37,16 +42,19 @@ export class SnapshotExchange {
     heardAt: number;
   } | null = null;
   /**
-   * A piece is being kept, which for the last one means that the whole file is checked. Another
-   * snapshot, which may have been named meanwhile, would be written over it.
+   * A piece is being stored, which for the last piece includes a check of the whole file. No other piece is
+   * requested or accepted meanwhile: `take` may have named another snapshot, which would overwrite the file.
    */
   private isKeeping = false;
-  /** The queues whose question is being answered. A repeated one would get the same piece twice. */
+  /**
+   * The reply queues whose request is being answered. A repeated request is ignored meanwhile, or the same
+   * piece would be sent twice.
+   */
   private readonly answering = new Set<string>();
 
   constructor(private readonly parts: SnapshotExchangeParts) {}
 
-  /** Takes the snapshot of this base, unless it is under way. */
+  /** Begins to receive the snapshot of this base from `to`, unless that transfer is already under way. */
   take(now: number, { to, baseIndex }: { readonly to: string | null; readonly baseIndex: number }): void {
     if (this.taking?.baseIndex === baseIndex && this.taking.to === to) return;
     this.taking = { to, baseIndex, offset: 0, askAt: now, heardAt: now };
@@ -67,7 +75,10 @@ export class SnapshotExchange {
     send(to, { type: 'copy', ...sender(), baseIndex, offset });
   }
 
-  /** Takes a message, if it is one of a snapshot. Rejects with any error but a `StorageError`. */
+  /**
+   * Handles `copy` and `copied`, and ignores other messages. A `StorageError` is handled here, and any other
+   * error rejects.
+   */
   async receive(now: () => number, message: WireMessage, replyTo: string | null): Promise<void> {
     try {
       if (message.type === 'copy' && replyTo !== null) await this.answer(message, replyTo);
@@ -99,7 +110,7 @@ export class SnapshotExchange {
       taking.askAt = now();
       taking.heardAt = now();
       if (outline === null) return;
-      // If the core refuses it, it asks for another one.
+      // The transfer is over in any case. A core that refuses the snapshot asks for another one.
       this.taking = null;
       this.parts.taken(outline);
     } finally {

@@ -1,4 +1,7 @@
-/** Describes `POST /messages` for both roles: a client that follows redirects can append at any node. */
+/**
+ * Describes `POST /messages` for the OpenAPI document of both roles, because a client that follows redirects
+ * can append at any node.
+ */
 import { z } from 'zod';
 import { jsonResponse, type Operation } from '#http/openapi/operation';
 import { ACKS, ENTRY, WHOLE } from '#http/openapi/schemas';
@@ -61,14 +64,15 @@ const RECEIPT_MEMBERS = z
   .meta({ id: 'ReceiptMembers', description: 'The members of all kinds of receipt.' });
 
 /**
- * OpenAPI cannot tie a response to the request's media type, so generated clients get a union of all
- * receipts. With every member declared on each of them, `receipt.seq` compiles without narrowing.
+ * Declares the members of all receipts, as optional ones, on each of `kinds`. OpenAPI cannot tie a response
+ * to the request's media type, so generated clients get a union of all receipts. With every member declared
+ * on each of them, `receipt.seq` compiles without narrowing.
  */
 function receipt(kinds: z.ZodType): z.ZodType {
   return z.intersection(RECEIPT_MEMBERS, kinds);
 }
 
-/** Why a master takes no append, or no change of its members. */
+/** The problems with which a master refuses any write, such as an append or a change of its members. */
 export const REFUSALS = [
   PROBLEM_KINDS.noQuorum,
   PROBLEM_KINDS.recovering,
@@ -81,7 +85,7 @@ export const REFUSALS = [
 ];
 export const BAD_BODY = [PROBLEM_KINDS.tooLarge, PROBLEM_KINDS.unsupportedMediaType, PROBLEM_KINDS.requestTimeout];
 
-/** Without its default, which tools would also send with a JSON body. */
+/** The parameter `atomic` without its default, because tools would send the default with a JSON body too. */
 const ATOMIC = BULK_QUERY.shape.atomic
   .unwrap()
   .optional()

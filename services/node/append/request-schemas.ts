@@ -1,4 +1,7 @@
-/** The body and the query of `POST /messages`. A master serves the route, and both roles describe it. */
+/**
+ * Defines the body and the query of `POST /messages`. Only a master serves the route, but both roles describe
+ * it.
+ */
 import { z } from 'zod';
 import { WHOLE } from '#http/openapi/schemas';
 import type { RequestFault } from '#http/problem';
@@ -66,7 +69,10 @@ export const CHECK_LINE = z
   .strictObject({ stream: z.string().regex(STREAM_NAME), expectedVersion: WHOLE, check: z.literal(true) })
   .meta({ id: 'CheckLine', description: 'The other lines are appended only if `stream` has this version.' });
 
-/** Largest number of entries in a line that is a bulk append, besides one with a position. */
+/**
+ * The largest number of entries in a line that is a bulk append. A line that includes an entry with a
+ * `position` may have one more.
+ */
 export const UNIT_LINE_ENTRIES_MAX = 1_000;
 
 /** Describes a line that is a bulk append, with `atomic=lines`. */

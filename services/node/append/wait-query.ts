@@ -1,6 +1,6 @@
 /**
- * `w` and `timeoutMs` where they stand in the query: an append, and the wait for an entry's
- * replication.
+ * Defines the query parameters of the requests that wait for a write concern: appends, and
+ * `GET /messages/:seq/replication`. All of them take `w` and `timeoutMs`.
  */
 import { z } from 'zod';
 import { once, parseQuery, type Query, wholeNumber } from '#http/query';
@@ -34,7 +34,7 @@ const waitSchema = z.strictObject({
   timeoutMs: wholeNumber(0, TIMEOUT_RULE).optional().describe('Timeout for the write concern, in milliseconds.'),
 });
 
-/** The parameters that an append has beside those of its wait. */
+/** The parameters that single and bulk appends share. */
 export const appendSchema = waitSchema.extend({
   expectedSeq: wholeNumber(0, EXPECTED_SEQ_RULE)
     .optional()
@@ -60,7 +60,7 @@ export function parseBulkQuery(query: Query): ReturnType<typeof parseQuery<typeo
   return { faults: [{ path: 'expectedSeq', message: FOR_ONE_APPEND }] };
 }
 
-/** As for every boolean, `True` and `False` count too. */
+/** Lets `atomic` accept `True` and `False`, as every boolean parameter does. */
 function lowerCase(value: unknown): unknown {
   return typeof value === 'string' ? value.toLowerCase() : value;
 }

@@ -1,9 +1,12 @@
 /**
- * Serves `GET /backup`: the committed part of this node's log, as shared/storage/backup/format.ts defines it,
- * with an end that proves that all of it has come. Records are read as the client takes them, two chunks
- * ahead at most. The response is cut off when the client takes nothing for the time that the app allows
- * (`stalledMs`), when the node stops or changes its role, and when a record cannot be read: a response that
- * was cut off has no end.
+ * Serves `GET /backup`, which streams the committed part of this node's log in the format of
+ * shared/storage/backup/format.ts. Records are read at the client's pace, at most two chunks ahead.
+ *
+ * A trailer proves that a backup is complete. The response is cut off without one in these cases:
+ *
+ * - The client reads nothing for the time that the app allows (`stalledMs`).
+ * - The node stops, changes its role or reopens its store.
+ * - A record cannot be read.
  */
 
 import { Readable } from 'node:stream';
@@ -21,7 +24,10 @@ import { checkLog, setPosition } from '#http/reading/routes';
 import { BACKUP_MEDIA_TYPE, parseSince, SIZE_HEADER } from '#storage/backup/format';
 import { type BackupSource, CHUNK_BYTES, type Refusal } from '#storage/backup/source';
 
-/** One that is made every night, and one by hand. Each costs the node as much as a member that catches up. */
+/**
+ * The limit on concurrent backups allows a nightly one and a manual one. Each costs the node as much as a
+ * member that catches up.
+ */
 const BACKUPS_MAX = 2;
 
 export const BACKUP_QUERY = z.strictObject({
@@ -54,13 +60,12 @@ interface BackupParts {
   readonly reads: Reads;
   /** Confirms that this node leads the log, or resolves with the reason why it cannot. */
   readonly linearize: (ctx: Context) => Promise<{ readonly head: number } | Problem>;
-  /** Whether this node's log differs from its master's. Left out: it is the master's. */
+  /** Returns whether this node's log differs from its master's. A master omits this function. */
   readonly differs?: () => boolean;
-  /** Aborts when the server stops. */
+  /** Aborts when this node stops, changes its role or reopens its store. */
   readonly stopping: AbortSignal;
 }
 
-/** Adds the route. */
 export function addBackupRoute(router: Router, parts: BackupParts): void {
   const concurrency = new ConcurrencyLimit(BACKUPS_MAX, 'backups are being sent');
   router.get(
@@ -87,7 +92,8 @@ async function sendBackup(ctx: Context, parts: BackupParts, concurrency: Concurr
     () => CHUNK_BYTES,
   );
   if ('refused' in backup) throw refusalOf(backup.refused, reader);
-  // Only now, so that corruption in the snapshot, which ends the role, is still answered with its cause.
+  // The response is tied to `stopping` only after `begin`. Corruption in the snapshot ends the role during
+  // `begin`, and the client should get that cause instead of a broken connection.
   checkRunning(stopping);
   const cut = () => ctx.res.destroy();
   stopping.addEventListener('abort', cut, { once: true });
@@ -101,7 +107,10 @@ async function sendBackup(ctx: Context, parts: BackupParts, concurrency: Concurr
   });
 }
 
-/** Reads each chunk in a step. `BACKUPS_MAX` bounds the chunks that wait for their clients. */
+/**
+ * Reads each chunk as one step of `read`, so that a backup takes turns with the tails. `BACKUPS_MAX` bounds
+ * the number of chunks that wait for their clients.
+ */
 async function* inSteps(chunks: AsyncGenerator<Buffer>, read: Read): AsyncGenerator<Buffer> {
   try {
     for (;;) {

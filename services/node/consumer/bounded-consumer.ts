@@ -1,7 +1,10 @@
 /**
- * The consumer of a durable queue on one channel, ended and begun again as its window says
- * (prefetch.ts): the count of a consumer is fixed when it begins (basic.qos). What a consumer that
- * ended was given stays with the channel, and is settled there.
+ * Consumes a durable queue on one channel, with a prefetch count that follows a `PrefetchWindow`
+ * (prefetch.ts).
+ *
+ * A consumer's prefetch count (`basic.qos`) is fixed when the consumer begins. To change the count or to
+ * pause, this class cancels the AMQP consumer and later begins a new one. The deliveries of a cancelled
+ * consumer stay with the channel, and are settled there.
  */
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { AmqpChannel } from '#amqp/channel';
@@ -9,7 +12,7 @@ import { AmqpError } from '#amqp/error';
 import type { PrefetchWindow } from './prefetch';
 
 interface Callbacks {
-  /** `settled` is to be called when the delivery is settled, or was given back. */
+  /** The receiver must call `settled` when it has acknowledged or requeued the delivery. */
   delivery(delivery: ConsumeMessage, settled: () => void): void;
   /** The broker cancelled the consumer. */
   cancelled(): void;
@@ -17,7 +20,7 @@ interface Callbacks {
 }
 
 export class BoundedConsumer {
-  /** Consumers so far; the last one's number. */
+  /** The number of the latest AMQP consumer, which makes its tag unique. */
   private number = 0;
   private isConsuming = false;
   private isChanging = false;
@@ -29,7 +32,7 @@ export class BoundedConsumer {
     private readonly callbacks: Callbacks,
   ) {}
 
-  /** Rejects with an `AmqpError` when the broker refuses it. */
+  /** Begins to consume. Rejects with an `AmqpError` if the broker refuses. */
   begin(): Promise<void> {
     return this.alone(() => this.consume());
   }
@@ -51,11 +54,12 @@ export class BoundedConsumer {
   private adjust(): void {
     if (this.isChanging || !this.isDue) return;
     this.alone(() => this.change()).catch((error: unknown) => {
-      // The channel has ended with it, which its owner hears.
+      // An `AmqpError` has ended the channel too, and the channel's owner learns of it that way.
       if (!(error instanceof AmqpError)) this.callbacks.threw(error);
     });
   }
 
+  /** Whether the window asks to cancel the running consumer, or to begin one if none runs. */
   private get isDue(): boolean {
     return this.channel.isOpen && (this.isConsuming ? this.window.mustEnd : this.window.hasSpace);
   }
@@ -68,7 +72,7 @@ export class BoundedConsumer {
 
   private async consume(): Promise<void> {
     this.number += 1;
-    // Deliveries may come before the answer.
+    // The flag is set first, because deliveries may arrive before the broker's answer to `consume`.
     this.isConsuming = true;
     await this.channel.prefetch(this.window.begin());
     await this.channel.consume(this.queue, {
@@ -80,7 +84,10 @@ export class BoundedConsumer {
     });
   }
 
-  /** One change at a time; what happened meanwhile may ask for the next. */
+  /**
+   * Runs `step` while no other change may begin. Then checks whether the deliveries in between call for the
+   * next change.
+   */
   private async alone(step: () => Promise<void>): Promise<void> {
     this.isChanging = true;
     try {

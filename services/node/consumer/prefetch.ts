@@ -1,35 +1,42 @@
 /**
- * How many deliveries a consumer may hold at a time, so that their bytes stay bounded while the
- * store is slow. RabbitMQ counts deliveries only (it has no prefetch size), so the count follows the
- * sizes that are seen:
+ * Chooses a consumer's prefetch count so that the bytes of its unsettled deliveries stay bounded while the
+ * store is slow. RabbitMQ limits only the number of deliveries (it has no prefetch size), so the count
+ * follows the sizes that are seen:
  *
- *     consuming ──BYTES_MAX are held──▶ paused: no consumer ──half of that is settled──▶ consuming
- *         └──the sizes ask for half the count, or for twice it──▶ consuming, with another count
+ * - When `BYTES_MAX` are unsettled, the consumer is cancelled. A new one begins when at most half of that is
+ *   left.
+ * - When the sizes call for half the count or for twice the count, the consumer is replaced by one with the
+ *   new count.
  *
- * It begins with few. What may be too much at once is then what the broker has sent before it hears
- * of the change.
+ * The first consumer has a small count. The bound can thus be exceeded only by deliveries that the broker has
+ * sent before it learns of a change.
  */
 
-/** Bytes of unsettled deliveries: as many as keep a disk busy, in a container of 512 MiB. */
+/**
+ * The limit on the bytes of unsettled deliveries. It is enough to keep a disk busy, and fits a container of
+ * 512 MiB.
+ */
 const BYTES_MAX = 32 * 1024 * 1024;
-/** Before any size was seen: 64 MiB of the largest messages. */
+/** The count before any size is known. Even with the largest messages, that is only 64 MiB. */
 const COUNT_FIRST = 4;
 
 /** The window of one channel. */
 export class PrefetchWindow {
   private heldBytes = 0;
-  /** Of the deliveries since the consumer began. */
+  /** The size of the largest delivery since the present consumer began, in bytes. */
   private largest = 0;
+  /** The number of deliveries since the present consumer began. */
   private seen = 0;
+  /** The prefetch count of the present consumer, or 0 before the first one. */
   private consumed = 0;
 
-  /** @param isFixed the count is always `countMax`, and one consumer lasts as long as the channel */
+  /** @param isFixed if true, the count is always `countMax`, and one consumer lasts as long as the channel */
   constructor(
     private readonly countMax: number,
     private readonly isFixed = false,
   ) {}
 
-  /** The count of the consumer that begins now. */
+  /** Notes that a new consumer begins, and returns its prefetch count. */
   begin(): number {
     if (this.isFixed) return this.countMax;
     this.consumed = this.consumed === 0 ? Math.min(COUNT_FIRST, this.countMax) : this.fitting;
@@ -44,12 +51,12 @@ export class PrefetchWindow {
     this.seen += 1;
   }
 
-  /** A delivery is settled, or was given back. */
+  /** Notes that a delivery was acknowledged or requeued. */
   noteSettled(bytes: number): void {
     this.heldBytes -= bytes;
   }
 
-  /** The consumer is to end now; another one begins when `hasSpace`. */
+  /** Whether the present consumer must be cancelled. The next one may begin as soon as `hasSpace` is true. */
   get mustEnd(): boolean {
     if (this.isFixed) return false;
     if (this.heldBytes >= BYTES_MAX) return true;
@@ -61,6 +68,7 @@ export class PrefetchWindow {
     return this.heldBytes <= BYTES_MAX / 2;
   }
 
+  /** The count at which deliveries of the largest size seen would stay within `BYTES_MAX`. */
   private get fitting(): number {
     if (this.largest === 0) return this.consumed;
     return Math.max(1, Math.min(this.countMax, Math.floor(BYTES_MAX / this.largest)));

@@ -1,16 +1,21 @@
 /**
- * Consumption of a durable queue, apart from the rest of the session: its channel may come and go
- * as it likes. A secondary consumes its backlog so, a master the appends that clients publish.
+ * Consumes a durable queue on a channel of its own, which may end and be reopened without affecting the rest
+ * of the session. A secondary consumes its backlog this way, and a master the appends that clients publish.
  *
- * States, and how each is left:
- *   *off*       `start` → *starting*
- *   *starting*  the consumer is there → *consuming*; the queue is not → *off*, reported; any other failure → *waiting*
- *   *consuming* the channel ends (a consumer's timeout) or the broker cancels the consumer (queue deleted or moved) → *waiting*
- *   *waiting*   backoff → *starting*
- *   and from each: `stop` → *off*; the session ends → *suspended*, which the next session leaves for *starting*.
- * Each consumption has a channel of its own. Delivery tags count per channel, and a foreign tag
- * ends the channel that it is settled on, so a delivery remembers its channel and is settled there
- * or not at all; the broker hands out again what was not.
+ * | State | Event | Next state |
+ * | --- | --- | --- |
+ * | off | `start` is called. | starting |
+ * | starting | The broker accepts the consumer. | consuming |
+ * | starting | The queue does not exist, which is reported. | off |
+ * | starting | Any other failure occurs. | waiting |
+ * | consuming | The channel ends, as after a consumer timeout. | waiting |
+ * | consuming | The broker cancels the consumer, because the queue was deleted or moved. | waiting |
+ * | waiting | The backoff is over. | starting |
+ * | any | `stop` is called. | off |
+ * | any but off | The session ends. | starting, in the next session |
+ *
+ * Delivery tags count per channel, and settling an unknown tag ends the channel. So a delivery remembers its
+ * channel, and is settled there or not at all. The broker redelivers whatever was not settled.
  */
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { AmqpChannel } from '#amqp/channel';
@@ -24,16 +29,21 @@ import { BoundedConsumer } from './bounded-consumer';
 import { PrefetchWindow } from './prefetch';
 
 /**
- * One delivery, to be settled or given back once; later calls and calls after its channel's end do
- * nothing. Whoever waits on its behalf stops when the channel ends, as for a client that leaves:
- * the broker hands the delivery out again.
+ * One delivery, which can be acknowledged (`settle`) or requeued once. Later calls do nothing, and neither do
+ * calls after the channel has ended.
+ *
+ * The handle also stands in for a waiting client. The end of the channel counts as that client leaving,
+ * because the broker then redelivers the message.
  */
 export class DeliveryHandle implements WaitingClient {
   hasLeft = false;
   private open = true;
   private listener: (() => void) | null = null;
 
-  /** `closed`: called once. The content is not kept: it has been read. */
+  /**
+   * The handle does not keep the delivery's content, which has been read already.
+   * @param closed called once, when the delivery is acknowledged or requeued
+   */
   constructor(
     private readonly channel: Pick<AmqpChannel, 'ack' | 'requeue'>,
     private readonly delivery: Pick<ConsumeMessage, 'fields'>,
@@ -48,7 +58,7 @@ export class DeliveryHandle implements WaitingClient {
     this.listener = listener;
   }
 
-  /** The channel has ended. */
+  /** Called when the channel has ended. */
   leave(): void {
     this.hasLeft = true;
     this.listener?.();
@@ -72,24 +82,26 @@ export class DeliveryHandle implements WaitingClient {
 
 interface QueueConsumerOptions {
   readonly queue: string;
-  /** Unsettled deliveries at a time, of small ones. */
+  /** The largest prefetch count. A lower count applies to large deliveries (prefetch.ts). */
   readonly prefetch: number;
-  /** The count applies to deliveries of any size. */
+  /** If true, `prefetch` applies to deliveries of any size. */
   readonly isPrefetchFixed?: boolean;
-  /** Logged when consumption ended and starts again. */
+  /** The event that is logged when consumption has ended and is about to start again. */
   readonly restarted: LogEvent;
 }
 
 interface QueueConsumerEvents {
   delivery(delivery: ConsumeMessage, handle: DeliveryHandle): void;
-  /** There is no such queue: the master has to make it. Consumption is off. */
+  /**
+   * The queue does not exist, and the master has to declare it. Consumption is off until the next `start`.
+   */
   missing(): void;
   callbackThrew(error: unknown): void;
   trace: Trace;
 }
 
 const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5000 };
-/** A consumer that lived for less counts as a failed attempt. */
+/** A consumer that ends within this time counts as a failed attempt, so the backoff keeps growing. */
 const STABLE_AFTER_MS = 2000;
 const CLOSE_TIMEOUT_MS = 1000;
 
@@ -97,7 +109,8 @@ export class QueueConsumer {
   private session: AmqpSession | null = null;
   private wanted = false;
   /**
-   * The running consumption; replaced by each start, so that an older one notices that it is over.
+   * The running consumption, or null. Each launch creates a new object, by which the loop of an earlier
+   * launch notices that it is over.
    */
   private current: { channel: AmqpChannel | null } | null = null;
 
@@ -126,8 +139,8 @@ export class QueueConsumer {
   }
 
   /**
-   * Resolves when the channel is closed, a second at most; unsettled deliveries go back to the
-   * queue.
+   * Stops consuming. Resolves when the channel is closed, or after `CLOSE_TIMEOUT_MS`. Unsettled deliveries
+   * go back to the queue.
    */
   async stop(): Promise<void> {
     this.wanted = false;
@@ -158,12 +171,12 @@ export class QueueConsumer {
     }
   }
 
-  /** Resolves, never rejects, with the reason why it ended. */
+  /** Consumes on a new channel, and resolves with the reason why that ended. Never rejects. */
   private async consumeOnce(session: AmqpSession, run: { channel: AmqpChannel | null }): Promise<AmqpError> {
     try {
       const channel = await session.openChannel('consume', this.options.queue);
       run.channel = channel;
-      // Stopped while it opened.
+      // The consumption may have been stopped while the channel was opening.
       if (this.current !== run) await channel.close(CLOSE_TIMEOUT_MS);
       else await this.consumeOn(channel);
       return await channel.ended;

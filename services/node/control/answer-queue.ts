@@ -1,6 +1,7 @@
 /**
- * Holds the queue in which a node takes fetched records. It is not on the control connection, so that
- * megabytes on a narrow link delay no announcement or ack. Without it the records come to the inbox.
+ * Holds the queue in which a node receives the records that it has fetched. The queue is not consumed on the
+ * control connection, so that megabytes on a narrow link delay no announcement or ack. While the queue is
+ * unavailable, the records go to the node's inbox (control-link.ts).
  */
 import { randomInt } from 'node:crypto';
 import type { ConsumeMessage } from 'amqplib/callback_api';
@@ -19,18 +20,21 @@ interface AnswerEvents {
 export class AnswerQueue {
   private consumed: { readonly name: string; readonly channel: AmqpChannel } | null = null;
 
-  /** @param prefix the name of the inbox; digits follow it */
+  /** @param prefix the name of the inbox. The queue's name is this prefix followed by random digits. */
   constructor(
     private readonly prefix: string,
     private readonly events: AnswerEvents,
   ) {}
 
-  /** Null: it is not consumed. */
+  /** The queue's name, or null while the queue is not being consumed. */
   get name(): string | null {
     return this.consumed?.channel.isOpen === true ? this.consumed.name : null;
   }
 
-  /** Declares it in the background, because that waits for seconds after a broker is lost. */
+  /**
+   * Declares and consumes the queue in the background, because a declaration waits for seconds after a broker
+   * is lost.
+   */
   attach(session: AmqpSession): void {
     this.consume(session).catch((error: unknown) => {
       if (!(error instanceof AmqpError)) this.events.callbackThrew(error);

@@ -1,17 +1,21 @@
 /**
- * Keeps a node's control connection: its inbox, which also proves that no other process runs under its
- * node id, and its outbox. It carries every wire message except records, which use the role's
- * connections wherever these are there.
+ * Keeps a node's control connection, which holds its inbox and its outbox. The *inbox* is an exclusive queue
+ * that is named after the node id, so holding it also proves that no other process runs under that id. The
+ * connection carries every wire message except records, which use the role's own connections if it has any.
  *
- * States of a session, and how each is left:
- *   *locked out*  another process has the inbox of this node id; tried again about every second → *unbound*
- *   *unbound*     no master has declared the control exchange yet; tried again about every second → *up*
- *   *up*          any end of the connection or of an essential channel, a queue deleted → the next session; `withdraw` → *resting*
- *   *resting*     the inbox is left to others for a while, longer each time, then as at the start
+ * A session is in one of these states:
  *
- * Once up it declares nothing, because a declaration waits for seconds after a broker is lost. The
- * exception is a control exchange that was deleted and declared again: it has forgotten its bindings and
- * nobody tells the queues, so an inbox that gets no broadcast is bound again every few seconds.
+ * - *Locked out*: Another process holds the inbox. The session retries about once a second.
+ * - *Unbound*: The session holds the inbox, but no master has declared the control exchange yet. It retries
+ *   about once a second.
+ * - *Up*: The inbox is bound and consumed. A new session follows if the connection or an essential channel
+ *   ends, or if a queue is deleted.
+ * - *Resting*: After `withdraw`, the next session first leaves the inbox to other processes, for longer each
+ *   time.
+ *
+ * A session that is up declares nothing, because a declaration waits for seconds after a broker is lost.
+ * There is one exception. A control exchange that was deleted and declared again has lost its bindings, and
+ * the queues are not told. So an inbox that gets no broadcast is bound again every few seconds.
  */
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { AmqpChannel, QueueOptions } from '#amqp/channel';
@@ -27,11 +31,13 @@ import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import type { Broadcast, WireMessage } from '#protocol/wire/messages';
 
 export interface ControlOptions extends AdapterOptions {
-  /** Milliseconds for which a broadcast or a heartbeat may wait in a queue: a few heartbeat intervals. */
+  /** The time for which a broadcast or a heartbeat may wait in a queue. It is a few heartbeat intervals. */
   readonly expiresMs: number;
   /** An inbox that got no broadcast for this long is bound again, in milliseconds. */
   readonly controlSilenceMs: number;
-  /** A master that stays disconnected for so many milliseconds is replaced. Left out: it is not. */
+  /**
+   * A master that stays disconnected for this time is replaced. The field is absent if the roles are fixed.
+   */
   readonly disconnectTimeoutMs?: number;
 }
 
@@ -40,19 +46,22 @@ export interface ControlRole extends Omit<AdapterEvents, 'trace' | 'callbackThre
   /** The inbox is bound and consumed. No message comes before this. */
   up(): void;
   message(message: WireMessage, delivery: ConsumeMessage): void;
-  /** Present in a master: its answers go to the reply queue. */
+  /**
+   * This field is present only for a master. Other nodes answer a master in its reply queue instead of its
+   * inbox.
+   */
   readonly leads?: {
     worksAlone(): boolean;
     headersOf(message: WireMessage): Envelope['headers'];
   };
 }
 
-/** What belongs to the process, whatever its role. */
+/** The callbacks that belong to the process, whatever its role. */
 export type ControlHost = Pick<AdapterEvents, 'trace' | 'callbackThrew'>;
 
 /**
- * Bounded, for a process that is stopped in a debugger; announcements repeat, and an answer that is
- * lost is fetched again.
+ * The inbox is bounded, because its process may be stopped in a debugger. An overflow does no harm:
+ * announcements repeat, and records that were lost are fetched again.
  */
 export const INBOX: QueueOptions = {
   durable: false,
@@ -61,20 +70,27 @@ export const INBOX: QueueOptions = {
   arguments: { 'x-max-length-bytes': 64 * 1024 * 1024 },
 };
 const LOCK_RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 1000 };
-/** A node whose master has another log looks again whether its own is there. */
+/**
+ * The rest after a withdrawal. A node withdraws from a master with another log, and afterwards checks whether
+ * its own master has returned.
+ */
 const WITHDRAWN: RetryPolicy = { delayMsMin: 1_000, delayMsMax: 15_000 };
 const CLOSE_TIMEOUT_MS = 1_000;
 
 /** The control connection of a secondary with a fixed role. A promotable node extends it. */
 export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEvents> implements Anchor {
-  /** Null: there is none. */
+  /** The session that is up, or null. */
   protected session: AmqpSession | null = null;
+  /**
+   * Holds the present role. It is a separate object because the constructor needs it before `super`, where
+   * `this` is not available.
+   */
   private readonly slot: { role: ControlRole | null };
-  /** Sessions of former roles that are being closed. */
+  /** Resolves when the sessions of all former roles are closed. */
   private retiring: Promise<unknown> = Promise.resolve();
   private waitsForExchange = false;
   private broadcastAtMs = 0;
-  /** Times in a row that this node withdrew. */
+  /** The number of consecutive withdrawals. */
   private withdrawals = 0;
 
   constructor(options: ControlOptions, host: ControlHost) {
@@ -109,8 +125,10 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
   }
 
   /**
-   * Ends a role: messages are dropped until the next one attaches. Its session is closed in the
-   * background, because a close waits behind a pending declaration.
+   * Ends a role, after which messages are dropped until the next role attaches.
+   *
+   * `close` closes the role's session. That normally happens in the background, because a close waits behind
+   * any pending declaration. It is awaited only if the role has borrowed the control session.
    */
   async detach(link: Pick<AmqpLink<unknown>, 'isBorrowing'>, close: () => Promise<void>): Promise<void> {
     const { isBorrowing } = link;
@@ -124,19 +142,28 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
     await super.close();
   }
 
-  /** A role's session follows that of the former role, which may hold the lock or the last connection. */
+  /**
+   * Waits until this link is up, so that a role can open its own session. It first waits for the sessions of
+   * former roles to close, because they may hold the lock or the last connection that the broker allows.
+   */
   async whenUp(signal: AbortSignal): Promise<Mooring | null> {
     await this.retiring;
     return this.link.whenUp(signal);
   }
 
-  /** Sends a message to one queue. False: dropped, and repeated by the protocol. */
+  /**
+   * Sends a message to one queue. Returns false if the message was dropped, in which case the protocol
+   * repeats it.
+   */
   sendTo(queue: string, message: WireMessage): boolean {
     const expiresMs = message.type === 'heartbeat' ? this.options.expiresMs : null;
     return this.post({ exchange: '', routingKey: queue }, message, expiresMs, this.replyTo);
   }
 
-  /** Sends a message to every node that is connected. False: dropped, and repeated by the protocol. */
+  /**
+   * Sends a message to every connected node. Returns false if the message was dropped, in which case the
+   * protocol repeats it.
+   */
   broadcast(message: Broadcast): boolean {
     const { topology, expiresMs } = this.options;
     return this.post({ exchange: topology.controlExchange, routingKey: '' }, message, expiresMs, this.replyTo);
@@ -152,17 +179,23 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
     await session.close(CLOSE_TIMEOUT_MS);
   }
 
-  /** The master is this node's own: the next withdrawal is a first one. */
+  /** Resets the backoff of `withdraw`. Called when the node follows the master of its own log. */
   forgetWithdrawals(): void {
     this.withdrawals = 0;
   }
 
-  /** Whether no living master has the lock of the log; false when that is not known. Never rejects. */
+  /**
+   * Resolves with true if no living master holds the lock of the log, and with false if one does or that is
+   * unknown. An error of the broker does not reject.
+   */
   async isLockFree(): Promise<boolean> {
     return (await this.probe(this.options.topology.repliesQueue, probeExclusive)) === 'none';
   }
 
-  /** The state of a queue; `unknown` also without a session. */
+  /**
+   * Asks the broker for the state of a queue. The result is `unknown` without a session, or after an
+   * `AmqpError`.
+   */
   async probe(queue: string, ask: typeof probeQueue = probeQueue): Promise<QueueState> {
     try {
       return this.session === null ? 'unknown' : await ask(this.session, queue);
@@ -172,7 +205,7 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
     }
   }
 
-  /** The queue for answers. */
+  /** The queue in which other nodes answer this node's messages. */
   protected get replyTo(): string {
     return this.ownQueue;
   }
@@ -249,7 +282,10 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
     }
   }
 
-  /** Runs as long as the session. */
+  /**
+   * Binds the inbox again whenever no broadcast has arrived for `controlSilenceMs`. Runs for as long as the
+   * session lasts.
+   */
   private async keepBound(session: AmqpSession): Promise<void> {
     const { topology, controlSilenceMs } = this.options;
     while (session.isOpen) {
@@ -263,14 +299,15 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
         );
       } catch (error) {
         if (!(error instanceof AmqpError)) throw error;
-        // A missing exchange is tried again. Brokers can forget the inbox during a partition.
+        // If the exchange is missing, the next round retries. A missing inbox needs a new session: brokers
+        // can forget the queue during a partition.
         if (error.code === 'missing' && error.message.includes('no queue')) session.end(error);
       }
     }
   }
 }
 
-/** Makes the options of a control connection. `missedMs`: as `missedHeartbeatsMs`. */
+/** Makes the options of a control connection. `missedMs` is the result of `missedHeartbeatsMs`. */
 export function controlOptionsOf(adapter: AdapterOptions, missedMs: number): ControlOptions {
   return { ...adapter, expiresMs: missedMs, controlSilenceMs: 2 * missedMs };
 }

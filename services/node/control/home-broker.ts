@@ -1,14 +1,15 @@
 /**
- * Finds the broker that a promotable node should use: the one on its own host, or else the first in
- * AMQP_URL. A host that fails then takes only its own node's connections with it. A node on another
- * host's broker would have to reconnect, and declarations wait for seconds after a broker is lost.
+ * Finds the *home broker* of a promotable node: the broker on its own host, or else the first in AMQP_URL.
+ *
+ * If every node uses its home broker, a host that fails takes only its own node's connections with it. A node
+ * on another host's broker would have to reconnect, and declarations wait for seconds after a broker is lost.
  */
 import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { BlockList, isIPv6 } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** A name that does not resolve in this time is unknown, until the next search. */
+/** A host name that does not resolve within this time counts as unknown until the next search. */
 const LOOKUP_MS = 1_000;
 const ANY_PORT = 9;
 
@@ -16,8 +17,9 @@ const ANY_PORT = 9;
 type Resolve = (host: string) => Promise<readonly string[]>;
 
 /**
- * Never rejects. `urls` must not be empty.
- * @param former the last result; it stays while its name is unknown, or all nodes would move to the first broker
+ * Resolves with the URL of the home broker, and never rejects. `urls` must not be empty.
+ * @param former the previous result. It is kept while its host name does not resolve, or a DNS failure would
+ * move all nodes to the first broker.
  */
 export async function findHomeBroker(
   urls: readonly string[],
@@ -41,9 +43,13 @@ async function resolveHost(host: string): Promise<readonly string[]> {
 }
 
 /**
- * Asks the routing table, and sends nothing. Listing the interfaces needs netlink, which our systemd unit
- * denies, and `ip_nonlocal_bind` lets any address be bound. Even then, IPv4 routes only from an own address.
- * IPv6 chooses the destination as the source if it is an own one.
+ * Resolves with whether `address` belongs to this host. It connects a UDP socket to the address, which
+ * consults the routing table and sends nothing.
+ *
+ * The simpler tests do not work. Listing the interfaces needs netlink, which our systemd unit denies. Binding
+ * alone proves nothing, because `ip_nonlocal_bind` lets any address be bound. Even with that setting, IPv4
+ * finds a route only from a local source address. IPv6 chooses the destination as the source if the
+ * destination is local.
  */
 function isOwnAddress(address: string): Promise<boolean> {
   const isV6 = isIPv6(address);

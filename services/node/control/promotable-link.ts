@@ -1,9 +1,11 @@
 /**
- * The control connection of a promotable node. It belongs to the process and outlives each role, so an
- * election needs no declaration: beside the inbox it holds the reply queue of a future master.
+ * Keeps the control connection of a promotable node. The connection belongs to the process and outlives each
+ * role. Beside the inbox it holds the reply queue that the node would need as a master, so an election needs
+ * no declaration.
  *
- * It connects to the node's home broker first (home-broker.ts), and returns there when it can. A move
- * takes the node's vote away for up to seconds, so it waits for the announcement of a working master.
+ * The link connects to the node's home broker first (home-broker.ts), and returns there when it can. A move
+ * can take the node's vote away for seconds, so the link moves only after an announcement of a working
+ * master.
  */
 import { randomInt, randomUUID } from 'node:crypto';
 import type { ConsumeMessage } from 'amqplib/callback_api';
@@ -18,16 +20,20 @@ import { ControlLink } from './control-link';
 import { findHomeBroker } from './home-broker';
 import { HOME_HEADER, homeNameOf } from './shared-homes';
 
-/** Bounded like the inbox: acks and heartbeats are repeated, so the oldest may be dropped. */
+/**
+ * The reply queue is bounded like the inbox. Acks and heartbeats are repeated, so the oldest may be dropped.
+ */
 const REPLY_QUEUE: QueueOptions = {
   durable: false,
   exclusive: true,
   autoDelete: false,
   arguments: { 'x-max-length-bytes': 64 * 1024 * 1024 },
 };
-/** Between two tries to return home. A host's broker is often up some seconds after its node. */
+/**
+ * The backoff between two attempts to return home. A host's broker is often up some seconds after its node.
+ */
 const HOME_RETRY: RetryPolicy = { delayMsMin: 2_000, delayMsMax: 10_000 };
-/** A node at home looks this often whether the addresses still say so. */
+/** A node that is at home checks at this interval whether its broker is still its home. */
 const AT_HOME_MS = 60_000;
 const CLOSE_TIMEOUT_MS = 1_000;
 
@@ -35,14 +41,18 @@ export class PromotableLink extends ControlLink {
   private replyQueue = '';
   private home: string | null = null;
   private starting: Promise<void> | null = null;
-  /** By the id of a broadcast whose return is awaited. */
+  /** The callbacks of `hearsEcho`, by the correlation id of the broadcast that each one waits for. */
   private readonly echoes = new Map<string, () => void>();
   /** The reign that was announced last, and the monotonic time of its first announcement. */
   private announced = { reign: '', sinceMs: 0 };
   /** Called at each announcement of a working master, which may be this node. */
   private onWorkingMaster: () => void = () => undefined;
-  /** This node's own, unless it has been repeated. */
+  /**
+   * This node's latest announcement as a master. It is null before the first, and after a new session has had
+   * its chance to repeat it.
+   */
   private lastAnnouncement: WireMessage | null = null;
+  /** The monotonic time at which the last session ended, or 0 if none has. */
   private disconnectedAtMs = 0;
 
   override start(): void {
@@ -54,8 +64,8 @@ export class PromotableLink extends ControlLink {
   }
 
   /**
-   * Resolves with true when a broadcast of this node has come back. Any master that leads without the
-   * lock was then heard too. False: there is no session, or the signal aborted.
+   * Broadcasts a probe, and resolves with true when it has come back. Any master that leads without the lock
+   * has then been heard too. Resolves with false if the outbox drops the probe or the signal aborts.
    */
   async hearsEcho(signal: AbortSignal): Promise<boolean> {
     const correlationId = randomUUID();
@@ -70,7 +80,10 @@ export class PromotableLink extends ControlLink {
     return isHeard;
   }
 
-  /** As `homeNameOf`; null also while this node uses another broker. */
+  /**
+   * The name under which other hosts know this node's home broker. It is null while the node uses another
+   * broker, or if there are too few brokers to spread the nodes.
+   */
   get homeName(): string | null {
     const { current, count } = this.options.brokers;
     return this.home === current ? homeNameOf(current, count) : null;
@@ -113,8 +126,10 @@ export class PromotableLink extends ControlLink {
   }
 
   /**
-   * A channel's first message to a lost broker's queue stalls it for up to 7 s. After a reconnection, a
-   * probe takes that stall while the inbox waits for the broker anyway, so that it delays no vote.
+   * Takes the inbox, after a reconnection with a broadcast probe first.
+   *
+   * A channel's first message to a queue of a lost broker stalls the channel for up to 7 s. The probe incurs
+   * that stall while the inbox waits for the broker anyway, so that the stall delays no vote.
    */
   protected override async takeInbox(session: AmqpSession, outgoing: AmqpChannel): Promise<void> {
     const { controlExchange } = this.options.topology;
@@ -154,8 +169,9 @@ export class PromotableLink extends ControlLink {
   }
 
   /**
-   * After a short break, a master restarts the voters' election timers before its declarations, which can
-   * take longer than the break. It does so once, so a master that gets no session is still replaced.
+   * Repeats a master's last announcement after a short disconnection, which restarts the voters' election
+   * timers. That must precede the declarations, which can take longer than the disconnection itself. The
+   * announcement is repeated only once, so a master that gets no session is still replaced.
    */
   private async repeatAnnouncement(session: AmqpSession): Promise<void> {
     const { topology, expiresMs, disconnectTimeoutMs = 0 } = this.options;
@@ -168,7 +184,10 @@ export class PromotableLink extends ControlLink {
     );
   }
 
-  /** Releases up to 0.3.0 send acks only to the lock's name, or to that name followed by digits. */
+  /**
+   * Returns a new name for a reply queue. Releases up to 0.3.0 send acks only to the lock's name, or to that
+   * name followed by digits.
+   */
   private newReplyQueue(): string {
     return `${this.options.topology.repliesQueue}.${randomInt(10 ** 14, 2 ** 48)}`;
   }
@@ -178,7 +197,10 @@ export class PromotableLink extends ControlLink {
     return this.home;
   }
 
-  /** A new master does not count for a few heartbeats: it may need this node to commit its epoch. */
+  /**
+   * Calls `onWorkingMaster` if the message is the announcement of a working master. A new master does not
+   * count for its first few heartbeats, because it may need this node to commit its epoch.
+   */
   private watchMaster(message: WireMessage | null): void {
     if (message?.type !== 'announce' || message.stalled === true || message.successor !== undefined) return;
     const now = performance.now();
@@ -186,7 +208,10 @@ export class PromotableLink extends ControlLink {
     if (now - this.announced.sinceMs >= this.options.expiresMs) this.onWorkingMaster();
   }
 
-  /** Waits for the next announcement, because the master may have failed since the last one. */
+  /**
+   * Resolves with whether a working master announces itself within `expiresMs`. An earlier announcement does
+   * not count, because the master may have failed since.
+   */
   private hearsWorkingMaster(signal: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
       this.onWorkingMaster = () => resolve(true);
@@ -194,7 +219,10 @@ export class PromotableLink extends ControlLink {
     });
   }
 
-  /** Runs as long as the session. */
+  /**
+   * Closes the session as soon as the node can safely move to its home broker. Runs for as long as the
+   * session lasts.
+   */
   private async returnHome(session: AmqpSession): Promise<void> {
     const { brokers } = this.options;
     let isHome = false;
@@ -211,7 +239,7 @@ export class PromotableLink extends ControlLink {
     }
   }
 
-  /** Whether that broker takes declarations and reaches the broker in use. */
+  /** Resolves with whether the broker at `url` accepts declarations and reaches the broker that is in use. */
   private async isUsable(url: string): Promise<boolean> {
     let trial: AmqpSession | null = null;
     try {

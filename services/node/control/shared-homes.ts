@@ -1,6 +1,7 @@
 /**
- * Notices that a majority of the nodes has the same home broker. Its loss would then stop appends until they
- * have reconnected. Each node that is at home names its broker in a header of its heartbeats.
+ * Warns if a majority of the nodes has the same home broker (home-broker.ts). The loss of that broker would
+ * stop appends until those nodes have reconnected. Each node that is at home names its broker in a header of
+ * its heartbeats, and the master counts them.
  */
 import { hostname } from 'node:os';
 import type { ConsumeMessage } from 'amqplib/callback_api';
@@ -11,7 +12,10 @@ export const HOME_HEADER = 'rlog-home';
 /** Fewer brokers do not survive the loss of one, wherever the nodes are. */
 const BROKERS_MIN = 3;
 
-/** A broker as other hosts can compare it; null: there are too few to spread the nodes. */
+/**
+ * Returns a name for the broker at `url` that other hosts can compare, so loopback becomes this host's name.
+ * Returns null if there are too few brokers to spread the nodes.
+ */
 export function homeNameOf(url: string, brokers: number): string | null {
   if (brokers < BROKERS_MIN) return null;
   const { hostname: host, port } = new URL(url);
@@ -19,7 +23,7 @@ export function homeNameOf(url: string, brokers: number): string | null {
   return port === '' ? name : `${name}:${port}`;
 }
 
-/** The homes of a master's members. */
+/** Tracks the home brokers of a master's members. */
 export class SharedHomes {
   private readonly homes = new Map<string, string>();
 
@@ -32,7 +36,7 @@ export class SharedHomes {
     else this.homes.delete(appId);
   }
 
-  /** @param own the master's home; null: it is elsewhere */
+  /** @param own the master's home broker, or null while the master uses another broker */
   warningsWith(own: string | null): readonly string[] {
     const homes = [own, ...this.members().map((node) => this.homes.get(node) ?? null)];
     const countOf = (home: string): number => homes.filter((each) => each === home).length;

@@ -1,13 +1,14 @@
 /**
- * Runs one role at a time over the HTTP server, metrics page and folder lock of a process.
+ * Runs one role at a time in a process. The HTTP server, the metrics page and the lock on the data folder
+ * outlive the roles.
  *
  *     running ──role change, or the store needs repair──▶ closing ──▶ opening ──▶ running
  *     closing ──timeout──▶ exit 74           opening ──the store cannot be opened──▶ exit 74
  *
- * A role change and a repair are a stop and a start within the process: waiting clients are answered,
- * and the role's broker session is closed. A repair also closes and reopens the store, which installs a
- * snapshot, renews its id or salvages it. The next role starts from what is durable in the store alone,
- * so everything that is proven of a restart holds here too.
+ * A role change and a repair both stop the role and start a new instance within the process. Waiting clients
+ * are answered, and the role's broker session is closed. A repair also closes and reopens the store, which
+ * installs a snapshot, renews the store's id or salvages it. The next instance starts only from what is
+ * durable in the store, so every proof about a restart holds here too.
  */
 import { setMaxListeners } from 'node:events';
 import type { Logger } from 'pino';
@@ -26,21 +27,27 @@ import { RoleAdapter } from './role-adapter';
 import { StoreOpener } from './store-opener';
 
 /**
- * `holdMs`: how long requests wait for the next role before they get 503. `closeMs`: a disk that
- * completes no sync in 5 s needs a new process; before a repair, a master also drains for up to 5 s.
+ * The time limits of a reopen, by its reason:
+ *
+ * - `holdMs` is the time for which requests wait for the next role before they get 503.
+ * - `closeMs` is the time for which the closing role may go without a completed sync. A disk that completes
+ *   none in 5 s needs a new process. Before a repair, a master also drains for up to 5 s.
  */
 const LIMITS = {
   change: { holdMs: 5_000, closeMs: 5_000 },
   repair: { holdMs: 1_000, closeMs: 10_000 },
 } as const;
 
-/** Corruption that keeps returning within this time of an open means that the disk is failing. */
+/**
+ * A role instance that has run for this time resets the count of salvages. Corruption that keeps returning
+ * sooner means that the disk is failing.
+ */
 const STABLE_MS = 10 * 60_000;
 const SALVAGES_MAX = 5;
 
 type Reason = keyof typeof LIMITS;
 
-/** A role, from one open of the store to its close. */
+/** A role from its start to its stop. Each role change and each repair creates a new instance. */
 export interface RoleInstance {
   readonly node: MeasuredNode;
   readonly app: ServedApp;
@@ -48,7 +55,10 @@ export interface RoleInstance {
 
 export interface RoleInstancePlan<T extends RoleInstance> {
   readonly logger: Logger;
-  /** Called after each open of the store. `ending` aborts when the role instance ends. */
+  /**
+   * Builds a role instance, at the start and after each role change or repair. `ending` aborts when that
+   * instance ends.
+   */
   create(context: Omit<HttpAdapterContext<NodeSettings>, 'settings'>, ending: AbortSignal): T;
 }
 
@@ -77,7 +87,7 @@ export class NodeHost<T extends RoleInstance> {
     this.stores = new StoreOpener(settings, this.stopping.signal, (error) => handle.fail(error));
   }
 
-  /** Null while the store is being reopened, and during shutdown. */
+  /** The running role instance. It is null during a role change, a repair and the shutdown. */
   get instance(): T | null {
     return this.reopening !== null || this.isStopping ? null : (this.current?.instance ?? null);
   }
@@ -99,10 +109,13 @@ export class NodeHost<T extends RoleInstance> {
     node.start(this.httpUrl);
   }
 
-  /** Closes the server first, so that every client is answered before the node stops. */
+  /**
+   * Stops the process's role. The server closes first, so that every client is answered before the node
+   * stops.
+   */
   async stop(): Promise<void> {
     this.stopping.abort();
-    // A salvage may take minutes.
+    // A salvage may take minutes. Revoking the lock interrupts it, and the next start resumes it.
     if (this.reopening?.reason === 'repair' && this.current === null) this.stores.lock.revoke();
     await this.reopening?.done;
     await this.server.close({ answerBlocked: () => this.release() });
@@ -111,8 +124,10 @@ export class NodeHost<T extends RoleInstance> {
   }
 
   /**
-   * Replaces the running role instance. Resolves with whether the next one started; a failure exits.
-   * @param isDiskStalled the next role may be far off, so requests are refused instead of held
+   * Replaces the running role instance, and resolves with whether the next one has started. A failure ends
+   * the process.
+   * @param isDiskStalled if true, the next role may be far off, so requests are refused at once instead of
+   * held
    */
   async reopen(plan: RoleInstancePlan<T>, reason: Reason, isDiskStalled = false): Promise<boolean> {
     if (this.instance === null) return false;
@@ -159,14 +174,20 @@ export class NodeHost<T extends RoleInstance> {
     return instance;
   }
 
+  /**
+   * Reopens the store at the request of the role instance whose `ending` signal is given. Ends the process
+   * instead if corruption keeps returning.
+   */
   private async repair(plan: RoleInstancePlan<T>, ending: AbortSignal, cause: unknown): Promise<void> {
+    // A role change must not pass this store on to the next role, even if the change has already begun.
     if (!ending.aborted || this.reopening?.reason === 'change') this.stores.needsOpen = true;
-    // Always yields, because the caller may be inside a step of the core.
+    // This `await` also yields if no reopen is running, which matters because the caller may be inside a step
+    // of the core.
     await this.reopening?.done;
     if (ending.aborted || this.isStopping || this.current === null) return;
     const startedAt = performance.now();
     if (startedAt - this.current.since >= STABLE_MS) this.salvages = 0;
-    // Snapshots and renewals are not counted: each follows a peer's message, and makes progress.
+    // Snapshots and renewals are not counted, because each follows a peer's message and makes progress.
     if (isDamage(cause)) this.salvages += 1;
     if (this.salvages > SALVAGES_MAX) {
       const what = `the store is corrupt again after ${SALVAGES_MAX} repairs: replace the disk`;
@@ -196,7 +217,10 @@ export class NodeHost<T extends RoleInstance> {
   }
 }
 
-/** Waits for as long as the disk completes a sync in each period of `ms`. */
+/**
+ * Stops the node. Rejects with a fatal `StorageError` if a period of `ms` passes in which the store completes
+ * no sync.
+ */
 async function stopWithin(ms: number, node: MeasuredNode, store: { readonly syncCount: number }): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {

@@ -1,6 +1,6 @@
 /**
- * Serves every request by the HTTP adapter of the node's present role. While the adapter is paused, requests
- * wait for the next app. The host bounds that wait.
+ * Passes each request to the HTTP app of the node's present role. Between two roles the adapter is paused,
+ * and requests wait for the next app. The host (host.ts) bounds that wait.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ServedApp } from '#http/server';
@@ -24,12 +24,12 @@ export class RoleAdapter {
     return this.handler === null;
   }
 
-  /** Requests wait from now on. */
+  /** Makes requests wait until the next call of `serve`. */
   pause(): void {
     this.handler = null;
   }
 
-  /** Requests go to this app, also those that wait. */
+  /** Passes requests to this app from now on, including those that are waiting. */
   serve(app: ServedApp): void {
     this.handler = app.callback();
     for (const resolve of this.waiting.splice(0)) resolve();

@@ -1,10 +1,11 @@
 /**
- * Lends an open store to one role. When the role closes it, the store may stay open for the next role, which
- * saves the syncs of a close and an open, and keeps the caches. The former role is fenced as by a close:
- * its writes have ended, and each later operation is rejected with `closed`.
+ * Lends an open store to one role. When the role closes the store, it may really stay open for the next role.
+ * That saves the syncs of a close and an open, and keeps the caches. The former role is fenced as if by a
+ * close: its writes have ended, and each later operation is rejected with `closed`.
  *
  * On a slow disk, the next role does not wait for a commit index that is being saved. It starts from the
- * older one, as after a crash, and the store saves the role's hard state after that write.
+ * older commit index, as it would after a crash. The store saves the new role's hard state after that pending
+ * write.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -19,8 +20,12 @@ type Operation = {
 }[keyof LogStore];
 
 /**
- * `write`: awaited before the next role begins. `drop`: long, so a real close interrupts it. `replace`: takes
- * effect at the next open.
+ * Classifies the store's asynchronous operations by their effect on a handover to the next role:
+ *
+ * - A `read` has no effect.
+ * - A `write` is awaited before the next role begins.
+ * - A `drop` can take long. While one runs, the store is really closed, which interrupts the operation.
+ * - A `replace` takes effect at the next open, so the store is really closed.
  */
 const OPERATIONS: Readonly<Record<Exclude<Operation, 'close'>, 'read' | 'write' | 'drop' | 'replace'>> = {
   append: 'write',
@@ -47,16 +52,19 @@ const OPERATIONS: Readonly<Record<Exclude<Operation, 'close'>, 'read' | 'write' 
   settled: 'read',
 };
 
-/** Time that the next role waits for a commit index. */
+/** The longest time for which the next role waits for the save of a commit index. */
 const COMMIT_WAIT_MS = 100;
 
-/** What a role reads once, at its start. */
+/** The fields that a role reads once, at its start. Each lease has its own values for them. */
 type Start = Pick<LogStore, 'opened' | 'openedPart'>;
 
 export class StoreLease {
   /** The store, as the role sees it. */
   readonly store: LogStore;
-  /** The next role's lease; null: the role has not ended, or the store was closed. */
+  /**
+   * The next role's lease. It is null until this role has ended, and stays null if the store was really
+   * closed.
+   */
   next: StoreLease | null = null;
   private readonly writes = new Set<Promise<unknown>>();
   /** The last save that changes only the commit index or the trim point. */
@@ -65,7 +73,7 @@ export class StoreLease {
   private isReplaced = false;
   private ending: Promise<void> | null = null;
 
-  /** @param isWanted whether another role follows, and the store needs no repair */
+  /** @param isWanted returns true if another role follows and the store needs no repair */
   constructor(
     private readonly lent: DiskLogStore,
     private readonly isWanted: () => boolean,
@@ -78,7 +86,8 @@ export class StoreLease {
     const get = (_: unknown, name: PropertyKey): unknown => {
       if (own.has(name)) return own.get(name);
       const value: unknown = Reflect.get(lent, name);
-      // A look-up runs for each entry, and would pass the proxy for each field that it reads.
+      // Methods are bound to the real store. A lookup runs for each entry, and would otherwise go through the
+      // proxy for each field that it reads.
       return typeof value === 'function' ? own.set(name, value.bind(lent)).get(name) : value;
     };
     this.store = new Proxy<LogStore>(lent, { get });
@@ -109,7 +118,10 @@ export class StoreLease {
     return this.ending;
   }
 
-  /** Never rejects: what fails here is left to a close and an open. */
+  /**
+   * Creates the next role's lease if the store can stay open. Never rejects: after a failure `next` stays
+   * null, so the store is closed and opened again.
+   */
   private async handOver(): Promise<void> {
     const { lent, isWanted } = this;
     if (!isWanted() || this.isReplaced || this.drops > 0) return;

@@ -1,6 +1,6 @@
 /**
- * Opens the successive stores of a process under one folder lock, and logs what each open finds. A role
- * change passes an intact disk store on instead.
+ * Opens the successive stores of a process under one lock on the data folder, and logs what each open finds.
+ * At a role change, an intact disk store stays open and is passed on instead (store-lease.ts).
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Logger } from 'pino';
@@ -13,10 +13,13 @@ import { logOpened, openLogStore } from '#storage/open';
 import { closedFault, isFailedSync, isTransient } from '#storage/storage-fault';
 import { StoreLease } from './store-lease';
 
-/** Pauses between attempts to reopen without free space or descriptors: half a minute in total. */
+/**
+ * The backoff between attempts to reopen the store while free space or file descriptors are lacking. The
+ * first open of a process is not retried.
+ */
 const RETRY_DELAYS_MS = [100, 1_000, 4_000, 10_000, 15_000];
 
-/** The role that has the store. */
+/** The role that uses the store. */
 interface User {
   readonly logger: Logger;
   readonly onDamage: (error: unknown) => void;
@@ -24,9 +27,12 @@ interface User {
 
 export class StoreOpener {
   readonly lock = new KeptLock();
-  /** The store is to stay open when its role closes it. */
+  /** Whether the store should stay open for the next role when the present role closes it. */
   isPassedOn = false;
-  /** A role has asked for a repair, which only an open carries out. */
+  /**
+   * Whether a role has asked for a repair. Only a real open carries it out, so this flag overrides
+   * `isPassedOn`.
+   */
   needsOpen = false;
   private former: LogStore | undefined;
   private lease: StoreLease | null = null;
@@ -39,12 +45,15 @@ export class StoreOpener {
     private readonly onLockLost: (error: unknown) => void,
   ) {}
 
-  /** As `LogStore.syncCount`, of the newest store. */
+  /** The newest store's `syncCount`, which rises for as long as the disk makes progress. */
   get syncCount(): number {
     return this.former?.syncCount ?? 0;
   }
 
-  /** The previous store must be closed. Rejects as `openLogStore`, or with `closed` on shutdown. */
+  /**
+   * Returns the store for the next role. The previous role must have closed its store. Rejects with the
+   * errors of `openLogStore`, or with `closed` on shutdown.
+   */
   async open(logger: Logger, onDamage: (error: unknown) => void): Promise<LogStore> {
     this.user = { logger, onDamage };
     this.isPassedOn = false;
@@ -57,7 +66,7 @@ export class StoreOpener {
     return this.lease.store;
   }
 
-  /** The present role's. It is first read in `open`, which sets the role. */
+  /** The present role's logger. `open` sets `user` before this getter is first read. */
   private get logger(): Logger {
     return (this.user as User).logger;
   }
@@ -75,7 +84,10 @@ export class StoreOpener {
     return this.openOnce();
   }
 
-  /** A store outlives the role that opens it, so its callbacks look up the present role and capture none. */
+  /**
+   * Makes one attempt to open the store. A store can outlive the role that opens it, so its callbacks look up
+   * the present role instead of capturing one.
+   */
   private async openOnce(): Promise<LogStore> {
     const { settings } = this;
     this.opens += 1;

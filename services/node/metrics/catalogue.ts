@@ -1,10 +1,10 @@
 /**
- * Names every metric that a node exports beside those of Node.js. The names, labels and types are
- * stable: alerts and dashboards rely on them. Every series also has the labels `log` (LOG_NAME) and
- * `node`. docs/reference/metrics.md lists them.
+ * Names every metric that a node exports beside those of Node.js. The names, labels and types are stable,
+ * because alerts and dashboards rely on them. Every series also has the labels `log` (LOG_NAME) and `node`.
+ * docs/reference/metrics.md lists the metrics.
  *
- * Both roles export all of them. Where a role has nothing to say the metric has no series, or 0 if
- * nothing has happened.
+ * Both roles export all of them. A metric that does not apply to a role has no series there, or is 0 if it
+ * counts something that has not happened.
  */
 import type { Distribution } from '#process/distribution';
 
@@ -14,7 +14,6 @@ interface Metric {
   readonly help: string;
 }
 
-/** Name → type, labels and meaning. */
 export const METRICS = {
   rlog_appends_total: {
     type: 'counter',
@@ -168,7 +167,6 @@ export const METRICS = {
 } as const satisfies Readonly<Record<`rlog_${string}`, Metric>>;
 
 type Metrics = typeof METRICS;
-/** Name of a metric. */
 export type MetricName = keyof Metrics;
 
 type ValueOf<Name extends MetricName> = Metrics[Name]['type'] extends 'histogram' ? Distribution : number;
@@ -184,7 +182,10 @@ export interface Series<Name extends MetricName = MetricName> {
   readonly value: ValueOf<Name>;
 }
 
-/** What a metric says at a scrape: its series, or the value of one without labels; null: nothing. */
+/**
+ * A metric's value at a scrape. A metric with labels has a list of series. One without labels has a single
+ * value, or null if it has no series.
+ */
 export type Reading<Name extends MetricName> = [LabelOf<Name>] extends [never]
   ? ValueOf<Name> | null
   : readonly Series<Name>[];
@@ -203,5 +204,5 @@ type SharedMetric =
 
 /** The readings that a role gives. */
 export type RoleReadings = Omit<Readings, SharedMetric>;
-/** The readings that every node gives alike. */
+/** The readings that do not depend on the role. */
 export type SharedReadings = Pick<Readings, SharedMetric>;

@@ -6,7 +6,10 @@ import type { WatchedConsumer } from '#process/node-settings';
 import { StorageError } from '#storage/log-store';
 import type { Readings } from './catalogue';
 
-/** Reads for one consumer in one scrape: about 2 MiB. */
+/**
+ * The limit on the reads for one consumer in one scrape, which amounts to about 2 MiB. The next scrape
+ * continues from there.
+ */
 const READS_MAX = 8;
 
 interface Lag {
@@ -23,7 +26,10 @@ export class ConsumerLag {
 
   constructor(private readonly consumers: readonly WatchedConsumer[]) {}
 
-  /** A node that may lack committed entries has no series, because its positions may be outdated. */
+  /**
+   * Measures each consumer's lag. A node that may lack committed entries reports no series, because the
+   * positions that it knows may be outdated.
+   */
   async readings(reader: LogReader, nowMs: number): Promise<LagReadings> {
     const lags: Lag[] = [];
     for (const consumer of this.consumers) {
@@ -31,7 +37,8 @@ export class ConsumerLag {
       try {
         lags.push(await this.measure(consumer, reader, nowMs));
       } catch (error) {
-        // The reader reports damage. The other metrics matter most when the store is in trouble.
+        // The scrape continues without this consumer, because the other metrics matter most when the store is
+        // in trouble. The reader itself reports any damage.
         if (!(error instanceof StorageError || error instanceof ProblemError)) throw error;
       }
     }

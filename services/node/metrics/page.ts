@@ -1,8 +1,9 @@
 /**
- * Writes the page that Prometheus scrapes: what the role of this node reads off its state, what all
- * nodes have alike, and prom-client's own metrics of Node.js. Gauges are read when the page is asked
- * for; nothing is kept up to date for it. prom-client is loaded for the first scrape, so that a node
- * starts sooner; what it counts of Node.js begins there.
+ * Writes the page that Prometheus scrapes. It has the metrics of the node's role, those that all nodes share,
+ * and prom-client's own metrics of Node.js. Gauges are read from the node's state at each scrape, so nothing
+ * is kept up to date for them.
+ *
+ * prom-client is loaded at the first scrape, so that a node starts sooner. Its counts for Node.js begin then.
  */
 import type { Metric, Registry } from 'prom-client';
 import { grantsFingerprint } from '#http/grants/fingerprint';
@@ -25,7 +26,7 @@ import { RequestCounts } from './request-counts';
 
 /** A line of the page, as prom-client writes it. */
 interface Sample {
-  /** Left out: the metric's own name. */
+  /** The name of the line, if it differs from the metric's own name. */
   readonly metricName?: string;
   readonly labels: Readonly<Record<string, string | number>>;
   readonly value: number;
@@ -53,12 +54,15 @@ export class MetricsPage {
     this.consumers = new ConsumerLag(settings.watchedConsumers ?? []);
   }
 
-  /** From now on the page shows this node; a process whose role changes has one after the other. */
+  /** Makes the page show this role instance. The host calls it again after each role change or repair. */
   show(source: Source): void {
     this.source = source;
   }
 
-  /** Resolves with the page in Prometheus' text format. Until `show` it has Node.js alone. */
+  /**
+   * Resolves with the page in Prometheus' text format. Before the first `show`, only the metrics of Node.js
+   * have values.
+   */
   async text(): Promise<string> {
     const { source } = this;
     if (source !== null) {
@@ -78,7 +82,10 @@ export class MetricsPage {
     return registry;
   }
 
-  /** The registry only asks a metric for its name and, at each scrape, for what `get` returns. */
+  /**
+   * Returns a minimal stand-in for a prom-client metric. The registry only asks a metric for its name and, at
+   * each scrape, calls `get`.
+   */
   private metric(name: MetricName): Metric {
     const { type, help } = METRICS[name];
     const get = async () => ({ name, type, help, values: samplesOf(name, this.readings?.[name] ?? null) });
@@ -105,7 +112,10 @@ export class MetricsPage {
   }
 }
 
-/** Null: the file system does not say how much is free. */
+/**
+ * Resolves with the free bytes of the disk that holds `directory`, or with null if the file system does not
+ * report them.
+ */
 export async function knownFreeBytes(directory: string): Promise<number | null> {
   const freeBytes = await freeBytesOf(directory).catch(() => Number.POSITIVE_INFINITY);
   return Number.isFinite(freeBytes) ? freeBytes : null;

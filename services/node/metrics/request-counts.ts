@@ -7,16 +7,19 @@ import type { Context } from 'koa';
 import { textResponseOf } from '#http/text-response';
 import type { Series } from './catalogue';
 
-/** The route of a request that has none: no such path, or refused before it was routed. */
+/** The `route` label for a request whose path does not exist, or that was refused before it was routed. */
 const NO_ROUTE = 'none';
-/** Status of a request whose client left before its response (nginx: client closed request). */
+/** The status for a request whose client left before the response. nginx uses the same code. */
 const CLIENT_LEFT = 499;
 
 type ByStatus = Map<number, number>;
 
 /** The requests of one process. */
 export class RequestCounts {
-  /** By route, then by method; Node's parser knows a few dozen methods. */
+  /**
+   * The counts by route, then by method. The methods are bounded too, because Node's parser accepts only a
+   * few dozen.
+   */
   private readonly routes = new Map<string, Map<string, ByStatus>>();
 
   /** Called for each request when its response is decided, and before the response is written. */
@@ -44,7 +47,10 @@ export class RequestCounts {
   }
 }
 
-/** The router names the pattern of a route that takes the method, and lists those at the path. */
+/**
+ * Returns the pattern of the request's route. The router sets `_matchedRoute` only if a route accepts the
+ * method. `matched` lists the routes at the path for any method.
+ */
 function routeOf(ctx: Context): string {
   const { _matchedRoute: route, matched } = ctx as { _matchedRoute?: string | RegExp; matched?: readonly Layer[] };
   return String(route ?? matched?.[0]?.path ?? NO_ROUTE);

@@ -1,9 +1,9 @@
 /**
- * Sends a request to another node of the log. There is no limit of time for the response, since an append may
- * wait for an hour.
+ * Sends an HTTP request to another node of the log. The response has no timeout, because an append may wait
+ * for an hour.
  *
- * Where nodes take only clients with a certificate (HTTP_TLS_CLIENT_CA_FILE), this one shows its peer
- * certificate and trusts its peer authorities. Without, the authorities are those that Node.js knows.
+ * If the nodes require client certificates (HTTP_TLS_CLIENT_CA_FILE), this node presents its peer certificate
+ * and trusts its peer CAs. Otherwise it trusts the CAs of Node.js.
  */
 
 import {
@@ -17,27 +17,32 @@ import { request as askByHttps, Agent as HttpsAgent } from 'node:https';
 import type { Readable } from 'node:stream';
 import type { ServerCertificateFiles } from '#process/certificate-files';
 
-/** A host that takes no connection is given up then. */
+/** The timeout for establishing a connection. */
 const CONNECT_MS_MAX = 2_000;
 
 /**
- * An idle connection is closed long before the other side would. If that closed it just as a request left,
- * it would not be known whether an append has arrived.
+ * The pool closes an idle connection long before the other node would. If the other node closed it just as a
+ * request was sent, nobody would know whether an append has arrived.
  */
 const POOL = { keepAlive: true, timeout: 2_000, maxFreeSockets: 64 };
 
 interface Asked {
   readonly method?: string;
   readonly headers?: Readonly<OutgoingHttpHeaders>;
-  /** Stays unread unless a connection is made. What the node does not take of it is discarded. */
+  /**
+   * The body stays unread unless a connection is made. Any part that the other node does not read is
+   * discarded.
+   */
   readonly body?: Readable | undefined;
   readonly signal: AbortSignal;
 }
 
-/** Sends a request. Resolves with the response once its headers are there; rejects with `Unanswered`. */
+/**
+ * Sends a request. Resolves with the response once its headers have arrived, or rejects with `Unanswered`.
+ */
 export type AskNode = (url: string, asked: Asked) => Promise<IncomingMessage>;
 
-/** No response came. */
+/** The error for a request that got no response. */
 export class Unanswered extends Error {
   override readonly name = 'Unanswered';
 
@@ -55,8 +60,10 @@ export class Unanswered extends Error {
 }
 
 /**
- * @param certificate that of this node; null: it speaks plain HTTP
- * @param options `reusesConnections`: for many requests; otherwise each has a connection of its own
+ * Returns a function that sends requests to other nodes.
+ * @param certificate this node's certificate, or null if it serves plain HTTP
+ * @param options `reusesConnections` pools the connections, for callers with many requests. Otherwise each
+ * request has a connection of its own.
  */
 export function askNodesWith(certificate: ServerCertificateFiles | null, { reusesConnections = false } = {}): AskNode {
   const agents = reusesConnections ? { http: new HttpAgent(POOL), https: new HttpsAgent(POOL) } : null;
@@ -90,7 +97,8 @@ export function askNodesWith(certificate: ServerCertificateFiles | null, { reuse
 
 /** Sends the body until it ends, the connection fails, or the node refuses it by answering early. */
 function upload(body: Readable, outgoing: ClientRequest): void {
-  // Sends the headers, which the node may refuse at once. As a buffer, so that they leave as Latin-1.
+  // An empty write sends the headers, so that the other node can refuse the request at once. It must be a
+  // buffer, so that the headers are encoded as Latin-1.
   if (body.readableLength === 0) outgoing.write(Buffer.alloc(0));
   body.pipe(outgoing);
   const discardRest = (): void => void body.unpipe(outgoing).resume();
@@ -108,7 +116,7 @@ export async function jsonOf(response: IncomingMessage): Promise<unknown> {
   return JSON.parse(text);
 }
 
-/** The URL of a path at a node, whose own URL may have a path too. */
+/** Appends `path` to a node's URL, which may have a path of its own. */
 export function urlAt(node: string, path: string): string {
   return `${node.replace(/\/$/, '')}${path}`;
 }

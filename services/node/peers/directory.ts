@@ -1,23 +1,24 @@
 /**
- * Knows where the other nodes of the log are reached. The addresses are those that the nodes have
- * told each other over the broker or that the settings name, never one that a client names: its token
- * goes there.
+ * Keeps the HTTP addresses of the log's other nodes. An address comes from the settings, or from what the
+ * nodes have told each other over the broker. It never comes from a client, because the client's token is
+ * sent to that address.
  *
- * A master hears every member. A secondary hears its master alone, and learns the rest from the
- * master's report. What was known is kept when the master dies, until another one says otherwise.
+ * A master hears every member. A secondary hears only its master, and learns the other addresses from the
+ * master's report. When the master dies, the addresses are kept until a new master reports different ones.
  */
 import { basePathIn, withoutBasePath } from '#http/base-path';
 import type { NodeReport } from '#node/state/report';
 
 export class NodeDirectory {
   private readonly urls = new Map<string, string>();
-  /** Address of this node, as others tell it; '' until it was heard. */
+  /** This node's own address as a report has named it, or '' until one has. */
   private ownUrl = '';
   private readonly reachedAt: ReadonlyMap<string, string>;
 
   /**
-   * @param self id of this node, which is not in the directory
-   * @param reachedAt addresses by node that hold for this node, in place of those that the nodes tell
+   * @param self the id of this node, which is not listed in `nodes`
+   * @param reachedAt the addresses of PEER_URLS by node id. This node uses them in place of the announced
+   * ones.
    */
   constructor(
     readonly self: string,
@@ -26,19 +27,25 @@ export class NodeDirectory {
     this.reachedAt = new Map(Object.entries(reachedAt));
   }
 
-  /** URL at which this node reaches the other's HTTP adapter; null: not known. */
+  /**
+   * Returns the URL at which this node reaches the HTTP adapter of `node`, or null if no report has named
+   * that node's address.
+   */
   urlOf(node: string): string | null {
     const told = this.urls.get(node) ?? null;
     return told === null ? null : (this.reachedAt.get(node) ?? told);
   }
 
-  /** The node that serves this URL, this one included; null: none. Nodes may share a proxy's origin. */
+  /**
+   * Returns the node that serves `url`, which may be this node, or null if none does. Nodes may share the
+   * origin of a proxy, so the longest base path wins.
+   */
   nodeAt(url: string): string | null {
     const serving = [[this.self, this.ownUrl] as const, ...this.urls].filter(([, base]) => isBelow(url, base));
     return serving.sort(([, a], [, b]) => basePathIn(b).length - basePathIn(a).length)[0]?.[0] ?? null;
   }
 
-  /** A path that a node has published, without the path of its PUBLIC_URL. */
+  /** Removes the base path of a node's PUBLIC_URL from a path in one of that node's responses. */
   routeAt(node: string, path: string): string {
     const url = node === this.self ? this.ownUrl : this.urls.get(node);
     return withoutBasePath(path, basePathIn(url || null));
@@ -48,13 +55,13 @@ export class NodeDirectory {
     return [...this.urls.keys()];
   }
 
-  /** Learns from a report of this node, or of the node that leads. */
+  /** Learns addresses from a report of this node or of the master. */
   learn(report: NodeReport): void {
     const { leader, nodes } = report;
     if (leader !== null) this.put(leader.node, leader.httpUrl);
     if (report.role !== 'master') return;
     for (const { id, httpUrl } of report.members) if (httpUrl !== null) this.put(id, httpUrl);
-    // Only who leads knows who is no node any more.
+    // Only the master that leads knows which nodes have been removed.
     if (leader?.httpUrl !== report.httpUrl) return;
     for (const node of this.nodes) if (!nodes.includes(node) && node !== leader.node) this.urls.delete(node);
   }

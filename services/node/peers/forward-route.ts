@@ -1,7 +1,9 @@
 /**
- * Serves `/nodes/<id>/…`: some paths of the other nodes, for a page that may call no other origin than the
- * node which served it. A request goes on with its own token and body, to the address that the nodes told
- * each other; the response comes back as it is (relay.ts).
+ * Serves `/nodes/<id>/…`, a proxy for some routes of the other nodes. The console needs it, because its page
+ * may only call the origin that served it.
+ *
+ * A request is passed on with its own token and body, to the address in the directory (directory.ts). The
+ * response is passed back with its links rewritten (relay.ts).
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
@@ -17,7 +19,7 @@ import { type AskNode, jsonOf, Unanswered, urlAt } from './ask-node';
 import type { NodeDirectory } from './directory';
 import { passOn, relay, sendUnanswered, takeSlot } from './relay';
 
-/** What may be asked of another node. */
+/** The routes that the proxy passes on, by method. */
 export const FORWARDED = {
   get: [
     '/messages',
@@ -40,15 +42,14 @@ export const FORWARDED = {
 export interface ForwardParts {
   readonly ask: AskNode;
   readonly directory: NodeDirectory;
-  /** The state of this node, now. */
+  /** Returns the present state of this node. */
   readonly report: () => NodeReport;
   /** Limits the requests that wait for another node's response. */
   readonly concurrency: ConcurrencyLimit;
-  /** Aborts when this node stops, or changes its role: nobody is waited for any more. */
+  /** Aborts when this node stops or changes its role, which ends all waits for other nodes. */
   readonly stopping: AbortSignal;
 }
 
-/** Adds the routes. */
 export function addForwardRoutes(router: Router, parts: ForwardParts): void {
   const handlerOf = (path: string) => readsQuery((ctx) => forward(ctx, path, parts));
   for (const path of FORWARDED.get) router.get(`/nodes/:node${path}`, handlerOf(path));
@@ -57,7 +58,7 @@ export function addForwardRoutes(router: Router, parts: ForwardParts): void {
   for (const path of FORWARDED.put) router.put(`/nodes/:node${path}`, handlerOf(path));
 }
 
-/** @param template path at the other node */
+/** @param template the pattern of the route at the other node */
 async function forward(ctx: Context, template: string, parts: ForwardParts): Promise<void> {
   const { directory, ask, stopping } = parts;
   const node: string = ctx.params.node;
@@ -74,7 +75,9 @@ async function forward(ctx: Context, template: string, parts: ForwardParts): Pro
   return sendUnanswered(ctx, relayed, stopping.aborted ? STOPPING : unreachable);
 }
 
-/** Only a valid value takes the place of a parameter: `..` would lead to another path. */
+/**
+ * Fills in the parameters of `template`. Each value is validated, because `..` would lead to another path.
+ */
 function pathOf(ctx: Context, template: string): string {
   return template
     .replace(':seq', () => String(seqParameter(ctx.params.seq)))
@@ -87,14 +90,17 @@ function memberParameter(id: string): string {
   throw new ProblemError({ kind: PROBLEM_KINDS.notFound, detail: `${JSON.stringify(id)} is not a node id` });
 }
 
-/** The same request is this node's own. */
+/** Redirects a request that names this node to the same path without the `/nodes/<id>` prefix. */
 function redirectHere(ctx: Context, path: string): void {
   ctx.set('Location', path);
   ctx.status = 307;
   ctx.body = '';
 }
 
-/** The URL of a node. One that this node has not heard itself is asked for at the master. */
+/**
+ * Resolves with the URL of `node`, or with null if it is unknown. If the directory lacks the URL, the master
+ * is asked for its report.
+ */
 async function find(
   node: string,
   ctx: Context,
@@ -124,7 +130,10 @@ async function reportOf(
   return response.statusCode === 200 ? ((state.nodes[node] ?? null) as NodeReport | null) : null;
 }
 
-/** Where the client finds, through this node, what the other one points to; null: nowhere. */
+/**
+ * Rewrites a link in the response of `node`, so that the client can follow it through this node. Returns null
+ * if the link leads to no known node.
+ */
 function proxiedLinkOf(location: string, node: string, directory: NodeDirectory): string | null {
   if (location.startsWith('/')) return `/nodes/${node}${directory.routeAt(node, location)}`;
   const { pathname, search } = new URL(location);

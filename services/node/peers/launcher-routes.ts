@@ -1,7 +1,10 @@
 /**
- * Serves `POST /nodes/<id>/stop`, `/start`, `/pause` and `/resume`, where a launcher runs the nodes. They
- * take a JSON body, although there is nothing to say in it: a page of another origin can send a request
- * without one unasked, and could stop nodes that listen on loopback without a token.
+ * Serves `POST /nodes/<id>/stop`, `/start`, `/pause` and `/resume`, which work if a launcher runs the nodes
+ * (launcher.ts).
+ *
+ * The routes require a JSON body, although it is always `{}`. A browser lets a page of another origin send a
+ * request without such a body, and asks for no CORS preflight. That page could then stop nodes that listen on
+ * loopback without a token.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
@@ -20,14 +23,13 @@ const NO_LAUNCHER: Problem = {
 };
 
 interface LauncherParts {
-  /** Null: there is none. */
+  /** The launcher, or null if CONTROL_URL is not set. */
   readonly launcher: Launcher | null;
-  /** Id of this node. */
+  /** The id of this node. */
   readonly self: string;
   readonly stalledMs: number;
 }
 
-/** Adds the routes. */
 export function addLauncherRoutes(router: Router, parts: LauncherParts): void {
   const readBody = createSmallBodyReader({ stalledMs: parts.stalledMs });
   for (const to of NODE_ACTIONS) router.post(`/nodes/:node/${to}`, (ctx) => turn(ctx, to, { ...parts, readBody }));

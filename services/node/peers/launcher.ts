@@ -1,15 +1,15 @@
 /**
- * Asks the launcher of this node's cluster, where there is one (CONTROL_URL), which nodes it runs, and
- * has it stop, start, pause and resume them.
+ * Calls the *launcher*, the process that runs the nodes of a local cluster, as `npm start` does. CONTROL_URL
+ * names it if there is one. The launcher lists its nodes, and stops, starts, pauses and resumes them.
  */
 import { invalidRequest, PROBLEM_KINDS, type Problem } from '#http/problem';
 import type { LaunchedNode } from '#node/state/report';
 import { askNodesWith, jsonOf } from './ask-node';
 
-/** A start takes ten seconds at most. */
+/** The timeout of a call. It leaves room for the start of a node, which takes at most ten seconds. */
 const ANSWER_MS_MAX = 20_000;
 
-/** It listens on loopback. */
+/** The launcher listens on loopback, so no certificate is needed. */
 const askByHttp = askNodesWith(null);
 
 export const NODE_ACTIONS = ['stop', 'start', 'pause', 'resume'] as const;
@@ -21,14 +21,14 @@ export class Launcher {
   private readonly origin: string;
   private readonly headers: Readonly<Record<string, string>>;
 
-  /** @param controlUrl with the launcher's token as the password */
+  /** @param controlUrl the launcher's URL, with its token as the password */
   constructor(controlUrl: string) {
     const { origin, password } = new URL(controlUrl);
     this.origin = origin;
     this.headers = { Authorization: `Bearer ${decodeURIComponent(password)}` };
   }
 
-  /** The nodes that it runs; none while it does not answer. */
+  /** Resolves with the nodes that the launcher runs, or with an empty list if it does not answer. */
   async nodes(): Promise<readonly LaunchedNode[]> {
     try {
       const { status, body } = await this.ask('/nodes', 'GET');
@@ -38,7 +38,10 @@ export class Launcher {
     }
   }
 
-  /** Resolves when it is done, or with why it is not. */
+  /**
+   * Has the launcher perform the action `to` on a node. Resolves with the node's new state, or with the
+   * problem.
+   */
   async turn(node: string, to: NodeAction): Promise<LauncherAnswer> {
     try {
       const { status, body } = await this.ask(`/nodes/${encodeURIComponent(node)}/${to}`, 'POST');
@@ -54,7 +57,10 @@ export class Launcher {
     }
   }
 
-  /** By node:http, since those who watch ask every second: `fetch` costs several times as much. */
+  /**
+   * Sends a request with node:http. `fetch` costs several times as much, and each state feed asks every
+   * second.
+   */
   private async ask(path: string, method: string): Promise<{ readonly status: number; readonly body: unknown }> {
     const signal = AbortSignal.timeout(ANSWER_MS_MAX);
     const response = await askByHttp(`${this.origin}${path}`, { method, headers: this.headers, signal });

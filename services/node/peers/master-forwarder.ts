@@ -1,8 +1,9 @@
 /**
- * With FORWARD_TO_MASTER=true, passes to the master the requests that only it serves. Most HTTP libraries
- * drop the token when they follow a redirect to another host, and some do not follow one on POST.
+ * With FORWARD_TO_MASTER=true, forwards the requests that only the master serves, instead of redirecting
+ * them. Most HTTP libraries drop the token when they follow a redirect to another host, and some do not
+ * follow a redirect of a POST.
  *
- * A request is sent once and for one hop. Only the client can retry it, because its body is not kept.
+ * A request is sent once and travels one hop. Only the client can retry it, because its body is not kept.
  * While no master is known, the node's own routes answer.
  */
 import type { Context } from 'koa';
@@ -26,17 +27,17 @@ export interface Leader {
 }
 
 interface ForwarderParts {
-  /** Null: this node leads, or hears no master. */
+  /** Returns the master, or null if this node leads or hears no master. */
   readonly leader: () => Leader | null;
   /** Aborts when this node stops, or changes its role. */
   readonly stopping: AbortSignal;
   readonly http: HttpAdapterSettings;
-  /** As `NodeSettings.peerUrls`; left out: none. */
+  /** The addresses of PEER_URLS by node id, which replace the announced ones. */
   readonly peerUrls?: Readonly<Record<string, string>> | undefined;
 }
 
 interface Target extends Leader {
-  /** Where this node reaches it. */
+  /** The URL at which this node reaches the master. */
   readonly url: string;
   readonly watch: MasterWatch;
 }
@@ -49,7 +50,7 @@ const STOPPING: Problem = {
   headers: RETRY_SOON,
 };
 
-/** The app's hook; undefined unless the settings ask for it. */
+/** Returns the `Forward` hook for the HTTP app, or undefined if forwarding is off. */
 export function forwardToMaster(parts: ForwarderParts): Forward | undefined {
   if (parts.http.forwardsToMaster !== true) return undefined;
   const forwarder = new MasterForwarder(parts);
@@ -60,7 +61,7 @@ class MasterForwarder {
   private readonly ask: AskNode;
   private readonly concurrency: ConcurrencyLimit;
   private readonly peerUrls: ReadonlyMap<string, string>;
-  /** The latest master. An earlier one lives on in the requests that wait for it. */
+  /** The latest master. Requests that still wait for an earlier master keep their own `Target`. */
   private target: Target | null = null;
 
   constructor(private readonly parts: ForwarderParts) {
@@ -82,7 +83,7 @@ class MasterForwarder {
     const refusal = this.parts.stopping.aborted ? STOPPING : takeSlot(ctx, this.concurrency);
     if (refusal !== null) return sendRefusal(ctx, refusal);
     const signal = signalOf(ctx, target.watch);
-    // A URL takes a backslash for a slash, and `..` behind it would lead to another path.
+    // The URL parser treats a backslash as a slash, so `..` after a backslash would lead to another path.
     const url = urlAt(target.url, ctx.path.replaceAll('\\', '%5C') + ctx.search);
     const relayed = await relay(ctx, { ask: this.ask, url, signal });
     if (relayed instanceof Unanswered) return sendUnanswered(ctx, relayed, this.problemOf(target, relayed, signal));
@@ -121,7 +122,10 @@ function isSame(one: Leader, other: Leader): boolean {
   return one.node === other.node && one.httpUrl === other.httpUrl;
 }
 
-/** Aborts when the client leaves, and with the `Loss` as its reason when the master is lost. */
+/**
+ * Returns a signal that aborts when the client leaves or the master is lost. In the second case its reason is
+ * the `Loss`.
+ */
 function signalOf({ res }: Context, watch: MasterWatch): AbortSignal {
   const controller = new AbortController();
   const unwatch = watch.add((loss) => controller.abort(loss));
@@ -132,11 +136,15 @@ function signalOf({ res }: Context, watch: MasterWatch): AbortSignal {
   return controller.signal;
 }
 
-/** Replaces a redirect, which the client may be unable to follow. The node that sent it has done nothing. */
+/**
+ * Returns the problem that replaces a redirect, which the client may be unable to follow. The node that sent
+ * the redirect has not acted on the request.
+ */
 function notLeading(ctx: Context, { node, url }: Target, { response, bytes }: Relayed): Problem {
   response.resume();
   const detail = `the node at ${url} is not the master: retry; if that is a load balancer, give the address of ${node} in PEER_URLS`;
-  // Only that node has seen whether the body has an id.
+  // An append with an id may be the retry of one that was stored. Only the other node has seen whether the
+  // body has an id.
   const mayBeRetry = isAppend(ctx) && bytes?.includes('"stored":false') !== true;
   const members = mayBeRetry ? MAYBE_STORED_BEFORE : { stored: false };
   return { kind: PROBLEM_KINDS.noMaster, detail, members, headers: RETRY_SOON };

@@ -11,13 +11,13 @@ export const MASTER_ROUTES = {
   delete: ['/members/:id', '/leases/:name'],
 } as const;
 
-/** Every node serves these, unless they are asked with `linearizable=true`. */
+/** Every node serves these reads, unless the request has `linearizable=true`. */
 const READS = ['/messages', '/stream-pages', '/streams', '/streams/:name', '/consumers', '/backup'];
 
 const always = matcherOf(MASTER_ROUTES);
 const ifLinearizable = matcherOf({ get: READS });
 
-/** The route of a request that only the master serves; null for any other request. */
+/** Returns the route pattern of a request that only the master serves, and null for any other request. */
 export function masterRouteOf(ctx: Context): string | null {
   const read = ifLinearizable(ctx);
   if (read === null) return always(ctx);
@@ -25,7 +25,10 @@ export function masterRouteOf(ctx: Context): string | null {
   return linearizable !== undefined && isTrue.safeParse(linearizable).data === true ? read : null;
 }
 
-/** A router of their own matches paths exactly as that of the app does. */
+/**
+ * Returns a function that finds a request's route among `routes`. It uses a real router, so that paths match
+ * exactly as they do in the app.
+ */
 function matcherOf(routes: Readonly<Record<string, readonly string[]>>): (ctx: Context) => string | null {
   const router = new Router();
   for (const [method, paths] of Object.entries(routes))

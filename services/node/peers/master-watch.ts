@@ -1,31 +1,42 @@
 /**
- * Decides when the requests that were forwarded to a master have waited in vain. A master that hangs or loses
- * power closes no connection, and a deadline would abort an append that rightly waits an hour for its write
- * concern. So the master is probed at `/livez` while it owes responses.
+ * Decides when to give up on the requests that were forwarded to a master (master-forwarder.ts).
  *
- * Time is counted in ticks, so that a pause of this process is not taken for silence of the master.
+ * A master that hangs or loses power closes no connection. A deadline would not do either, because an append
+ * may rightly wait an hour for its write concern. So the master is probed at `/livez` while it owes
+ * responses.
+ *
+ * Time is counted in ticks, so that a pause of this process is not mistaken for silence of the master.
  */
 import { type AskNode, Unanswered, urlAt } from './ask-node';
 
-/** Most requests are answered sooner, and cost no probe. */
+/** The interval between probes. Most requests are answered before the first tick, and cost no probe. */
 const TICK_MS = 500;
-/** Far longer than a busy master or a garbage collection takes. */
+/**
+ * A master that answers no probe for this time is lost. A busy master or a garbage collection takes far less.
+ */
 const SILENT_MS_MAX = 5_000;
-/** The same, once the master is no longer this node's. */
+/** The limit on the silence of a master whose status is `former`. */
 const FORMER_SILENT_MS_MAX = 1_500;
 /**
- * A former master that lives answers its clients itself, with more than this node knows; after a transfer
- * it does so once the successor leads. This is also less than the 5 s that a shutdown waits for clients.
+ * The time that a former master gets to answer, even if it answers probes. It knows more about its requests
+ * than this node does, and after a transfer it answers them once the successor leads. The time is shorter
+ * than the 5 s for which a shutdown waits for clients.
  */
 const FORMER_MS_MAX = 3_000;
 
-/** `silent`: it answers no probe. `former`: it lives, but has not answered in the time that it had left. */
+/**
+ * The reason for giving up. A `silent` master answers no probe. A `former` master is alive, but has not
+ * answered within `FORMER_MS_MAX`.
+ */
 export type Loss = 'silent' | 'former';
 
 export interface WatchedMaster {
   readonly ask: AskNode;
   readonly url: string;
-  /** `unheard`: no master is heard through the broker. `former`: another node leads, or this one stops. */
+  /**
+   * Returns `unheard` if no master is heard through the broker. Returns `former` if another node leads, or if
+   * this node stops or changes its role.
+   */
   readonly status: () => 'heard' | 'unheard' | 'former';
 }
 
@@ -38,8 +49,8 @@ export class MasterWatch {
   constructor(private readonly master: WatchedMaster) {}
 
   /**
-   * Calls `onLost` at most once.
-   * @returns ends the watch for this request
+   * Watches the master for one request, and calls `onLost` at most once.
+   * @returns a function that ends the watch for this request
    */
   add(onLost: (loss: Loss) => void): () => void {
     if (this.waiting.size === 0) {

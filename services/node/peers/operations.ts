@@ -1,4 +1,4 @@
-/** Describes the routes by which a page reaches the other nodes, for `GET /openapi.json`. */
+/** Describes the routes under `/nodes/<id>/` for `GET /openapi.json`. */
 import { z } from 'zod';
 import { jsonResponse, type Operation, type Operations } from '#http/openapi/operation';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
@@ -10,7 +10,7 @@ const NODE = z.strictObject({ node: z.string().describe('Node id.') });
 const NODE_AND_SEQ = NODE.extend({ seq: z.int().min(1).describe('The number of the entry.') });
 const LOSE = z.object({ lose: z.string().describe('Names of the nodes, comma-separated.') });
 
-/** The other node's own document says more. */
+/** A proxied response is left unspecified here. The other node's own OpenAPI document describes it. */
 const ANY = {
   content: { 'application/json': z.unknown(), 'application/x-ndjson': z.unknown(), 'text/event-stream': z.string() },
 };

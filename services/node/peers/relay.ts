@@ -1,7 +1,7 @@
 /**
- * Passes a client's request to another node, and that node's response back. Both are streamed, at the pace of
- * the slower side, and neither is decoded: the other node applies its own limits. The request carries the
- * client's token, and a mark that keeps the other node from passing it on again.
+ * Passes a client's request to another node, and that node's response back. Both are streamed at the pace of
+ * the slower side, except for a short response. Neither is decoded, so the other node applies its own limits.
+ * The request carries the client's token, and a header that keeps the other node from passing it on again.
  */
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Context } from 'koa';
@@ -17,7 +17,7 @@ import { type AskNode, Unanswered } from './ask-node';
 /** Marks a request that a node has passed on. */
 export const FORWARDED_HEADER = 'rlog-forwarded';
 
-/** What the other node is told of the request. */
+/** These request headers are passed on to the other node. */
 const REQUEST_HEADERS =
   /^(?:accept|authorization|content-type|content-encoding|idempotency-key|if-none-match|last-event-id|traceparent|tracestate|baggage|rlog-.*)$/;
 /**
@@ -27,13 +27,16 @@ const REQUEST_HEADERS =
 const RESPONSE_HEADERS =
   /^(?:content-type|cache-control|etag|retry-after|vary|allow|accept|accept-encoding|www-authenticate|x-accel-buffering|rlog-.*)$/;
 
-/** A response up to this length is read whole, so that its loss is reported and not a cut connection. */
+/**
+ * A response up to this length is buffered. If it breaks off, the client then gets a problem instead of a
+ * broken connection.
+ */
 const WHOLE_BYTES_MAX = 64 * 1024;
 
 /** The response of the other node. */
 export interface Relayed {
   readonly response: IncomingMessage;
-  /** Its body; null: that is still to be read, or there is none. */
+  /** The buffered body. It is null if the body has yet to be read from `response`, or if there is none. */
   readonly bytes: Buffer | null;
 }
 
@@ -80,7 +83,10 @@ export async function relay(ctx: Context, { ask, url, signal }: Target): Promise
   }
 }
 
-/** Repeated headers stay repeated, so that the other node refuses what it would refuse from the client. */
+/**
+ * Returns the headers for the other node. Repeated headers stay repeated, so that it refuses whatever it
+ * would refuse from the client.
+ */
 function headersOf(ctx: Context): OutgoingHttpHeaders {
   const given = Object.entries(ctx.req.headersDistinct).filter(([name]) => REQUEST_HEADERS.test(name));
   return { ...Object.fromEntries(given), 'x-request-id': requestIdOf(ctx), [FORWARDED_HEADER]: 'true' };
@@ -101,9 +107,10 @@ function bytesOf(response: IncomingMessage): Promise<Buffer> {
 }
 
 /**
- * Answers the client. If a streamed response fails, Koa destroys the connection, so that it does not look
- * complete.
- * @param proxiedLinkOf where the client finds what a link of the other node points to; null: nowhere
+ * Sends the other node's response to the client. If a streamed response fails, Koa destroys the connection,
+ * so that the response does not look complete.
+ * @param proxiedLinkOf rewrites a link of the other node for the client, or returns null if the client cannot
+ * follow it
  */
 export function passOn(
   ctx: Context,
@@ -119,7 +126,7 @@ export function passOn(
   if (proxiedLink !== null) headers.push(['Location', proxiedLink]);
   if (typeof link === 'string')
     headers.push(['Link', link.replace(/(?<=^<)\/[^>]*/, (path) => proxiedLinkOf(path) ?? path)]);
-  // The rest of a stalled body would be taken for a request.
+  // The connection must close, or the rest of a stalled body would be parsed as the next request.
   if (status === 408) headers.push(['Connection', 'close']);
   if (bytes !== null) return respondWithText(ctx, { status, headers: headers.flat(), text: bytes });
   ctx.status = status;
@@ -130,7 +137,8 @@ export function passOn(
 }
 
 /**
- * Answers a request to which the other node gave no response. Once connected, it may have stored an append.
+ * Answers a request to which the other node gave no response. If the request was sent, that node may have
+ * stored an append.
  */
 export async function sendUnanswered(ctx: Context, { wasSent }: Unanswered, problem: Problem): Promise<void> {
   if (!wasSent) return sendRefusal(ctx, problem);

@@ -1,6 +1,6 @@
 /**
- * Adds what the console needs of every node, whatever its role: the state of the cluster, and the way
- * to the other nodes.
+ * Adds the routes that the console needs on every node, whatever its role: the state of the cluster, the
+ * proxy to the other nodes, and the launcher's actions.
  */
 import type Router from '@koa/router';
 import type { HttpAdapterSettings } from '#http/app';
@@ -15,16 +15,16 @@ import { Launcher } from './launcher';
 import { addLauncherRoutes } from './launcher-routes';
 
 interface ConsoleParts {
-  /** Id of this node. */
+  /** The id of this node. */
   readonly self: string;
-  /** The state of this node, now. */
+  /** Returns the present state of this node. */
   readonly report: () => NodeReport;
   /** Aborts when this node stops, or changes its role. */
   readonly stopping: AbortSignal;
   readonly http: HttpAdapterSettings;
-  /** As `NodeSettings.controlUrl`; left out: null. */
+  /** The launcher's URL (CONTROL_URL). It is absent or null if there is no launcher. */
   readonly controlUrl?: string | null | undefined;
-  /** As `NodeSettings.peerUrls`; left out: none. */
+  /** The addresses of PEER_URLS by node id, which replace the announced ones. */
   readonly peerUrls?: Readonly<Record<string, string>> | undefined;
 }
 

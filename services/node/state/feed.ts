@@ -1,7 +1,9 @@
 /**
- * Sends those who watch this node what changes: of this node, and of the others, which it reads for
- * them. Nothing is done while nobody watches. However many watch, and however fast the log grows, a
- * report is built ten times a second, and each stream gets at most one event for it.
+ * Sends the server-sent events of `GET /state`. They carry the changes in this node's report, and in the
+ * reports of the other nodes, which the feed reads on behalf of its clients.
+ *
+ * A feed does nothing while it has no clients. Otherwise it builds a report every `INTERVAL_MS` and whenever
+ * a client joins, however fast the log grows. Each client gets at most one event for each report.
  */
 import type { ServerResponse } from 'node:http';
 import { onClose } from '#http/on-close';
@@ -14,29 +16,32 @@ import type { LaunchedNode, NodeReport, StateEvent } from './report';
 import { StateBook } from './state-book';
 
 const INTERVAL_MS = 100;
-/** A stream without an event gets a comment, so that a node that hangs is noticed (peer-watch.ts). */
+/**
+ * A stream that has had no event for this time gets an SSE comment, so that its reader can tell an idle node
+ * from one that hangs (peer-watch.ts).
+ */
 const BEAT_MS = 300;
 const LAUNCHER_EVERY_MS = 1_000;
 
 export interface FeedParts {
   readonly directory: NodeDirectory;
-  /** The state of this node, now. */
+  /** Returns the present state of this node. */
   readonly report: () => NodeReport;
   readonly launcher: Launcher | null;
   readonly ask: AskNode;
-  /** A client that takes nothing for so long is cut off. */
+  /** A client that reads nothing for this time is disconnected. */
   readonly stalledMs: number;
 }
 
-/** Whom a feed is for. */
+/** The properties that all clients of one feed share. */
 export interface Audience {
-  /** Their `Authorization`, which the other nodes are asked with. */
+  /** The clients' `Authorization` header, which the feed sends to the other nodes. */
   readonly authorization: string | undefined;
-  /** Whether they want to hear of the other nodes. */
+  /** Whether the clients want the reports of the other nodes too. */
   readonly others: boolean;
 }
 
-/** One feed for all who watch with the same rights. */
+/** The feed for all clients of one `Audience`. */
 export class StateFeed {
   private readonly book = new StateBook();
   private readonly peers = new Map<string, PeerWatch>();
@@ -55,18 +60,19 @@ export class StateFeed {
     return this.streams.size;
   }
 
-  /** Sends events until the client leaves. The headers must be sent. */
+  /** Sends events until the client leaves. The caller must have sent the headers. */
   follow(response: ServerResponse): void {
     const stream = new StateStream(response, this.parts.stalledMs);
     if (this.streams.size === 0) this.begin();
-    // Those who were there get what has changed up to here, and the new one all of it.
+    // The existing clients get the changes up to now, so that all continue from the state that the new client
+    // gets in full.
     else this.tick();
     this.streams.add(stream);
     stream.send(null, this.whole);
     onClose(response, () => this.leave(stream));
   }
 
-  /** Ends every stream in order: this node stops, or changes its role. */
+  /** Ends every stream cleanly. Called when this node stops or changes its role. */
   end(): void {
     for (const stream of this.streams) stream.end();
   }
@@ -144,7 +150,10 @@ export class StateFeed {
   }
 }
 
-/** One client. It never waits for a slow one: that one gets all that is known once it has caught up. */
+/**
+ * The stream to one client. The feed never waits for a slow client. That client misses events, and gets the
+ * whole state once its buffer has drained.
+ */
 class StateStream {
   private isBehind = true;
   private sentAt = 0;
@@ -155,7 +164,10 @@ class StateStream {
     private readonly stalledMs: number,
   ) {}
 
-  /** @param event what has changed; null: nothing */
+  /**
+   * @param event the text of the changes, or null if nothing has changed
+   * @param whole returns the text of the whole state, for a client that is new or has missed an event
+   */
   send(event: string | null, whole: () => string): void {
     const now = performance.now();
     if (this.response.writableNeedDrain) {

@@ -6,7 +6,10 @@ import { VERSION } from '#process/version';
 import type { LogStore } from '#storage/log-store';
 import type { ReportedSetup, ReportedStorage } from './report';
 
-/** Free space is measured in the background, and only while reports are being read. */
+/**
+ * The interval at which free space is measured. That happens in the background, and only while reports are
+ * being read.
+ */
 const MEASURE_EVERY_MS = 5_000;
 /** An older measurement is reported as unknown. */
 const MEASUREMENT_AGE_MS_MAX = 3 * MEASURE_EVERY_MS;
@@ -47,7 +50,10 @@ export class NodeFacts {
 
 type BrokerSettings = Pick<NodeSettings['broker'], 'urls' | 'managementUrl' | 'managementPublicUrl'>;
 
-/** Every reader of the log sees the result, so credentials and the query are removed. */
+/**
+ * Returns the address and vhost of RabbitMQ's management UI, or null if none is configured. Every reader of
+ * the log sees the result, so credentials and the query are removed.
+ */
 export function managementOf({
   urls: [amqpUrl],
   managementUrl,
@@ -59,7 +65,10 @@ export function managementOf({
   return { url: origin + pathname.replace(/\/$/, ''), vhost: decode(new URL(amqpUrl).pathname.slice(1)) || '/' };
 }
 
-/** The members of `/health` about the scrub. */
+/**
+ * Returns the fields of `/health` that describe the last scrub. There are none before the first scrub has
+ * ended.
+ */
 export function scrubOf({
   scrubbedAt,
   scrubSource,

@@ -1,12 +1,12 @@
 /**
- * Follows what another node says of itself, by its own `GET /state?others=false`, so nothing is asked
- * in a circle.
+ * Follows another node's report through that node's `GET /state?others=false`. Without the parameter, the
+ * nodes would ask each other in a circle.
  *
  *     connecting ──events──▶ following ──the stream breaks, or is silent──▶ lost ──▶ connecting …
- *                               └──the node ends the stream in order──▶ connecting
+ *                               └──the node ends the stream cleanly──▶ connecting
  *
- * A node that changes its role ends its streams and answers the next request a moment later: it
- * counts as lost only if it does not.
+ * A node that changes its role ends its streams, and answers the next request a moment later. So after a
+ * clean end, the node counts as lost only if that next request fails.
  */
 import type { IncomingMessage } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -14,27 +14,30 @@ import { createParser } from 'eventsource-parser';
 import { type AskNode, urlAt } from '#node/peers/ask-node';
 import type { ReportChange, StateEvent } from './report';
 
-/** Three beats (feed.ts) are missing then. People are to see within a second that a node is gone. */
+/**
+ * A node is lost after this silence, in which three keep-alive comments (`BEAT_MS` in feed.ts) are missing.
+ * People should see within a second that a node is gone.
+ */
 const SILENT_MS_MAX = 900;
 const RETRY_MS = 300;
-/** More than a report can have. */
+/** The limit on the size of an event. No report is that large. */
 const EVENT_CHARACTERS_MAX = 2 ** 22;
 
 interface PeerWatchOptions {
   readonly node: string;
-  /** URL of its HTTP adapter. */
+  /** The URL of that node's HTTP adapter. */
   readonly url: string;
-  /** The `Authorization` of those who watch. */
+  /** The `Authorization` header of the feed's clients. */
   readonly authorization: string | undefined;
   readonly ask: AskNode;
-  /** What has changed; null: the node cannot be read. */
+  /** Called with each change of the node's report, or with null if the node cannot be read. */
   readonly changed: (change: ReportChange | null) => void;
 }
 
 export class PeerWatch {
   private readonly ending = new AbortController();
 
-  /** Begins at once. */
+  /** Begins to follow the node at once. */
   constructor(private readonly options: PeerWatchOptions) {
     void this.run();
   }
@@ -57,7 +60,10 @@ export class PeerWatch {
     }
   }
 
-  /** Resolves when the stream is over: true when the node has ended it after some event. */
+  /**
+   * Follows one stream until it is over. Resolves with true if the node has ended it cleanly after at least
+   * one event.
+   */
   private async follow(): Promise<boolean> {
     const { url, authorization, ask } = this.options;
     const silence = new AbortController();
@@ -79,7 +85,7 @@ export class PeerWatch {
   private async take(answer: IncomingMessage, timer: NodeJS.Timeout): Promise<boolean> {
     const { node, changed } = this.options;
     const events: string[] = [];
-    // Past the limit, the next `feed` throws.
+    // Once the limit is exceeded, the next call of `parser.feed` throws.
     const parser = createParser({ maxBufferSize: EVENT_CHARACTERS_MAX, onEvent: ({ data }) => events.push(data) });
     let count = 0;
     for await (const chunk of answer.setEncoding('utf8')) {

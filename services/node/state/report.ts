@@ -1,16 +1,17 @@
 /**
- * Defines what a node says of itself in `GET /state`, and the events in which it says it. The console in a
- * browser imports only the types.
+ * Defines a node's *report*, which is its own state as `GET /state` shows it, and the events that carry
+ * reports. The console in a browser imports only the types.
  *
- * Positions are seqs, 0 is "nothing yet". Times are milliseconds of the node's own clock, which
- * `atMs` shows: an age is a difference to `atMs`, so that clocks of different nodes are never
- * compared. A time that stands still is sent once; an age would be sent again and again.
+ * Positions are seqs, and 0 means that there is no entry yet. Times are milliseconds of the node's own clock,
+ * whose present value is `atMs`. A reader computes an age as the difference to `atMs`, so the clocks of
+ * different nodes are never compared. Reports hold times instead of ages, because a time is sent once,
+ * whereas an age would change in every report.
  */
 import { z } from 'zod';
 import { ACKS, type Described, MISSING_NODE, WHOLE } from '#http/openapi/schemas';
 import { MASTER_STATUS, SECONDARY_STATUS } from '#node/health-fields';
 
-/** So many of those that wait are named. */
+/** A master's report lists at most this many waiting requests. */
 export const WAITS_REPORTED_MAX = 50;
 
 const RUN = z.strictObject({ from: WHOLE, to: WHOLE });
@@ -183,8 +184,8 @@ export interface LaunchedNode {
 }
 
 /**
- * What has changed in a node's report. One with `role` is a whole report, and replaces what was known
- * of the node.
+ * The fields that have changed in a node's report. A change that includes `role` is a whole report, and
+ * replaces all that was known of the node.
  */
 export type ReportChange = Partial<MasterReport> | Partial<SecondaryReport>;
 
@@ -192,8 +193,13 @@ export type ReportChange = Partial<MasterReport> | Partial<SecondaryReport>;
 export interface StateEvent {
   /** The node that sends the events. */
   readonly from: string;
-  /** By node id. Null: it cannot be read, and what it said before is out of date. */
+  /**
+   * The changes by node id. Null means that the node cannot be read, so its earlier report is out of date.
+   */
   readonly nodes: Readonly<Record<string, ReportChange | null>>;
-  /** The nodes that the sender's launcher runs and can stop; left out: as before, or none at first. */
+  /**
+   * The nodes that the sender's launcher runs and can stop. If the field is absent, the list is unchanged. It
+   * starts out empty.
+   */
   readonly launched?: readonly LaunchedNode[];
 }

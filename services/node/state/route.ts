@@ -1,6 +1,7 @@
 /**
- * Serves `GET /state`: what this node says of itself, as JSON; as server-sent events what changes,
- * here and at the other nodes. The console reads it, and so can everybody who may read.
+ * Serves `GET /state`. As JSON, the response is this node's report. As server-sent events, it carries the
+ * changes of this node and of the other nodes (feed.ts). The console uses the route, and so can anyone with
+ * read access.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
@@ -13,7 +14,10 @@ import { isTrue, parseQuery, readsQuery } from '#http/query';
 import { EVENT_STREAM } from '#http/reading/tail';
 import { type Audience, type FeedParts, StateFeed } from './feed';
 
-/** People who look at a page, and the nodes that read for them. */
+/**
+ * The limit on event streams. It counts both the open consoles and the other nodes that read on behalf of
+ * theirs.
+ */
 const STREAMS_MAX = 100;
 
 export const STATE_QUERY = z.strictObject({
@@ -57,7 +61,7 @@ class StateFeeds {
 
   constructor(private readonly parts: FeedParts) {}
 
-  /** Number of streams. */
+  /** The number of streams in all feeds. */
   get size(): number {
     return [...this.feeds.values()].reduce((sum, feed) => sum + feed.size, 0);
   }

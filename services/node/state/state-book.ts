@@ -1,22 +1,26 @@
 /**
- * Keeps what is known of every node, and what of it has changed since it was last taken. A report is
- * compared field by field: of a node under load only its positions are sent, ten times a second.
+ * Keeps the latest report of every node for a feed (feed.ts), and collects the changes since the feed's last
+ * event. Reports are compared field by field, so an event about a node under load carries little more than
+ * its positions.
  */
 import type { NodeReport, ReportChange, StateEvent } from './report';
 
 type Fields = Record<string, unknown>;
 
-/** Says when, and changes with every report: it is sent with what else has changed. */
+/**
+ * The report's timestamp differs every time, so it does not count as a change. It is sent along with any
+ * other change.
+ */
 const TIME = 'atMs';
 
 export class StateBook {
-  /** By node id. Null: the node cannot be read. */
+  /** The latest reports by node id. Null means that the node cannot be read. */
   private readonly known = new Map<string, Fields | null>();
   private changes = new Map<string, Fields | null>();
   /** The fields of the last whole report of this node, as JSON. */
   private readonly texts = new Map<string, string>();
 
-  /** Takes a whole report of this node. */
+  /** Records a whole report of this node, and notes the fields that have changed. */
   recordReport(node: string, report: NodeReport): void {
     const changed: Fields = {};
     for (const [field, value] of Object.entries(report)) {
@@ -29,7 +33,10 @@ export class StateBook {
     if (Object.keys(changed).length > 0) this.recordChange(node, { ...changed, atMs: report.atMs });
   }
 
-  /** Takes what another node says to have changed; null: it cannot be read. */
+  /**
+   * Records a change of a node's report. Null means that the node cannot be read. A partial change is ignored
+   * unless a whole report is known.
+   */
   recordChange(node: string, change: ReportChange | null): void {
     const known = this.known.get(node);
     if (change === null) {
@@ -45,13 +52,13 @@ export class StateBook {
     }
   }
 
-  /** The node is none of the log any more. */
+  /** Forgets a node that no longer belongs to the log. */
   forget(node: string): void {
     this.known.delete(node);
     this.changes.delete(node);
   }
 
-  /** What has changed since it was last taken; null: nothing. */
+  /** Returns and clears the changes since the last call. Returns null if there are none. */
   take(): StateEvent['nodes'] | null {
     if (this.changes.size === 0) return null;
     const taken = Object.fromEntries(this.changes);
@@ -59,12 +66,12 @@ export class StateBook {
     return taken;
   }
 
-  /** All that is known. */
+  /** The latest reports of all nodes. */
   get whole(): StateEvent['nodes'] {
     return Object.fromEntries(this.known);
   }
 
-  /** The last known report of a node; null: it cannot be read, or was not yet. */
+  /** Returns the latest report of a node, or null if the node cannot be read or has not been read yet. */
   reportOf(node: string): NodeReport | null {
     return (this.known.get(node) ?? null) as NodeReport | null;
   }

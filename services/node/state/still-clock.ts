@@ -1,15 +1,19 @@
 /**
- * Tells monotonic times as times of day that stand still: the same moment has the same number each
- * time it is told, although the two clocks drift apart. So a report of it changes only when it does.
+ * Converts monotonic times to wall-clock times for a node's report. The two clocks drift apart, so a naive
+ * conversion would give the same moment a slightly different number each time, and the report would seem to
+ * change. This clock keeps its offset until the drift exceeds a limit.
  */
 
-/** The clocks may part by so much before the times of day are corrected. */
+/** The offset is corrected when the clocks have drifted apart by more than this limit. */
 const DRIFT_MS_MAX = 50;
 
 export class StillClock {
   private offsetMs = 0;
 
-  /** Now, in whole milliseconds of the monotonic clock. */
+  /**
+   * Returns the present time in whole milliseconds of the monotonic clock, and corrects the offset if
+   * necessary.
+   */
   now(): number {
     const now = Math.ceil(performance.now());
     const offsetMs = Date.now() - now;
@@ -17,7 +21,7 @@ export class StillClock {
     return now;
   }
 
-  /** The time of day of a monotonic time, in whole milliseconds since 1970. */
+  /** Converts a monotonic time to whole milliseconds since 1970. */
   timeOf(monotonicMs: number): number {
     return Math.round(monotonicMs + this.offsetMs);
   }

@@ -1,23 +1,29 @@
 /**
- * Carries the requests of a batch in a header of its AMQP message, so that the JSON of the message
- * stays as it is. A node that does not trace, or is of an older release, ignores the header.
+ * Carries the traced requests of a batch (requests.ts) in a header of its AMQP message, so that tracing
+ * leaves the message's JSON unchanged. A node that does not trace, or is of an older release, ignores the
+ * header.
  *
- * The header has one line a request:
- * `<epoch> <first seq> <last seq> <traceparent> <X-Request-Id> <tracestate>`.
- * The last three may be empty; only `tracestate` may have spaces.
+ * The header has one line for each request:
+ *
+ *     <epoch> <first seq> <last seq> <traceparent> <X-Request-Id> <tracestate>
+ *
+ * The last three fields may be empty, and only `tracestate` may contain spaces.
  */
 import type { TracedRequest } from './requests';
 import { formatTraceparent, parseTraceHeaders } from './traceparent';
 
 const HEADER = 'rlog-requests';
 /**
- * All headers of a message travel in one frame, and RabbitMQ can be set to frames of 8 KiB. Enough
- * for 50 requests with the ids that a node makes.
+ * All headers of a message travel in one frame, and RabbitMQ can be set to frames of 8 KiB. This limit is
+ * enough for 50 requests with the ids that a node generates.
  */
 const HEADER_CHARS_MAX = 6_000;
 const LINE = /^(\d{1,15}) (\d{1,15}) (\d{1,15}) (\S*) (\S*) (.*)$/;
 
-/** The headers of a batch; undefined: nothing to say. Requests beyond the header's bound are left out. */
+/**
+ * Returns the AMQP headers for the requests of a batch, or undefined if no line results. The first request
+ * that would exceed `HEADER_CHARS_MAX` is left out, and so are all later ones.
+ */
 export function headersOf(requests: readonly TracedRequest[]): Readonly<Record<string, string>> | undefined {
   let text = '';
   for (const request of requests) {
@@ -28,7 +34,10 @@ export function headersOf(requests: readonly TracedRequest[]): Readonly<Record<s
   return text === '' ? undefined : { [HEADER]: text };
 }
 
-/** The requests in the headers of a delivery. Never throws: lines that cannot be read are left out. */
+/**
+ * Returns the requests that the headers of a delivery name. Lines that cannot be parsed are skipped, so this
+ * function never throws.
+ */
 export function requestsIn(headers: unknown): readonly TracedRequest[] {
   const text = (headers as Readonly<Record<string, unknown>> | null | undefined)?.[HEADER];
   return typeof text === 'string' ? text.split('\n').flatMap(requestOf) : [];

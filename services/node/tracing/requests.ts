@@ -1,6 +1,7 @@
 /**
- * Keeps which request appended which entries, for the newest requests. A request belongs to the
- * records that contain its last entry: with them all of its entries have come.
+ * Remembers which entries each recent request has appended, so that spans and log lines about a batch or a
+ * write can name the requests. A request belongs to the batch or write that contains its last entry, because
+ * all of its entries have arrived by then.
  */
 import type { SpanContext } from '@opentelemetry/api';
 import type { LogRecord } from '#protocol/record';
@@ -8,17 +9,20 @@ import type { LogRecord } from '#protocol/record';
 /** The entries of one request, which have consecutive seqs. */
 export interface TracedRequest {
   readonly epoch: number;
-  /** Seq of its first entry. */
+  /** The seq of the request's first entry. */
   readonly first: number;
-  /** Seq of its last entry. */
+  /** The seq of the request's last entry. */
   readonly last: number;
-  /** X-Request-Id; null: it has none. */
+  /** The request's `X-Request-Id`, or null if it has none. */
   readonly requestId: string | null;
-  /** The span of the append, or else the caller's; null: there is none. */
+  /** The span of the append, or else the caller's span, or null if there is neither. */
   readonly span: SpanContext | null;
 }
 
-/** Far more than a master has between an append and its batch, and about 2 MB. */
+/**
+ * The limit on remembered requests, which take about 2 MB. A master has far fewer between their append and
+ * their batch.
+ */
 const REQUESTS_MAX = 10_000;
 
 export class TracedRequests {
@@ -26,7 +30,7 @@ export class TracedRequests {
 
   constructor(private readonly requestsMax = REQUESTS_MAX) {}
 
-  /** Forgets the oldest request beyond the bound. */
+  /** Remembers a request, and forgets the oldest one if the limit is exceeded. */
   add(request: TracedRequest): void {
     this.byLast.delete(request.last);
     this.byLast.set(request.last, request);
@@ -34,11 +38,11 @@ export class TracedRequests {
     if (this.byLast.size > this.requestsMax && oldest !== undefined) this.byLast.delete(oldest);
   }
 
-  /** The requests that end within these records. */
+  /** Returns the requests whose last entry is among these records. */
   endingIn(records: readonly LogRecord[]): readonly TracedRequest[] {
     return records.flatMap(({ seq, epoch, control }) => {
       const request = control === null ? this.byLast.get(seq) : undefined;
-      // A seq has another entry after a truncation, in a later epoch.
+      // After a truncation, the same seq names another entry, which is of a later epoch.
       return request?.epoch === epoch ? [request] : [];
     });
   }

@@ -1,6 +1,6 @@
 /**
- * Starts spans by the API of OpenTelemetry alone. There are spans only if an SDK was loaded before
- * the node (`node --import FILE`) and has registered itself.
+ * Starts spans through the OpenTelemetry API, without depending on an SDK. There are spans only if an SDK was
+ * loaded before the node (`node --import FILE`) and has registered itself.
  */
 import {
   type Attributes,
@@ -16,10 +16,11 @@ import type { TracedRequest } from './requests';
 
 const NAME = 'replicated-log';
 
-/** The tracer of the SDK that is registered; null: none is. */
+/** Returns the tracer of the registered SDK, or null if none is registered. */
 export function registeredTracer(): Tracer | null {
   const provider = trace.getTracerProvider();
-  // What the API returns by itself has no delegate. The SDK may have brought an API of its own.
+  // Without an SDK, the API returns a proxy that has no delegate. An SDK may bring its own copy of the API,
+  // in which case the provider is not an instance of this class.
   if (provider instanceof ProxyTracerProvider) return provider.getDelegateTracer(NAME) ?? null;
   return provider.getTracer(NAME);
 }
@@ -32,8 +33,8 @@ interface GroupWork {
 }
 
 /**
- * Starts the span of a group: a child of the span of its only request, or a root that is linked to
- * all of them. Null: no request of the group is sampled.
+ * Starts the span for work on a group of requests. If one of them is sampled, the span is a child of that
+ * request's span. If several are, it is a root with links to their spans. Returns null if none is sampled.
  */
 export function startGroupSpan(tracer: Tracer, work: GroupWork, requests: readonly TracedRequest[]): Span | null {
   const { name, ...options } = work;

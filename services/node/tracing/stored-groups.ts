@@ -1,6 +1,7 @@
 /**
- * Traces the writes to a node's store: a span for each group, and a log line for each request whose
- * entries are durable. The store takes one group after the other, and answers in order.
+ * Traces the writes to a node's store. Each group (the records of one sync) gets a span if one of its
+ * requests is sampled, and each request gets a log line once its entries are durable. The store completes
+ * groups in order, so a queue matches each result to its group.
  */
 import { type Attributes, type Span, type SpanKind, SpanStatusCode, type Tracer } from '@opentelemetry/api';
 import type { Logger } from 'pino';
@@ -10,11 +11,11 @@ import type { TracedRequest, TracedRequests } from './requests';
 import { startGroupSpan } from './spans';
 
 interface StoredGroupsOptions {
-  /** Null: no SDK is registered. */
+  /** The tracer, or null if no SDK is registered. */
   readonly tracer: Tracer | null;
   readonly logger: Logger;
   readonly requests: TracedRequests;
-  /** Name and kind of the spans. */
+  /** The name of the spans. */
   readonly name: string;
   readonly kind: SpanKind;
   readonly attributes?: Attributes;
@@ -30,7 +31,7 @@ export class StoredGroups {
 
   constructor(private readonly options: StoredGroupsOptions) {}
 
-  /** The group is given to the store. */
+  /** Called when a group is handed to the store. */
   begin({ records }: Pick<Group, 'records'>): void {
     const { tracer, name, kind, attributes } = this.options;
     const requests = this.options.requests.endingIn(records);
@@ -38,7 +39,7 @@ export class StoredGroups {
     this.writes.push({ requests, span: tracer === null ? null : startGroupSpan(tracer, work, requests) });
   }
 
-  /** The store has answered for the oldest group. */
+  /** Called when the write of the oldest group has succeeded or failed. */
   end({ isStored }: { readonly isStored: boolean }): void {
     const write = this.writes.shift();
     if (!isStored) write?.span?.setStatus({ code: SpanStatusCode.ERROR });

@@ -5,12 +5,12 @@
 import { createTraceState, isSpanContextValid, type SpanContext, TraceFlags } from '@opentelemetry/api';
 import type { TraceHeaders } from '#http/wait-signal';
 
-/** Version, trace id, parent id, flags, and what a later version may add. */
+/** Captures the version, the trace id, the parent id, the flags, and anything that a later version adds. */
 const PATTERN = /^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-.*)?$/;
 
 /**
- * The caller's span. Null: the header is missing or invalid, which means that the trace begins here.
- * A later version of the header is read as far as version 00 goes.
+ * Returns the caller's span. Returns null if the header is missing or invalid, in which case the trace begins
+ * here. Of a later version, only the fields of version 00 are read.
  */
 export function parseTraceparent(text: string | undefined): SpanContext | null {
   const [, version, traceId = '', spanId = '', flags = '', more] = PATTERN.exec(text ?? '') ?? [];
@@ -21,8 +21,8 @@ export function parseTraceparent(text: string | undefined): SpanContext | null {
 }
 
 /**
- * The caller's span with what tracing systems keep beside it. Null as for `parseTraceparent`: a
- * `tracestate` alone means nothing.
+ * Returns the caller's span together with its `tracestate`. Returns null without a valid `traceparent`,
+ * because a `tracestate` alone means nothing.
  */
 export function parseTraceHeaders({ traceparent, tracestate }: TraceHeaders): SpanContext | null {
   const span = parseTraceparent(typeof traceparent === 'string' ? traceparent : undefined);
@@ -30,7 +30,7 @@ export function parseTraceHeaders({ traceparent, tracestate }: TraceHeaders): Sp
   return { ...span, traceState: createTraceState(tracestate) };
 }
 
-/** The header of version 00 for a span. */
+/** Formats a span as a `traceparent` header of version 00. */
 export function formatTraceparent({ traceId, spanId, traceFlags }: SpanContext): string {
   return `00-${traceId}-${spanId}-0${traceFlags & TraceFlags.SAMPLED}`;
 }
