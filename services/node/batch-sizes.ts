@@ -22,7 +22,7 @@ export class BatchSizes {
   readonly limit: MessageLimit;
   private session: AmqpSession | null = null;
   private bulk: AmqpSession | null = null;
-  private tooLarge: string | null = null;
+  private tooLargeWarning: string | null = null;
 
   constructor(private readonly events: SizeEvents) {
     this.limit = new MessageLimit((bytesMax) => {
@@ -35,7 +35,7 @@ export class BatchSizes {
    * A sentence that names the record that is too large and the remedy, or null if no such record is known.
    */
   get warning(): string | null {
-    return this.tooLarge;
+    return this.tooLargeWarning;
   }
 
   attach(session: AmqpSession): void {
@@ -71,7 +71,7 @@ export class BatchSizes {
     // The operator may have raised the limit, so it is tested again for the next fetch.
     const bytes = messageBytesOf(first.bytes.length);
     void this.learn(bytes).then(() => {
-      if (bytes <= this.limit.bytesMax) this.tooLarge = null;
+      if (bytes <= this.limit.bytesMax) this.tooLargeWarning = null;
     });
     return null;
   }
@@ -79,17 +79,18 @@ export class BatchSizes {
   /** Notes that the broker has confirmed a batch of this size. */
   noteTaken(bytes: number): void {
     this.limit.noteTaken(bytes);
-    this.tooLarge = null;
+    this.tooLargeWarning = null;
   }
 
   noteTooLarge({ index, seq, control, bytes: { length } }: LogRecord): void {
-    const [bytes, bytesMax] = [messageBytesOf(length), this.limit.bytesMax];
+    const bytes = messageBytesOf(length);
+    const { bytesMax } = this.limit;
     const what = control === null ? `entry ${seq}` : `record ${index}`;
     const sentence =
       `${what} makes a message of ${bytes} bytes, and the broker accepts ${bytesMax}: set max_message_size in ` +
       `rabbitmq.conf to ${bytes} or more. Until then ${what} and later records cannot be replicated`;
-    if (this.tooLarge === sentence) return;
-    this.tooLarge = sentence;
+    if (this.tooLargeWarning === sentence) return;
+    this.tooLargeWarning = sentence;
     this.events.trace('error', 'broker.record-too-large', { index, bytes, bytesMax });
   }
 }

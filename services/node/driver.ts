@@ -109,7 +109,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   private readonly snapshots: SnapshotExchange;
   readonly repairer: Repairer;
   private ticker: NodeJS.Timeout | null = null;
-  private tender: NodeJS.Timeout | undefined;
+  private pruneTimer: NodeJS.Timeout | undefined;
 
   constructor(protected readonly parts: Parts) {
     const { store, logger, fail } = parts;
@@ -147,12 +147,12 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       this.parts.machine.hasSpace = this.parts.store.shortage === null;
       this.tick();
     }, TICK_MS);
-    this.tender = setInterval(() => this.run(this.pruneSetAside()), PRUNE_MS);
+    this.pruneTimer = setInterval(() => this.run(this.pruneSetAside()), PRUNE_MS);
   }
 
   async stop(): Promise<void> {
     if (this.ticker !== null) clearInterval(this.ticker);
-    clearInterval(this.tender);
+    clearInterval(this.pruneTimer);
     await this.parts.broker.close();
     await this.parts.store.close();
     this.parts.lines?.log.flush();

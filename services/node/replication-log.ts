@@ -69,7 +69,8 @@ export class ReplicationLog {
 
 /** Returns the range of the entries among these records, or null if all are control records. */
 export function seqsOf(records: readonly LogRecord[]): Seqs | null {
-  const [first, last] = [records.find(({ control }) => control === null), records.at(-1)];
+  const first = records.find(({ control }) => control === null);
+  const last = records.at(-1);
   return first === undefined || last === undefined ? null : { first: first.seq, seq: last.seq };
 }
 

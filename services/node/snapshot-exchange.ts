@@ -45,7 +45,7 @@ export class SnapshotExchange {
    * A piece is being stored, which for the last piece includes a check of the whole file. No other piece is
    * requested or accepted meanwhile: `take` may have named another snapshot, which would overwrite the file.
    */
-  private isKeeping = false;
+  private isStoring = false;
   /**
    * The reply queues whose request is being answered. A repeated request is ignored meanwhile, or the same
    * piece would be sent twice.
@@ -63,12 +63,12 @@ export class SnapshotExchange {
 
   /** Whether a snapshot is arriving. */
   isBusy(now: number): boolean {
-    return this.isKeeping || (this.taking !== null && now - this.taking.heardAt < STALLED_MS);
+    return this.isStoring || (this.taking !== null && now - this.taking.heardAt < STALLED_MS);
   }
 
   tick(now: number): void {
     const { taking } = this;
-    if (taking === null || this.isKeeping || now < taking.askAt) return;
+    if (taking === null || this.isStoring || now < taking.askAt) return;
     taking.askAt = now + RETRY_MS;
     const { sender, send } = this.parts;
     const { to, baseIndex, offset } = taking;
@@ -82,7 +82,7 @@ export class SnapshotExchange {
   async receive(now: () => number, message: WireMessage, replyTo: string | null): Promise<void> {
     try {
       if (message.type === 'copy' && replyTo !== null) await this.answer(message, replyTo);
-      if (message.type === 'copied') await this.keep(now, message);
+      if (message.type === 'copied') await this.storePiece(now, message);
     } catch (err) {
       if (!(err instanceof StorageError)) throw err;
       if (err.code !== 'closed') logEvent(this.parts.logger, 'warn', 'snapshot.failed', { err });
@@ -99,11 +99,11 @@ export class SnapshotExchange {
     send(to, { type: 'copied', ...sender(), baseIndex, offset, size, crc, bytes: base64Of(bytes) });
   }
 
-  private async keep(now: () => number, { bytes: text, ...piece }: MessageOf<'copied'>): Promise<void> {
+  private async storePiece(now: () => number, { bytes: text, ...piece }: MessageOf<'copied'>): Promise<void> {
     const { taking } = this;
-    if (taking === null || this.isKeeping || piece.baseIndex !== taking.baseIndex) return;
+    if (taking === null || this.isStoring || piece.baseIndex !== taking.baseIndex) return;
     if (isForeign(piece.log, this.parts.sender().log)) return;
-    this.isKeeping = true;
+    this.isStoring = true;
     try {
       const { next, outline } = await this.parts.store.takeSnapshot({ ...piece, bytes: Buffer.from(text, 'base64') });
       taking.offset = next;
@@ -114,7 +114,7 @@ export class SnapshotExchange {
       this.taking = null;
       this.parts.taken(outline);
     } finally {
-      this.isKeeping = false;
+      this.isStoring = false;
       this.tick(now());
     }
   }

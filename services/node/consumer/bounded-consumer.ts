@@ -34,7 +34,7 @@ export class BoundedConsumer {
 
   /** Begins to consume. Rejects with an `AmqpError` if the broker refuses. */
   begin(): Promise<void> {
-    return this.alone(() => this.consume());
+    return this.runExclusively(() => this.consume());
   }
 
   private get tag(): string {
@@ -52,22 +52,22 @@ export class BoundedConsumer {
   }
 
   private adjust(): void {
-    if (this.isChanging || !this.isDue) return;
-    this.alone(() => this.change()).catch((error: unknown) => {
+    if (this.isChanging || !this.needsChange) return;
+    this.runExclusively(() => this.change()).catch((error: unknown) => {
       // An `AmqpError` has ended the channel too, and the channel's owner learns of it that way.
       if (!(error instanceof AmqpError)) this.callbacks.threw(error);
     });
   }
 
   /** Whether the window asks to cancel the running consumer, or to begin one if none runs. */
-  private get isDue(): boolean {
+  private get needsChange(): boolean {
     return this.channel.isOpen && (this.isConsuming ? this.window.mustEnd : this.window.hasSpace);
   }
 
   private async change(): Promise<void> {
     if (this.isConsuming) await this.channel.cancel(this.tag);
     this.isConsuming = false;
-    if (this.isDue) await this.consume();
+    if (this.needsChange) await this.consume();
   }
 
   private async consume(): Promise<void> {
@@ -88,7 +88,7 @@ export class BoundedConsumer {
    * Runs `step` while no other change may begin. Then checks whether the deliveries in between call for the
    * next change.
    */
-  private async alone(step: () => Promise<void>): Promise<void> {
+  private async runExclusively(step: () => Promise<void>): Promise<void> {
     this.isChanging = true;
     try {
       await step();

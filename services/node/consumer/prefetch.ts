@@ -24,11 +24,11 @@ const COUNT_FIRST = 4;
 export class PrefetchWindow {
   private heldBytes = 0;
   /** The size of the largest delivery since the present consumer began, in bytes. */
-  private largest = 0;
+  private largestBytes = 0;
   /** The number of deliveries since the present consumer began. */
-  private seen = 0;
+  private deliveries = 0;
   /** The prefetch count of the present consumer, or 0 before the first one. */
-  private consumed = 0;
+  private count = 0;
 
   /** @param isFixed if true, the count is always `countMax`, and one consumer lasts as long as the channel */
   constructor(
@@ -39,16 +39,16 @@ export class PrefetchWindow {
   /** Notes that a new consumer begins, and returns its prefetch count. */
   begin(): number {
     if (this.isFixed) return this.countMax;
-    this.consumed = this.consumed === 0 ? Math.min(COUNT_FIRST, this.countMax) : this.fitting;
-    this.largest = 0;
-    this.seen = 0;
-    return this.consumed;
+    this.count = this.count === 0 ? Math.min(COUNT_FIRST, this.countMax) : this.fittingCount;
+    this.largestBytes = 0;
+    this.deliveries = 0;
+    return this.count;
   }
 
   noteDelivered(bytes: number): void {
     this.heldBytes += bytes;
-    this.largest = Math.max(this.largest, bytes);
-    this.seen += 1;
+    this.largestBytes = Math.max(this.largestBytes, bytes);
+    this.deliveries += 1;
   }
 
   /** Notes that a delivery was acknowledged or requeued. */
@@ -60,8 +60,10 @@ export class PrefetchWindow {
   get mustEnd(): boolean {
     if (this.isFixed) return false;
     if (this.heldBytes >= BYTES_MAX) return true;
-    if (this.seen === 0) return false;
-    return 2 * this.fitting <= this.consumed || (this.seen >= this.consumed && this.fitting >= 2 * this.consumed);
+    if (this.deliveries === 0) return false;
+    const shouldShrink = 2 * this.fittingCount <= this.count;
+    const shouldGrow = this.deliveries >= this.count && this.fittingCount >= 2 * this.count;
+    return shouldShrink || shouldGrow;
   }
 
   get hasSpace(): boolean {
@@ -69,8 +71,8 @@ export class PrefetchWindow {
   }
 
   /** The count at which deliveries of the largest size seen would stay within `BYTES_MAX`. */
-  private get fitting(): number {
-    if (this.largest === 0) return this.consumed;
-    return Math.max(1, Math.min(this.countMax, Math.floor(BYTES_MAX / this.largest)));
+  private get fittingCount(): number {
+    if (this.largestBytes === 0) return this.count;
+    return Math.max(1, Math.min(this.countMax, Math.floor(BYTES_MAX / this.largestBytes)));
   }
 }

@@ -33,6 +33,7 @@ export async function findHomeBroker(
     const addresses = await resolve(new URL(url).hostname.replace(/^\[|\]$/g, '')).catch(() => null);
     return addresses && (await Promise.all(addresses.map(isOwnAddress))).includes(true);
   };
+  // For each URL: whether its host is this one, or null if its name has not resolved.
   const own = await Promise.all(urls.map((url) => Promise.race([isOwn(url), overdue])));
   const keepsFormer = former !== null && own[urls.indexOf(former)] === null;
   return urls[own.indexOf(true)] ?? (keepsFormer ? former : first);

@@ -34,7 +34,7 @@ export class StoreOpener {
    * `isPassedOn`.
    */
   needsOpen = false;
-  private former: LogStore | undefined;
+  private newestStore: LogStore | undefined;
   private lease: StoreLease | null = null;
   private user: User | null = null;
   private opens = 0;
@@ -47,7 +47,7 @@ export class StoreOpener {
 
   /** The newest store's `syncCount`, which rises for as long as the disk makes progress. */
   get syncCount(): number {
-    return this.former?.syncCount ?? 0;
+    return this.newestStore?.syncCount ?? 0;
   }
 
   /**
@@ -72,7 +72,7 @@ export class StoreOpener {
   }
 
   private async openAnew(): Promise<LogStore> {
-    for (const retryInMs of this.former === undefined ? [] : RETRY_DELAYS_MS) {
+    for (const retryInMs of this.newestStore === undefined ? [] : RETRY_DELAYS_MS) {
       try {
         return await this.openOnce();
       } catch (err) {
@@ -94,7 +94,7 @@ export class StoreOpener {
     const open = this.opens;
     const { store, report } = await openLogStore({
       kind: settings.store.kind,
-      former: this.former,
+      former: this.newestStore,
       dataDir: settings.store.directory,
       logName: settings.logName,
       nodeId: settings.nodeId,
@@ -123,7 +123,7 @@ export class StoreOpener {
       },
     });
     logOpened(this.logger, store, report);
-    this.former = store;
+    this.newestStore = store;
     return store;
   }
 }

@@ -9,7 +9,8 @@ export const BATCH_ENTRIES: readonly number[] = [1, 2, 4, 8, 16, 32, 64, 128, 25
  * record takes no seq of its own.
  */
 export function entriesIn(records: readonly LogRecord[]): number {
-  const [first, last] = [records[0], records.at(-1)];
+  const first = records[0];
+  const last = records.at(-1);
   if (first === undefined || last === undefined) return 0;
   return last.seq - first.seq + (first.control === null ? 1 : 0);
 }

@@ -32,8 +32,8 @@ export class NodeDirectory {
    * that node's address.
    */
   urlOf(node: string): string | null {
-    const told = this.urls.get(node) ?? null;
-    return told === null ? null : (this.reachedAt.get(node) ?? told);
+    const announced = this.urls.get(node) ?? null;
+    return announced === null ? null : (this.reachedAt.get(node) ?? announced);
   }
 
   /**

@@ -32,10 +32,11 @@ interface LauncherParts {
 
 export function addLauncherRoutes(router: Router, parts: LauncherParts): void {
   const readBody = createSmallBodyReader({ stalledMs: parts.stalledMs });
-  for (const to of NODE_ACTIONS) router.post(`/nodes/:node/${to}`, (ctx) => turn(ctx, to, { ...parts, readBody }));
+  for (const to of NODE_ACTIONS)
+    router.post(`/nodes/:node/${to}`, (ctx) => performAction(ctx, to, { ...parts, readBody }));
 }
 
-async function turn(
+async function performAction(
   ctx: Context,
   to: NodeAction,
   { launcher, self, readBody }: LauncherParts & { readonly readBody: JsonBodyReader },

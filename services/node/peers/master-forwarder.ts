@@ -75,7 +75,9 @@ class MasterForwarder {
     const leader = this.parts.leader();
     if (leader === null || ctx.req.headers[FORWARDED_HEADER] !== undefined) return null;
     const route = masterRouteOf(ctx);
-    if (route === null || (!this.peerUrls.has(leader.node) && isOutOfReach(leader.httpUrl, ctx))) return null;
+    if (route === null) return null;
+    const isUnreachable = !this.peerUrls.has(leader.node) && isOutOfReach(leader.httpUrl, ctx);
+    if (isUnreachable) return null;
     return { route, answered: this.forward(ctx, this.targetOf(leader)) };
   }
 

@@ -41,7 +41,7 @@ function forwarded(method: string, path: string): Operation {
 
 const LAUNCHED = z.strictObject({ id: z.string(), state: z.enum(['running', 'paused', 'stopped']) });
 
-function turned(verb: string): Operation {
+function launcherOperation(verb: string): Operation {
   return {
     summary: `${verb} a node`,
     description: 'Where a launcher runs the nodes (CONTROL_URL), as `npm start` does. The body is `{}`.',
@@ -64,8 +64,8 @@ export const PEER_OPERATIONS: Operations = {
       paths.map((path) => [`${method.toUpperCase()} /nodes/:node${path}`, forwarded(method, path)]),
     ),
   ),
-  'POST /nodes/:node/stop': turned('Stop'),
-  'POST /nodes/:node/start': turned('Start'),
-  'POST /nodes/:node/pause': turned('Pause'),
-  'POST /nodes/:node/resume': turned('Resume'),
+  'POST /nodes/:node/stop': launcherOperation('Stop'),
+  'POST /nodes/:node/start': launcherOperation('Start'),
+  'POST /nodes/:node/pause': launcherOperation('Pause'),
+  'POST /nodes/:node/resume': launcherOperation('Resume'),
 };

@@ -145,8 +145,8 @@ export class StateFeed {
 
   private textOf(nodes: StateEvent['nodes'], withLaunched: boolean): string {
     const event: StateEvent = { from: this.parts.directory.self, nodes };
-    const said = withLaunched && this.launched !== null ? { ...event, launched: this.launched } : event;
-    return `data: ${JSON.stringify(said)}\n\n`;
+    const data = withLaunched && this.launched !== null ? { ...event, launched: this.launched } : event;
+    return `data: ${JSON.stringify(data)}\n\n`;
   }
 }
 
@@ -157,7 +157,7 @@ export class StateFeed {
 class StateStream {
   private isBehind = true;
   private sentAt = 0;
-  private takenAt = performance.now();
+  private drainedAt = performance.now();
 
   constructor(
     private readonly response: ServerResponse,
@@ -172,11 +172,12 @@ class StateStream {
     const now = performance.now();
     if (this.response.writableNeedDrain) {
       this.isBehind ||= event !== null;
-      if (now - this.takenAt > this.stalledMs) this.response.destroy();
+      if (now - this.drainedAt > this.stalledMs) this.response.destroy();
       return;
     }
-    this.takenAt = now;
-    const text = this.isBehind ? whole() : (event ?? (now - this.sentAt < BEAT_MS ? null : COMMENT));
+    this.drainedAt = now;
+    const keepAlive = now - this.sentAt < BEAT_MS ? null : COMMENT;
+    const text = this.isBehind ? whole() : (event ?? keepAlive);
     this.isBehind = false;
     if (text === null) return;
     this.sentAt = now;
