@@ -1,6 +1,7 @@
 /**
- * Declares a queue or stream that clients use too, and that may hold what exists nowhere else. So
- * unlike a member's queue it is never deleted: one that exists with other settings is used as it is.
+ * Declares a queue or stream that clients use too, such as the append queue. It may hold the only copy of a
+ * message. So unlike a member's queue, it is never deleted: if it exists with other settings, it is used as
+ * it is.
  */
 import type { QueueOptions } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
@@ -8,8 +9,8 @@ import type { AmqpSession } from '#amqp/session';
 import type { Trace } from '#amqp/trace';
 
 /**
- * Rejects with an `AmqpError` when there is no such queue and none can be declared.
- * @returns whether the queue has these settings
+ * Returns true if the queue has these settings, and false if it already exists with others. Rejects with an
+ * `AmqpError` if the declaration fails for any other reason.
  */
 export async function declareClientQueue(
   session: Pick<AmqpSession, 'onThrowAwayChannel'>,

@@ -1,10 +1,9 @@
 /**
  * Decides which ids can be published as `message_id` or `correlation_id`.
  *
- * Since 3.13 RabbitMQ converts a message for a stream to AMQP 1.0. It takes any 36 bytes after
- * `urn:uuid:` for a UUID, and closes the publisher's connection if they are not one
- * (`mc_util:urn_string_to_uuid`). AMQP does not show whether a client's queue is a stream, so the
- * rule applies to every queue.
+ * Since 3.13, RabbitMQ converts a message for a stream to AMQP 1.0. It parses any 36 bytes after `urn:uuid:`
+ * as a UUID, and closes the publisher's connection if that fails (`mc_util:urn_string_to_uuid`). AMQP does
+ * not show whether a client's queue is a stream, so the rule applies to every queue.
  */
 import { isShortString } from './short-string';
 
@@ -16,7 +15,7 @@ export function isIdProperty(id: unknown): id is string {
   return isShortString(id) && !isFalseUuid(id);
 }
 
-/** Whether the broker would fail to parse the id as a UUID. */
+/** Returns true if the broker would try to parse the id as a UUID, and fail. */
 export function isFalseUuid(id: unknown): id is string {
   if (typeof id !== 'string' || !id.startsWith(URN_PREFIX)) return false;
   return Buffer.byteLength(id) === URN_BYTES && !UUID_URN.test(id);

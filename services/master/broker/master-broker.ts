@@ -1,19 +1,23 @@
 /**
- * Connects a master to the broker: takes the lock, declares the master's objects, publishes batches
- * and receives the nodes' messages.
+ * Connects a master to the broker: takes the lock, declares the exchanges and the members' queues, publishes
+ * batches, and receives the other nodes' messages.
  *
- * States of a session, and how each is left:
- *   *locked out*  another process has the lock, or may have it; retried every second → *declaring*
- *   *declaring*   exchanges, members' queues, bindings; an exchange that exists with other settings is reported and tried again → *up*
- *   *up*          any end of a connection or of an essential channel, the replies queue deleted, an exchange gone → the next session
- * The lock is held from *declaring* on by the consuming connection and goes with it. It only spares
- * quarrels: safety comes from epochs. A publish, a member or a send outside *up* is refused or
- * dropped, never kept for later: what must arrive is known to the caller.
+ * The *lock* is the exclusive replies queue, which the broker deletes when the consuming connection ends. The
+ * lock merely avoids contested elections; safety comes from epochs. Each session passes through these states:
  *
- * A promotable node sends and receives all other wire messages on its control connection, which is this
- * session's anchor. It can then lead before this session is up, and after it has ended. Fetched records
- * leave on this session as soon as it is connected, so that they delay no announcement. Those of a repair
- * arrive on it, so that they delay no ack.
+ *     locked out   Another process has the lock, or may have it. The master retries at least once a second.
+ *     declaring    The master has the lock, and declares exchanges, queues and bindings. If an exchange
+ *                  exists with other settings, the master reports that and retries.
+ *     up           The master works until a connection or an essential channel ends, or until the replies
+ *                  queue or an exchange is deleted. The next session then starts over.
+ *
+ * Without a session, batches are rejected and other messages are dropped. Neither is buffered, because only
+ * the caller knows what must still arrive.
+ *
+ * A promotable node also has a *control connection*, which is this session's anchor (shared/amqp/link.ts) and
+ * carries all wire messages except records. Such a node can lead before this session is up, and after it has
+ * ended. Once this session is connected, the master sends fetched records over it, so that they delay no
+ * announcement. Records for a repair arrive over it, so that they delay no ack.
  */
 import { once } from 'node:events';
 import type { ConsumeMessage } from 'amqplib/callback_api';
@@ -36,46 +40,53 @@ import { type SessionWork, WorkLink } from './session-work';
 import { HeardStandbys, StandbyListener } from './standby-listener';
 import { MasterTopology, type MemberQueueSettings, REPLIES_QUEUE } from './topology';
 
-/** The settings of a master's broker adapter. */
 export interface MasterBrokerOptions extends AdapterOptions, MemberQueueSettings {
-  /** The members, read at the start of each session and when the queues are repaired. */
+  /** Returns the current members. It is called whenever their queues are declared, and for each batch. */
   readonly members: () => readonly string[];
   /**
-   * The control connection of a promotable node. That node's own queue is of no use while it leads,
-   * and the next master declares it. Left out: the role is fixed.
+   * The control connection of a promotable node, or undefined if the node's role is fixed. A promotable
+   * master deletes its own member queue, which it does not need while it leads. The next master declares it
+   * again.
    */
   readonly control?: PromotableLink | undefined;
-  /** Does this master hold a log, so that the entries exchange may be declared? Read as above. */
+  /** Returns true if this master holds a log. Until then, it must not declare the entries exchange. */
   readonly holdsLog: () => boolean;
-  /** Has this master work now that needs no other node? Then it stays with its broker. */
+  /**
+   * Returns true while this master can work without hearing other nodes, so that silence does not make it
+   * leave its broker.
+   */
   readonly worksAlone: () => boolean;
   /**
-   * Milliseconds for which an announcement or a vote request may wait in a queue: a few heartbeat intervals.
+   * The time for which a broadcast may wait in a queue, in milliseconds. It spans a few heartbeat intervals.
    */
   readonly controlExpiresMs: number;
-  /** Adds headers to a batch. Left out or null: nobody traces the entries. */
+  /** The source of a batch's trace headers. Without it, entries are not traced. */
   readonly tracing?: Pick<MasterTracing, 'headersOf'> | null;
 }
 
 /**
- * The events of a master's broker adapter. The exclusive queue is the replies queue, the lock. After `down`
- * the pending batches are rejected too.
+ * The events of a master's broker adapter. The "exclusive queue" of `AdapterEvents` is the lock. When the
+ * session goes `down`, its pending batches are rejected.
  */
 export interface MasterBrokerEvents extends AdapterEvents {
   /**
-   * The lock is held and everything is declared. `freshBroker`: the entries exchange did not exist.
-   * No message comes before this event.
+   * The master holds the lock and has declared everything. `freshBroker` is true if the entries exchange did
+   * not exist before. Messages from the lock's queue are held back until after this event.
    */
   up(state: { readonly freshBroker: boolean }): void;
-  /** The control connection is up, or down. Only with `control`. */
+  /** The control connection has come up or gone down. A master with a fixed role never gets this event. */
   controlChanged(isUp: boolean): void;
   /**
-   * @param sentAt by the sender's clock, in milliseconds; null: it does not say
-   * @param mayBeOvertaken it came through the lock's queue, and this master has a reply queue too
+   * A wire message has arrived.
+   * @param sentAt the time of sending by the sender's clock, in milliseconds, or null if the message has no
+   * timestamp
+   * @param mayBeOvertaken true if a promotable master received it over this session. Later messages may have
+   * arrived earlier, over the control connection.
    */
   message(message: WireMessage, replyTo: string | null, sentAt: number | null, mayBeOvertaken: boolean): void;
 }
 
+/** The result of setting up a session. */
 interface Ready {
   readonly freshBroker: boolean;
   readonly publisher: EntriesPublisher;
@@ -88,35 +99,44 @@ const LOCK_UNDECIDED =
 
 const LOCK_RETRY: RetryPolicy = { delayMsMin: 50, delayMsMax: 1000 };
 const REPAIR_RETRY: RetryPolicy = { delayMsMin: 200, delayMsMax: 5000 };
-/** Time for which a yielded lock stays free: longer than the longest delay of `LOCK_RETRY`. */
+/**
+ * The time for which a master leaves a yielded lock free. It exceeds the longest delay of `LOCK_RETRY`, so
+ * that a waiting master finds the lock free.
+ */
 const YIELD_MS = 1500;
 /**
- * The same for nodes of another log. Where any of them may lead, they connect again after a pause, and wait
- * for five seconds more, because they have met this master (succession.ts).
+ * The time for which a master leaves the lock to the nodes of another log. Promotable nodes need that long:
+ * they pause before they reconnect, and then delay their campaign because they have met this master
+ * (succession.ts).
  */
 const YIELD_TO_OTHERS_MS = 10_000;
-/** A broker that answers at all does so sooner, and `npm run force` waits no longer than 5 s for its answer. */
+/**
+ * The timeout of `confirmLock`. A broker that answers at all does so sooner. The timeout must stay below the
+ * time for which the client of `npm run force` waits for the master's answer.
+ */
 const LOCK_ANSWER_MS = 3000;
 
-/** The broker adapter of a master. */
 export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, MasterBrokerEvents> {
   readonly standbys: HeardStandbys;
   private readonly homes = new SharedHomes(() => this.options.members());
   private readonly topology: MasterTopology;
   private readonly standbyListener: StandbyListener;
   private readonly answers: AnswerQueue;
+  /** The current session while it is up, and null otherwise. */
   private active: { readonly session: AmqpSession; readonly publisher: EntriesPublisher } | null = null;
   private lastMismatch: string | null = null;
-  /** The last attempt to take the lock found no holder, and could not rule one out. */
+  /** The last attempt to take the lock found no holder, but could not rule out that there is one. */
   private isUndecided = false;
   private repairing: Promise<void> | null = null;
   private readonly works: WorkLink[] = [];
-  /** Former members whose queues are still to be deleted. */
+  /** The nodes whose queues have yet to be deleted. Each new session retries the deletion. */
   private readonly leftBehind = new Set<string>();
-  /** The role has ended, and its session may still be closing. */
+  /** The role has ended, although its session may still be closing. */
   private isClosed = false;
   private readonly closed = new AbortController();
-  /** The session for fetched records, where the control connection carries the rest. */
+  /**
+   * The session over which a promotable master sends fetched records. It may have ended, or not be up yet.
+   */
   private sending: AmqpSession | null = null;
 
   constructor(options: MasterBrokerOptions, events: MasterBrokerEvents) {
@@ -136,7 +156,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     });
   }
 
-  /** Does this work too, whenever the lock is held. Has to be called before `start`. */
+  /** Runs the work whenever this master holds the lock. Must be called before `start`. */
   accompany(work: SessionWork): void {
     const options = { ...this.options, anchor: this.link, connections: spareOf(this.options) };
     this.works.push(new WorkLink(work, options, this.events));
@@ -177,11 +197,15 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 
   /**
-   * Publishes a batch to every member's queue. Resolves when the broker has confirmed it, also if
-   * there is no member. Rejects with an AmqpError: `nacked` (the other queues have it; one that
-   * refuses for seconds is renewed), `returned` (the queues are bound again first),
-   * `too-large`, `overloaded`, `not-up`, or the reason of the channel's end. While the broker
-   * blocks publishers, the promise stays pending.
+   * Publishes a batch to every member's queue. Resolves when the broker has confirmed the batch, even if
+   * there is no member. While the broker blocks publishers, the promise stays pending.
+   *
+   * Rejects with an `AmqpError` whose code is `too-large`, `overloaded`, `not-up`, the reason for the
+   * channel's end, or one of these:
+   *
+   * - `nacked`: A queue refused the batch, but the others have it. A queue that keeps refusing is recreated
+   *   (renewal.ts).
+   * - `returned`: No queue was bound. The queues are bound again before the promise rejects.
    */
   publishEntries(message: EntriesMessage, persistent = true): Promise<void> {
     const { active, repairing } = this;
@@ -191,8 +215,9 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 
   /**
-   * Declares the entries exchange and the queues of a bootstrapped log. Batches wait for the declaration.
-   * @returns false when the session has ended with an error; the next session declares them
+   * Declares the entries exchange and the members' queues after a bootstrap. Batches wait for the
+   * declaration. Returns false if there is no session or the declaration fails; the next session then
+   * declares everything.
    */
   async declareLog(): Promise<boolean> {
     const { active } = this;
@@ -216,7 +241,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     const { limit } = this.sizes;
     if (!limit.isKnown(body.length)) await this.sizes.learn(body.length);
     if (body.length > limit.bytesMax) {
-      // The next try has fewer records, unless it is one already.
+      // The caller retries with fewer records. A single record cannot be split, so it is reported.
       const [only, second] = message.records;
       if (only !== undefined && second === undefined) this.sizes.noteTooLarge(only);
       throw new AmqpError(`a batch of ${body.length} bytes`, { code: 'too-large', blastRadius: 'delivery' });
@@ -229,9 +254,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 
   /**
-   * Sends a message to every node that is connected. It expires in the queue after
-   * `controlExpiresMs`.
-   * @returns false when it was dropped; the protocol repeats it
+   * Sends a message to every connected node. The message expires in a queue after `controlExpiresMs`. Returns
+   * false if it was dropped, which the protocol tolerates by repeating it.
    */
   sendControl(message: Broadcast): boolean {
     const { topology, controlExpiresMs, control } = this.options;
@@ -240,8 +264,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 
   /**
-   * Sends a message to one queue.
-   * @returns false when it was dropped; the protocol repeats it
+   * Sends a message to one queue. Returns false if it was dropped, which the protocol tolerates by repeating
+   * it.
    */
   sendTo(queue: string, message: WireMessage): boolean {
     const { control } = this.options;
@@ -250,7 +274,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     return this.post({ exchange: '', routingKey: queue }, message, null);
   }
 
-  /** As `BatchSizes.learn`, but it resolves at the end of the role at the latest. */
+  /** Finds out whether the broker accepts a message of this size. Resolves early if the role ends. */
   async learnSize(bytes: number): Promise<void> {
     const learnt = new AbortController();
     const isOver = AbortSignal.any([learnt.signal, this.closed.signal]);
@@ -259,8 +283,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 
   /**
-   * Declares and binds the queue of a member. Rejects with an AmqpError: `mismatch`, `not-up`, or
-   * the reason of the session's end.
+   * Declares and binds a member's queue. Rejects with an `AmqpError` if the broker refuses, or if the session
+   * is not up or ends.
    */
   async ensureMember(node: string): Promise<void> {
     if (this.active === null) throw notUp();
@@ -283,8 +307,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 
   /**
-   * Unbinds and deletes the queue of a former member, with its messages. Rejects with an AmqpError:
-   * `not-up`, or the reason of the session's end. The next session then tries again.
+   * Unbinds and deletes a former member's queue, with its messages. Rejects with an `AmqpError` if the broker
+   * refuses, or if the session is not up or ends. The next session then tries again.
    */
   async removeMember(node: string): Promise<void> {
     this.leftBehind.add(node);
@@ -294,11 +318,12 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 
   /**
-   * Asks the broker whether this process still holds the lock. A process that was cut off may believe
-   * so for as long as its connection seems to live. Resolves with true also without a session: then
-   * this process does not believe it. A promotable node must also hear its own broadcast, or it could
-   * have missed a master that leads without the lock.
-   * @returns false when another process has the lock, nobody has it, or no answer came in time
+   * Asks the broker whether this process still holds the lock. A process that was cut off believes that it
+   * does for as long as its connection seems alive. A promotable node must also hear its own broadcast,
+   * because it could otherwise have missed a master that leads without the lock.
+   *
+   * Returns false if another process has the lock, nobody has it, or no answer comes in time. Returns true if
+   * no session is up, because the process then has no belief that could be stale.
    */
   async confirmLock(): Promise<boolean> {
     if (this.active === null) return true;
@@ -320,7 +345,10 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     return isHeld;
   }
 
-  /** Ends the session and does not take the lock for a while, so that another process can. */
+  /**
+   * Ends the session and leaves the lock free for a while, so that another process can take it.
+   * @param isOutnumbered true if members hold another log, and the lock is meant for one of that log's nodes
+   */
   yieldLock(isOutnumbered = false): void {
     this.restFor(isOutnumbered ? YIELD_TO_OTHERS_MS : YIELD_MS);
     const reason = 'this master releases the lock temporarily';
@@ -355,7 +383,10 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     return { freshBroker, publisher };
   }
 
-  /** Entries name the requests that appended them, also when a node has fetched them. */
+  /**
+   * Returns the trace headers of a batch, which link its entries to the requests that appended them. Fetched
+   * batches get them too.
+   */
   protected override headersOf(message: WireMessage): Envelope['headers'] {
     return message.type === 'entries' ? this.options.tracing?.headersOf(message.records) : undefined;
   }
@@ -369,7 +400,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
       const isUndecided = error instanceof LockedError && !error.isHeld;
       if (isUndecided && !this.isUndecided) this.events.trace('info', 'lock.undecided', { queue: repliesQueue });
       this.isUndecided = isUndecided;
-      // A standby's session never gets further, so an earlier trouble would stay for ever.
+      // A standby's session does not get past this step, so nothing else would clear an earlier failure.
       if (!isUndecided) this.tellTrouble(null);
       this.becomeLockedOut('info', 'lock.waiting', repliesQueue);
       if (this.options.control !== undefined) return;
@@ -394,7 +425,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     this.tellTrouble(null);
   }
 
-  /** Declares everything again. Several returned batches share one repair. */
+  /** Declares everything again. Concurrent calls, as for several returned batches, share one repair. */
   private repair(session: AmqpSession): Promise<void> {
     this.repairing ??= this.declareAll(session).finally(() => {
       this.repairing = null;
@@ -436,7 +467,10 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     if (!this.isClosed) super.becomeDown(error);
   }
 
-  /** A queue that stays costs the broker space, up to its bound. */
+  /**
+   * Deletes a node's queue and ignores errors of the broker. A queue that remains only takes space, up to its
+   * size limit.
+   */
   private async dropQueue(node: string): Promise<void> {
     try {
       await this.removeMember(node);
@@ -454,7 +488,9 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 }
 
-/** The connections of a session that has an anchor. */
+/**
+ * Returns the number of connections for a session that has an anchor. 0 makes it borrow the anchor's session.
+ */
 function spareOf({ connections }: AdapterOptions): LinkOptions['connections'] {
   return connections === 1 ? 0 : 1;
 }

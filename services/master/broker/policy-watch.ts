@@ -1,12 +1,14 @@
 /**
- * Reports the policies that can harm the log. RabbitMQ shows policies only in its management API.
- * Hosted brokers put generous limits on every queue, so a limit is judged by the queue's purpose:
+ * Reports the RabbitMQ policies that can harm the log. RabbitMQ shows policies only in its management API,
+ * which queue-watch.ts polls. Hosted brokers put generous limits on every queue, so the queue's purpose
+ * decides which limits cause a warning:
  *
- *     member     never a warning: the member fetches what its queue drops or refuses
- *     control    a limit that a short backlog of acks, heartbeats and votes can reach
- *     appends    anything that drops a message, including the queue's arguments and the broker's
- *                default delivery limit: it holds the only copy
- *     rejected   anything that drops a message early, or refuses one now, which holds up the appends
+ *     member     None, because the member fetches whatever its queue drops or refuses.
+ *     control    Any limit that a short backlog of acks, heartbeats and votes can reach.
+ *     appends    Anything that drops a message, because the queue holds the only copy. That includes the
+ *                queue's arguments and the broker's default delivery limit.
+ *     rejected   Anything that drops a message early, or is about to refuse messages. A refusal would
+ *                hold up the append queue.
  */
 
 import type { Logger } from 'pino';
@@ -25,8 +27,8 @@ const LIMITS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Lower limits are within reach of a node that stalls for a few seconds. The times, in milliseconds,
- * exceed every timeout of the protocol.
+ * The lowest harmless value of each limit. A node that stalls for a few seconds can reach a lower limit. The
+ * times are in milliseconds, and exceed the protocol's timeouts.
  */
 const GENEROUS: Readonly<Record<string, number>> = {
   'max-length': 10_000,
@@ -38,7 +40,9 @@ const GENEROUS: Readonly<Record<string, number>> = {
 /** A queue that is filled to this share of a limit will soon refuse messages. */
 const NEARLY_FULL = 0.75;
 
-/** A queue in the management API. It has no depth until its broker has reported one. */
+/**
+ * A queue as the management API describes it. The depth is missing until the queue's broker has reported it.
+ */
 export const queueSchema = z.object({
   state: z.string().nullish(),
   messages: z.number().optional(),
@@ -61,6 +65,7 @@ const UNREACHABLE_DELIVERIES = 1_000_000;
 const APPENDS_ADVICE =
   'it can drop confirmed appends; use no TTL, delivery-limit=2000000000, and overflow=reject-publish with a length limit';
 
+/** For each purpose of a queue, the function that picks the settings to report. */
 const REPORTED: Readonly<Record<QueuePurpose, (answer: QueueAnswer) => readonly Setting[]>> = {
   member: (answer) => limitsIn(answer.effective_policy_definition),
   control: (answer) => limitsIn(answer.effective_policy_definition).filter(isTight),
@@ -69,7 +74,7 @@ const REPORTED: Readonly<Record<QueuePurpose, (answer: QueueAnswer) => readonly 
 };
 
 export class PolicyWatch {
-  /** A sentence for each queue that a policy limits. */
+  /** The report on each queue that has a reported limit, by the queue's name. */
   private readonly limited = new Map<string, { readonly sentence: string; readonly isWarning: boolean }>();
 
   constructor(private readonly logger: Logger) {}
@@ -78,12 +83,15 @@ export class PolicyWatch {
     return [...this.limited.values()].filter(({ isWarning }) => isWarning).map(({ sentence }) => sentence);
   }
 
-  /** Forgets queues that are not asked for any more. */
+  /** Forgets all queues except these. */
   keep(queues: ReadonlySet<string>): void {
     for (const queue of this.limited.keys()) if (!queues.has(queue)) this.limited.delete(queue);
   }
 
-  /** A queue as the API has it; null: there is none. Each change is logged once. */
+  /**
+   * Updates the report on a queue, and logs the report if it is new. `answer` is null if the queue does not
+   * exist.
+   */
   look(queue: string, purpose: QueuePurpose, answer: QueueAnswer | null): void {
     const harmful = REPORTED[purpose](answer ?? {});
     if (harmful.length === 0) {
@@ -103,7 +111,7 @@ export class PolicyWatch {
   }
 }
 
-/** The limits among a policy's keys or a queue's arguments, by their names in a policy. */
+/** Returns the limits in a policy's definition or a queue's arguments, under the names that a policy uses. */
 function limitsIn(table: unknown): readonly Setting[] {
   const settings = typeof table === 'object' && table !== null ? Object.entries(table) : [];
   return settings
@@ -128,7 +136,7 @@ function harmfulToRejected(answer: QueueAnswer): readonly Setting[] {
   });
 }
 
-/** The limits that drop a confirmed message. A length limit that rejects publishes does not. */
+/** Returns the limits that can drop a confirmed message. A length limit with `reject-publish` cannot. */
 function settingsThatDrop(answer: QueueAnswer): readonly Setting[] {
   const effective = typeof answer.delivery_limit === 'number' ? { 'delivery-limit': answer.delivery_limit } : {};
   const settings = [answer.effective_policy_definition, answer.arguments, effective].flatMap(limitsIn);

@@ -1,12 +1,12 @@
 /**
- * Publishes batches to the entries exchange. A batch is pending until the broker confirms, nacks or
- * returns it, or until the channel ends.
+ * Publishes batches to the entries exchange. A batch is pending until the broker confirms or nacks it, or
+ * until the channel ends. While the broker blocks publishers, a batch stays pending indefinitely.
  *
- * A batch that no queue accepted is first returned (basic.return) and then confirmed. So the return
- * is kept under the batch's message id, and turns the confirm into a failure. A returned batch is
- * rejected only after the queues were bound again, so that the caller may publish it again at
- * once. The end of the channel settles every pending batch. While the broker blocks publishers, a
- * batch stays pending without a bound. Confirms: https://www.rabbitmq.com/docs/confirms
+ * If no queue is bound, the broker first returns a mandatory batch (basic.return) and then confirms it. So
+ * the publisher remembers the return under the batch's message id, and treats the confirm as a failure. It
+ * binds the queues again before it rejects such a batch, so that the caller can retry at once.
+ *
+ * See https://www.rabbitmq.com/docs/confirms
  */
 
 import type { AmqpChannel } from '#amqp/channel';
@@ -14,7 +14,7 @@ import { AmqpError } from '#amqp/error';
 import { type Envelope, propertiesOf } from '#amqp/wire';
 import type { EntriesMessage } from '#protocol/wire/messages';
 
-/** Guard of the memory. The caller's own bound of bytes in flight is far lower. */
+/** A last safeguard for memory. The caller's own limit on the bytes in flight is far lower. */
 const PENDING_BYTES_MAX = 512 * 1024 * 1024;
 
 /** A batch with its encoded body. */
@@ -22,7 +22,7 @@ export interface PublishBatch {
   readonly message: EntriesMessage;
   readonly body: Buffer;
   readonly envelope: Envelope;
-  /** Must the broker return it when no queue is bound? True if there are members. */
+  /** Whether the broker must return the batch if no queue is bound. It is true if the log has members. */
   readonly mandatory: boolean;
 }
 
@@ -32,9 +32,12 @@ interface Repairs {
   bindAgain(): Promise<void>;
   /** The broker has confirmed a batch. */
   noteConfirmed(): void;
-  /** The oldest pending batch after a publish or an answer; null: none. */
+  /**
+   * A batch was published, or the broker has `answered` with a confirm or nack. After a publish, `oldest` is
+   * the new batch. After an answer, it is the oldest pending batch, or null if none is left.
+   */
   noteWaiting(oldest: PublishBatch | null, how: { readonly answered: boolean }): void;
-  /** The broker has nacked a batch. Resolves when the queues that keep refusing were renewed. */
+  /** The broker has nacked a batch. Resolves when any queues that keep refusing have been recreated. */
   noteRefused(batch: PublishBatch): Promise<void>;
 }
 
@@ -61,8 +64,8 @@ export class EntriesPublisher {
   }
 
   /**
-   * Resolves when every bound queue has taken the batch. Rejects with an AmqpError: `nacked`,
-   * `returned`, `overloaded`, or the reason of the channel's end.
+   * Resolves when every bound queue has accepted the batch. Rejects with an `AmqpError`: `nacked`,
+   * `returned`, `overloaded`, or the reason for the channel's end.
    */
   publish(batch: PublishBatch): Promise<void> {
     const bytes = batch.body.length;
@@ -106,7 +109,7 @@ export class EntriesPublisher {
     }
   }
 
-  /** Rejects the batch after the repair. A repair that failed has ended the session. */
+  /** Rejects the batch once the repair has succeeded or failed. */
   private async refuseAfter(repair: Promise<void>, pending: Pending, error: AmqpError): Promise<void> {
     await Promise.allSettled([repair]);
     pending.reject(error);

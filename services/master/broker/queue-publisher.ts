@@ -1,9 +1,11 @@
 /**
- * Publishes to queues by their names, with publisher confirms, on a channel of its own.
+ * Publishes to queues by name, with publisher confirms, on a channel of its own. The append queue uses it for
+ * replies and rejected messages, and the committed stream for its entries.
  *
- * RabbitMQ confirms a message for a queue that does not exist, after it has returned it if the
- * message is mandatory. A return does not say whose confirm follows, so it ends the publisher: its
- * owner declares the queue again and publishes what was not confirmed.
+ * RabbitMQ also confirms a message for a queue that does not exist. If the message is mandatory, the broker
+ * returns it first. A return does not say which confirm it belongs to, so the publisher fails the next
+ * mandatory confirm and closes. Its owner then declares the queue again, and publishes whatever was not
+ * confirmed.
  */
 import type { Options } from 'amqplib/callback_api';
 import type { AmqpChannel } from '#amqp/channel';
@@ -12,7 +14,6 @@ import type { AmqpSession } from '#amqp/session';
 
 const CLOSE_TIMEOUT_MS = 1_000;
 
-/** The publisher of one channel. */
 export class QueuePublisher {
   private isQueueMissing = false;
   private endReason: AmqpError | null = null;
@@ -32,19 +33,19 @@ export class QueuePublisher {
     return this.channel.isOpen;
   }
 
-  /** A message's properties must fit into this, or the broker closes the connection. */
+  /** The broker's frame size. The broker closes the connection if a message's properties exceed it. */
   get frameBytesMax(): number {
     return this.channel.frameBytesMax;
   }
 
-  /** Why it ended; null while it is open. */
+  /** The reason why the publisher has ended, or null while it is open. */
   get reason(): AmqpError | null {
     return this.endReason ?? this.channel.reason;
   }
 
   /**
-   * Resolves when the broker has confirmed the message. Rejects with an `AmqpError`: `nacked`; for a
-   * mandatory message `returned`, when a queue is gone; or the reason of the channel's end.
+   * Resolves when the broker has confirmed the message. Rejects with an `AmqpError`: `nacked`, the reason for
+   * the channel's end, or `returned` if the message is mandatory and a queue is missing.
    */
   publish(queue: string, body: Buffer, options: Options.Publish): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -60,7 +61,7 @@ export class QueuePublisher {
     return this.channel.close(CLOSE_TIMEOUT_MS);
   }
 
-  /** Ends it because this queue is gone. @returns the reason */
+  /** Closes the publisher because this queue is missing. Returns the reason for the publisher's end. */
   endWithout(queue: string): AmqpError {
     this.endReason ??= new AmqpError(`the queue ${queue} is gone`, { code: 'returned', blastRadius: 'channel' });
     void this.close();

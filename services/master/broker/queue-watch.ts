@@ -1,12 +1,11 @@
 /**
- * Reads the state of the members' queues from RabbitMQ's management API, if MANAGEMENT_URL names
- * one: their depth, whether their bound drops the oldest messages, and whether a policy limits
- * them. The state is only for `/health` and the logs.
+ * Polls RabbitMQ's management API for the state of the log's queues, if MANAGEMENT_URL is set. It learns the
+ * depth of each member's queue, whether that queue has overflowed, and which policies limit the queues. The
+ * results serve only for monitoring; replication does not depend on them.
  *
- *     unknown ──answered──▶ known ──no depth, or no answer for STALE_MS──▶ unknown (left out)
- *
- * Each change is logged once. Between two rounds over all queues, only those that are not known to be empty
- * are asked for, so that a filling queue is seen soon and an idle cluster makes few requests.
+ * A *round* asks for all queues. Between rounds, the watch asks only for the queues of members that may have
+ * a backlog. It thus sees a filling queue soon, while an idle cluster makes few requests. A queue's state
+ * becomes unknown if the API reports no depth, or has not answered for `STALE_MS`.
  */
 
 import type { Logger } from 'pino';
@@ -16,37 +15,39 @@ import { PolicyWatch, type QueueAnswer, type QueuePurpose, queueSchema } from '.
 
 /** The state of a member's queue. */
 interface QueueState {
-  /** Batches that are ready or unacknowledged. */
+  /** The number of batches that are ready or unacknowledged. */
   readonly messages: number;
-  /** Bytes of these batches. */
+  /** The total size of these batches. */
   readonly bytes: number;
-  /** The bound has dropped batches since the queue was last empty. The member fetches them. */
+  /** The queue has been at its size limit since it was last empty. The member fetches any dropped batches. */
   readonly overflowed: boolean;
 }
 
-/** The settings of a queue watch. */
 interface QueueWatchOptions {
-  /** URL of the management API. Without user and password, those of `amqpUrl` apply. */
+  /** The URL of the management API. If it names no user, the credentials of `amqpUrl` apply. */
   readonly managementUrl: string;
   readonly amqpUrl: string;
   readonly queueOf: (node: string) => string;
-  /** Queues of the log that are no member's, asked for their policies. */
+  /** Returns the log's control queues, which are checked only for their policies. */
   readonly otherQueues: () => readonly string[];
-  /** Null: APPEND_QUEUE is off. */
+  /** The append queue and the rejected queue, or null if APPEND_QUEUE is off. */
   readonly appendQueues: Pick<Topology, 'appendsQueue' | 'rejectedAppendsQueue'> | null;
   readonly queueBytesMax: number;
   readonly members: () => readonly string[];
-  /** Whether the member has not acknowledged the whole log. */
+  /** Returns true if the member has not acknowledged the whole log. */
   readonly isBehind: (node: string) => boolean;
   readonly logger: Logger;
-  /** Milliseconds of a monotonic clock. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   readonly now: () => number;
 }
 
-/** With the broker's own delay (rabbitmq/rabbitmq.conf), a backlog reaches the console within 3 s. */
+/**
+ * Together with the broker's statistics interval (rabbitmq/rabbitmq.conf), this interval lets a backlog reach
+ * the console within 3 s.
+ */
 const POLL_MS = 500;
 const ROUND_MS = 5_000;
-/** By then a master that has just started has usually declared its queues. */
+/** The delay of the first round. By then, a new master has usually declared its queues. */
 const FIRST_ROUND_MS = 2_000;
 const ANSWER_MS_MAX = 2_000;
 const STALE_MS = 15_000;
@@ -58,11 +59,10 @@ interface Seen extends QueueState {
   readonly at: number;
 }
 
-/** Watches the queues of the members. */
 export class QueueWatch {
   private readonly seen = new Map<string, Seen>();
   private readonly policies: PolicyWatch;
-  /** Why the API does not answer; null: it does. */
+  /** The reason why the last round failed, or null if it succeeded. */
   private failure: string | null = 'not asked yet';
   private timer: NodeJS.Timeout | null = null;
   private roundAt: number | null = null;
@@ -72,12 +72,12 @@ export class QueueWatch {
     this.policies = new PolicyWatch(options.logger);
   }
 
-  /** Policies that take away what the log needs, as sentences. */
+  /** A warning for each queue that has a harmful limit. */
   get warnings(): readonly string[] {
     return this.policies.warnings;
   }
 
-  /** Why it is not known which policies there are; null: it is. */
+  /** The reason why the policies are unknown, or null if they are known. */
   get unknown(): string | null {
     return this.failure;
   }
@@ -95,7 +95,7 @@ export class QueueWatch {
     this.timer = null;
   }
 
-  /** The member's queue as last seen; null when the API does not say. */
+  /** Returns the last known state of a member's queue, or null if it is unknown or stale. */
   of(node: string): QueueState | null {
     const seen = this.seen.get(node);
     if (seen === undefined || this.options.now() - seen.at > STALE_MS) return null;
@@ -103,7 +103,9 @@ export class QueueWatch {
     return { messages, bytes, overflowed };
   }
 
-  /** Asks for all queues when a round is due, and otherwise for the possible backlogs. Never rejects. */
+  /**
+   * Asks for all queues if a round is due, and otherwise for those that may have a backlog. Never rejects.
+   */
   async poll(): Promise<void> {
     const now = this.options.now();
     this.roundAt ??= now - POLL_MS + FIRST_ROUND_MS;
@@ -118,7 +120,7 @@ export class QueueWatch {
     await Promise.all(backlogs.map((node) => this.ask(queueOf(node), 'member', (answer) => this.take(node, answer))));
   }
 
-  /** Asks for every member's queue. Never rejects. */
+  /** Runs a round, which asks for all of the log's queues. Never rejects. */
   async askAll(): Promise<void> {
     const members = this.options.members();
     for (const node of [...this.seen.keys()]) if (!members.includes(node)) this.seen.delete(node);
@@ -142,7 +144,7 @@ export class QueueWatch {
     else logEvent(this.options.logger, 'warn', 'management.down', { reason: failure });
   }
 
-  /** Null, or why there is no answer. */
+  /** Asks the API for one queue. Returns null on success, and otherwise the reason for the failure. */
   private async ask(
     queue: string,
     purpose: QueuePurpose,
@@ -168,6 +170,7 @@ export class QueueWatch {
       this.seen.delete(node);
       return;
     }
+    // The API does not show drops. A queue counts as full if two more batches of average size would fill it.
     const isFull = messages > 0 && bytes + (2 * bytes) / messages >= this.options.queueBytesMax;
     const before = this.seen.get(node);
     const overflowed = messages > 0 && (isFull || (before?.overflowed ?? false));

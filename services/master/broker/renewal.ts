@@ -1,16 +1,15 @@
 /**
- * Deletes a member's queue that accepts no messages, and declares it again. The backlog is lost,
- * and the member fetches it from the log.
+ * Recreates (*renews*) a member's queue that has stopped accepting messages. The queue's backlog is lost, and
+ * the member fetches it from the log.
  *
- *     well ──a batch is nacked or stays unanswered──▶ doubtful ──any confirm──▶ well
- *     doubtful ──for the time below──▶ each queue is tried alone; those that fail are renewed
+ * RabbitMQ can leave such a queue behind. If a broker is killed within about three seconds after a quorum
+ * queue was declared, the queue comes back without its Raft server (seen on 3.10.8). Declaring the queue
+ * still succeeds, but it nacks or ignores publishes and serves no consumer. Only deleting it helps. The
+ * broker confirms a batch only when all queues have accepted it, so no batch would be confirmed again.
  *
- * RabbitMQ can leave such a queue behind. If a broker is killed within about three seconds after a
- * quorum queue was declared, the queue comes back without its Raft server (seen on 3.10.8). It can
- * be declared, but it nacks publishes or does not answer them, and it serves no consumer. Only
- * deleting it helps. The broker confirms a batch for all queues or for none, so without a renewal
- * no batch would be confirmed again. A trial publishes the batch once more; members drop the
- * duplicate.
+ * A renewal starts after `REFUSED_MS_MAX` of nacks without a confirm, or after `SILENT_MS_MAX` without any
+ * answer. A *trial* then publishes the batch to each queue separately, and each queue that fails is
+ * recreated. The members drop the duplicate.
  */
 import type { AmqpChannel } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
@@ -19,20 +18,24 @@ import { propertiesOf } from '#amqp/wire';
 import { transferMs } from '#protocol/slowness';
 import type { PublishBatch } from './publisher';
 
-/** A queue that is only moved or restarted accepts messages again within this time. */
+/** A queue that is merely moving or restarting accepts messages again within this time. */
 const REFUSED_MS_MAX = 3000;
-/** Time without a confirm, while the broker blocks no publisher, beside the batch's transfer. A slow disk takes less. */
+/**
+ * The longest wait for an answer from a broker that does not block publishers. Even a slow disk takes less.
+ * The batch's transfer time is added.
+ */
 const SILENT_MS_MAX = 10_000;
-/** Time in which one queue has to accept one message, beside its transfer. */
+/** The timeout of one queue's trial. The batch's transfer time is added. */
 const TRIAL_MS_MAX = 5000;
 const CLOSE_TIMEOUT_MS = 1000;
 
 /** Renews the queues of one session. */
 export class QueueRenewal {
-  /** Time of the first nack since the last confirm, in monotonic milliseconds; null: none. */
+  /** The monotonic time of the first nack since the last confirm or renewal, or null if there was none. */
   private refusedSinceMs: number | null = null;
   private running: Promise<void> | null = null;
 
+  /** The timer that fires if the broker answers no pending batch in time. */
   private silence: NodeJS.Timeout | null = null;
 
   constructor(
@@ -42,8 +45,9 @@ export class QueueRenewal {
   ) {}
 
   /**
-   * Has to be called after each publish and each answer.
-   * @param oldest the oldest pending batch; null: none
+   * Updates the silence timer, and must be called after each publish and each answer. A publish starts the
+   * timer unless it is running, and an answer restarts it.
+   * @param oldest the oldest pending batch, or null if none is pending
    */
   noteWaiting(oldest: PublishBatch | null, { answered }: { readonly answered: boolean }): void {
     if (this.silence !== null && !answered) return;
@@ -57,7 +61,8 @@ export class QueueRenewal {
   }
 
   /**
-   * Resolves at once, or when the queues that refuse were renewed. Rejects when the session ends.
+   * Records a nack. If the nacks have lasted too long, resolves only when the failing queues have been
+   * renewed. Rejects if the session ends meanwhile.
    */
   noteRefused(batch: PublishBatch): Promise<void> {
     this.refusedSinceMs ??= performance.now();
@@ -65,7 +70,10 @@ export class QueueRenewal {
     return this.renewAll(batch);
   }
 
-  /** An unanswered batch cannot be withdrawn, so a renewal on its account ends the session. */
+  /**
+   * Renews the failing queues, and then ends the session, because an unanswered batch cannot be withdrawn in
+   * any other way. While the broker blocks publishers, the timer is only restarted.
+   */
   private async becomeSilent(oldest: PublishBatch): Promise<void> {
     this.silence = null;
     if (!this.session.isOpen) return;
@@ -94,6 +102,7 @@ export class QueueRenewal {
   }
 }
 
+/** Runs the trial of one queue. Returns true if the queue nacks the batch or does not answer in time. */
 function refuses(channel: AmqpChannel, queue: string, { message, body, envelope }: PublishBatch): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const to = { exchange: '', routingKey: queue };

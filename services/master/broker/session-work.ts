@@ -1,10 +1,11 @@
 /**
- * Runs optional work that a master does at the broker beside the log itself. Each work has a connection
- * of its own, so that an input which makes the broker close it stops only that work.
+ * Runs a master's optional tasks at the broker: the append queue and the committed stream. Each such *work*
+ * has a connection of its own, unless the node may open no more. A message that makes the broker close the
+ * connection then stops only that work.
  *
- * A work runs while this process holds the log's lock. It also takes a lock on its own connection:
- * the broker drops the connections of a frozen master one by one, and the next master must not consume
- * appends while earlier ones are still delivered to the former.
+ * A work runs while this process holds the log's lock. It also takes a second lock on its own connection,
+ * because the broker drops the connections of a frozen master one by one. Without that lock, the next master
+ * could consume appends while the frozen master still holds earlier ones.
  */
 import type { QueueOptions } from '#amqp/channel';
 import type { AmqpError } from '#amqp/error';
@@ -14,31 +15,35 @@ import type { AmqpSession } from '#amqp/session';
 import type { AdapterEvents } from '#node/broker-adapter';
 import type { RetryPolicy } from '#protocol/retry-policy';
 
-/** One kind of work; it goes from session to session. */
+/** An optional task of the master. It outlives the sessions that it is attached to. */
 export interface SessionWork {
-  /** The queue or stream that it works on. */
+  /** The name of the queue or stream that the work uses. */
   readonly queue: string;
-  /** A session is up. What the work opens on it ends with it at the latest. */
+  /** Starts the work on a session that is up. Any channel that the work opens ends with the session. */
   attach(session: AmqpSession): void;
-  /** The session has ended, or ends in order now. Resolves within a second; never rejects. */
+  /**
+   * Stops the work, because the session has ended or is about to close. Resolves within a second, and never
+   * rejects.
+   */
   detach(): Promise<void>;
-  /** What keeps it from its work, as sentences. */
+  /** A sentence for each problem that currently hinders the work. */
   readonly warnings: readonly string[];
 }
 
-/** Only probes arrive there. */
+/** The queue of a work's lock. It needs no size limit, because it receives only probes. */
 const LOCK_QUEUE: QueueOptions = { durable: false, exclusive: true, autoDelete: false, arguments: {} };
 const LOCK_RETRY: RetryPolicy = { delayMsMin: 50, delayMsMax: 1_000 };
 /** A session that has lasted so long shows that the cause of the last failure is gone. */
 const STABLE_AFTER_MS = 5_000;
 
+/** Keeps a session for one work, and attaches the work whenever that session holds the work's lock. */
 export class WorkLink {
   private readonly link: AmqpLink<void>;
   private trouble: string | null = null;
-  /** Monotonic time at which the session came up; null: there is none. */
+  /** The monotonic time at which the session came up, or null if no session is up. */
   private upSinceMs: number | null = null;
 
-  /** @param options their anchor is the link that holds the log's lock */
+  /** @param options must name the link that holds the log's lock as their `anchor` */
   constructor(
     private readonly work: SessionWork,
     options: LinkOptions,
@@ -77,7 +82,7 @@ export class WorkLink {
     this.link.start();
   }
 
-  /** The work stops at once; the connection is closed within three seconds. */
+  /** Stops the work at once, and closes the connection within three seconds. */
   async close(): Promise<void> {
     await this.work.detach();
     await this.link.close();
@@ -90,7 +95,7 @@ export class WorkLink {
   private async takeLock(session: AmqpSession): Promise<void> {
     const retriable = ({ code }: AmqpError): boolean => code === 'locked';
     const onFailure = ({ message }: AmqpError, attempt: number): void => {
-      // The broker frees the lock of a connection that was just closed a moment later.
+      // The first few failures are normal: the broker takes a moment to free the lock of a closed connection.
       if (attempt > 3) this.trouble = message;
     };
     await session.persist('lock', { policy: LOCK_RETRY, retriable, onFailure }, () =>

@@ -1,13 +1,13 @@
 /**
- * Receives the leader's announcements while another process has the lock. So a standby can name the leader
- * and knows its epoch. The announcements come over a queue of the standby at the control exchange; the queue
- * is deleted once the lock is taken.
+ * Lets a standby master receive the leader's announcements while another process has the lock, so that the
+ * standby can name the leader and knows its epoch. The standby binds a queue of its own to the control
+ * exchange, and deletes that queue once it has the lock.
  *
- * The standby answers each announcement with a probe in its own name, so that the master knows of a
- * successor (`HeardStandbys`). Every release ignores probes otherwise.
+ * The standby answers each announcement with a probe that carries its node id. The leader thus learns that it
+ * has a successor (`HeardStandbys`). A release that lacks this feature ignores the probes.
  *
- * Safety does not depend on them. If the standby cannot listen, it tries again with its next
- * attempt to take the lock.
+ * Safety depends on none of this. If the standby cannot listen, it tries again with its next attempt to take
+ * the lock.
  */
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { AmqpChannel } from '#amqp/channel';
@@ -21,7 +21,6 @@ import { NAME_PATTERN, type Topology } from '#protocol/topology';
 const BYTES_MAX = 1024 * 1024;
 const CLOSE_TIMEOUT_MS = 1_000;
 
-/** The listener of one standby. */
 export class StandbyListener {
   private channel: AmqpChannel | null = null;
   private queue = '';
@@ -36,7 +35,7 @@ export class StandbyListener {
     },
   ) {}
 
-  /** Starts to listen, unless it does already. An error of the broker does not make it reject. */
+  /** Starts to listen, unless the standby is already listening. Errors of the broker are ignored. */
   async listen(session: AmqpSession): Promise<void> {
     if (this.channel !== null || this.isOpening) return;
     this.isOpening = true;
@@ -73,7 +72,8 @@ export class StandbyListener {
     });
     this.queue = queue;
     await channel.bindQueue(queue, this.topology.controlExchange);
-    // The broker may block a connection that publishes, and the consuming one will hold the lock.
+    // The answers use the publishing connection. The broker may block any connection that publishes, and the
+    // consuming connection will hold the lock.
     const answers = await session.openChannel('publish', 'standby');
     void channel.ended.then(() => answers.close(CLOSE_TIMEOUT_MS));
     await channel.consume(queue, {
@@ -94,7 +94,7 @@ export class StandbyListener {
 export class HeardStandbys {
   private readonly heardAt = new Map<string, number>();
 
-  /** @param silenceMs a standby that has not answered for so long is forgotten */
+  /** @param silenceMs the time after which a standby that has not answered is forgotten */
   constructor(private readonly silenceMs: number) {}
 
   get names(): readonly string[] {
@@ -102,7 +102,7 @@ export class HeardStandbys {
     return [...this.heardAt.keys()];
   }
 
-  /** Takes any delivery of the lock's queue. */
+  /** Records the sender if the delivery is a standby's probe, and ignores any other delivery. */
   record({ properties: { type, appId } }: ConsumeMessage): void {
     if (type !== PROBE_TYPE || typeof appId !== 'string' || !NAME_PATTERN.test(appId)) return;
     this.forgetSilent();
@@ -114,7 +114,9 @@ export class HeardStandbys {
   }
 }
 
-/** Ignores an error of the broker: the queue is exclusive, and ends with the connection. */
+/**
+ * Ignores the broker's failure to delete the queue. The queue is exclusive, so it ends with the connection.
+ */
 function ignoreBroker(error: unknown): void {
   if (!(error instanceof AmqpError)) throw error;
 }

@@ -1,19 +1,20 @@
 /**
- * Declares the broker's objects that belong to the master: the two exchanges and a queue for each
- * member, which exists before the member starts.
+ * Declares what the master owns at the broker: the control exchange, the entries exchange, and a queue for
+ * each member. A member's queue thus exists before the member starts. Declaring is idempotent, so the same
+ * steps serve the first start, each new session and a repair. The queues are configured by arguments, and
+ * need no policy.
  *
- * Declaring is idempotent, so the same step serves a first start, every new session and a repair. The entries
- * exchange is the broker's memory of the log: a master without a log declares the control exchange only, by
- * which the nodes find each other; the rest is declared by a master that has bootstrapped a log or holds it.
- * It comes after the queues: while a queue refuses to be declared, the broker still looks like one that knows
- * of none. What the log needs of a queue is set by arguments, never by a policy of ours.
+ * The entries exchange tells a blank master that a log already exists. A master without a log therefore
+ * declares only the control exchange, through which the nodes find each other. A master with a log declares
+ * the entries exchange last, after it has tried to declare each queue.
  *
- * Each member's queue is declared on a channel of its own, so that one which the broker refuses
- * stops no other. One that exists with other arguments (another QUEUE_MAX_BYTES, another type) is
- * deleted and declared anew: what was in it is fetched. So is a classic queue on a broker of a
- * cluster that is down. One that is refused for another reason is left out, and its member gets
- * nothing but what it fetches; RabbitMQ before Khepri (4.2) refuses to declare or delete a classic
- * queue while its broker is down.
+ * Each member's queue is declared on a channel of its own, so that a refusal does not affect the other
+ * queues:
+ *
+ * - A queue that exists with other arguments (another QUEUE_MAX_BYTES or type) is deleted and declared again,
+ *   and the member fetches what the queue held. The same happens to a classic queue whose broker is down.
+ * - A queue that is refused for another reason is skipped, and its member gets only what it fetches. For
+ *   example, RabbitMQ before Khepri (4.2) refuses to declare or delete a classic queue whose broker is down.
  */
 
 import type { AmqpChannel, QueueOptions } from '#amqp/channel';
@@ -24,12 +25,12 @@ import type { Trace } from '#amqp/trace';
 import { entriesQueueArguments, type QueueType, type Topology } from '#protocol/topology';
 
 /**
- * Bound of the replies queue, for a master that does not read. It holds acks and heartbeats, which
- * are repeated, so the oldest may be dropped.
+ * The size limit of the replies queue, in case the master stops reading it. The queue holds acks and
+ * heartbeats, which are repeated, so the oldest may be dropped.
  */
 const REPLIES_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The replies queue: exclusive to one connection, so it is the lock. */
+/** The replies queue is exclusive to one connection, which makes it the lock. */
 export const REPLIES_QUEUE: QueueOptions = {
   durable: false,
   exclusive: true,
@@ -40,7 +41,7 @@ export const REPLIES_QUEUE: QueueOptions = {
 /** The settings of the members' queues. */
 export interface MemberQueueSettings {
   readonly queueType: QueueType;
-  /** Largest size of each queue, in bytes. */
+  /** The size limit of each queue, in bytes. */
   readonly queueMaxBytes: number;
 }
 
@@ -53,12 +54,12 @@ export class MasterTopology {
     private readonly trace: Trace,
   ) {}
 
-  /** Members' queues that the broker refuses, and why, for people. */
+  /** The broker's reason for each member's queue that it currently refuses. */
   get warnings(): readonly string[] {
     return [...this.refused.values()];
   }
 
-  /** Did this broker never see the log? */
+  /** Returns true if the entries exchange does not exist, which means that the broker knows of no log. */
   async isFresh(session: AmqpSession): Promise<boolean> {
     try {
       await session.onThrowAwayChannel('look', (channel) => channel.checkExchange(this.names.entriesExchange));
@@ -70,8 +71,8 @@ export class MasterTopology {
   }
 
   /**
-   * Declares and binds everything; `channel` is for the exchanges. Rejects with `mismatch` when an
-   * exchange exists with other settings.
+   * Declares the members' queues and both exchanges, and binds the queues. The exchanges are declared on
+   * `channel`. Rejects with `mismatch` if an exchange exists with other settings.
    */
   async declareAll(session: AmqpSession, channel: AmqpChannel, members: readonly string[]): Promise<void> {
     const declared: string[] = [];
@@ -109,7 +110,7 @@ export class MasterTopology {
     await session.onThrowAwayChannel('delete', (channel) => channel.deleteQueue(queue));
   }
 
-  /** Deletes a member's queue that accepts no messages, for it to be declared anew. */
+  /** Deletes a member's queue that accepts no messages. The caller declares it again. */
   async discard(session: AmqpSession, queue: string): Promise<void> {
     this.trace('warn', 'queue.repaired', { queue });
     await this.delete(session, queue);
@@ -134,7 +135,10 @@ export class MasterTopology {
     }
   }
 
-  /** False: the broker refused it, and the session goes on. */
+  /**
+   * Runs a step for a member's queue. Returns false if the broker refused the step but the session is still
+   * open.
+   */
   private async isTaken(session: AmqpSession, node: string, step: () => Promise<void>): Promise<boolean> {
     try {
       await this.orReport(session, node, step);
@@ -145,7 +149,9 @@ export class MasterTopology {
     }
   }
 
-  /** Rejects as the step does; a refusal is reported once, until the queue stands. */
+  /**
+   * Runs a step for a member's queue. A refusal is rethrown, and remains a warning until the queue is bound.
+   */
   private async orReport(session: AmqpSession, node: string, step: () => Promise<void>): Promise<void> {
     try {
       await step();
@@ -177,7 +183,7 @@ export class MasterTopology {
   }
 }
 
-/** The broker has refused the request, and closed no more than its channel. */
+/** Returns true if the broker has refused a request and closed only its channel. */
 function isRefusal(error: unknown, session: AmqpSession): error is AmqpError {
   return session.isOpen && error instanceof AmqpError && error.blastRadius === 'channel';
 }

@@ -1,10 +1,10 @@
 /**
- * Publishes what comes of the appends in the queue: the answers to those who want one, and the
- * messages that can never be appended, with the reason in their headers.
+ * Publishes the results of queued appends. A client that named a reply queue gets a reply. A message that can
+ * never be appended is copied to the rejected queue, with the reason in its headers.
  *
- * Each promise resolves when the broker has confirmed, so that a delivery which is settled
- * afterwards leaves nothing unsaid. An answer whose queue is gone, or takes nothing, is dropped: its
- * client has left. A rejected message is kept.
+ * Each publish resolves when the broker has confirmed it, so that the caller can then settle the delivery
+ * without losing the result. A reply is dropped if its queue is missing or nacks it, because its client has
+ * presumably left. A rejected message is never dropped in this way: its publish fails instead.
  */
 
 import { AmqpError } from '#amqp/error';
@@ -21,23 +21,27 @@ import { isShortString } from '../short-string';
 import { ENTRY_HEADERS } from './entry-headers';
 import { type AppendMessage, askedOf, isQueueOf } from './message';
 
+/** The number of headers that a rejected copy keeps, and the length to which it cuts each text. */
 const COPIED = { headersMax: 16, lengthMax: 1_000 };
 /** amqplib encodes a message's properties in a buffer of this size. */
 const ENCODED_BYTES_MAX = 64 * 1024;
-/** Of a rejected message's frame: its envelope, three short strings and the reason without `detail`. */
+/**
+ * The part of a rejected message's frame that is reserved for the envelope, three short strings, and the
+ * reason without its `detail`.
+ */
 const RESERVED_BYTES = 1024;
-/** A header's name length, type tag and value length. */
+/** The encoded size of a header's name length, type tag and value length. */
 const HEADER_OVERHEAD_BYTES = 6;
 
-/** An answer as HTTP gives it. */
+/** The status and body that the same append would get over HTTP. */
 export interface QueueAppendAnswer {
   readonly status: number;
   readonly text: string;
 }
 
 /**
- * Answers whoever published the message, if it named a queue of its own. Rejects when the channel
- * ends.
+ * Sends the reply, if the message names a reply queue that is not one of the log's queues. Rejects if the
+ * channel ends.
  */
 export async function answerTo(
   { properties }: Pick<AppendMessage, 'properties'>,
@@ -55,7 +59,10 @@ export async function answerTo(
   }
 }
 
-/** The ids as properties. One that the broker could not parse becomes a header of the same name. */
+/**
+ * Returns the ids as message properties. An id that the broker would fail to parse as a UUID becomes a header
+ * of the same name.
+ */
 function idsOf({ messageId, correlationId }: { readonly messageId?: unknown; readonly correlationId: unknown }) {
   const headers = Object.entries({ message_id: messageId, correlation_id: correlationId });
   return {
@@ -65,12 +72,14 @@ function idsOf({ messageId, correlationId }: { readonly messageId?: unknown; rea
   };
 }
 
-/** The answer with this problem. */
 export function problemAnswer(problem: Problem): QueueAppendAnswer {
   return { status: problem.kind.status, text: problemBody(problem) };
 }
 
-/** Valid entry headers are kept whole, so that the message can be published again. */
+/**
+ * Shortens a header's value for the rejected copy. `rlog-headers` stays whole if its size is valid, so that
+ * the message can be published again.
+ */
 function copyOf(name: string, text: string): string {
   const isKept = name === ENTRY_HEADERS.headers && Buffer.byteLength(text) <= HEADERS_BYTES_MAX;
   return isKept ? text : text.slice(0, COPIED.lengthMax);
@@ -91,14 +100,17 @@ function copiedHeaders(headers: unknown, bytesMax: number): Readonly<Record<stri
   return copied;
 }
 
-/** Moves a message to the queue of rejected ones. Rejects with an `AmqpError` when it cannot. */
+/**
+ * Publishes a copy of the message to the rejected queue; the caller settles the original. Rejects with an
+ * `AmqpError` if the broker does not accept the copy.
+ */
 export function moveTo(
   rejectedQueue: string,
   { properties, content }: AppendMessage,
   { problem, publisher }: { readonly problem: Problem; readonly publisher: QueuePublisher },
 ): Promise<void> {
   const { messageId, correlationId, contentType, userId } = properties;
-  // As a property, the broker would compare it with this node's login.
+  // The user id becomes a header, because the broker would check the property against this node's login.
   const user = isShortString(userId) ? { user_id: userId } : {};
   const reason = {
     status: problem.kind.status,

@@ -1,9 +1,10 @@
 /**
- * Keeps a reply to RabbitMQ's direct reply-to from closing the connection more than once.
+ * Prevents a bad direct reply-to address from closing the connection again at every redelivery.
  *
- * Such a name encodes a process of the broker. RabbitMQ 3.10 closes the publisher's connection if
- * it is malformed or names a broker that is not running, which only the broker can tell. So a reply
- * that was unconfirmed during a crash is not repeated. Direct replies are at-most-once anyway.
+ * Such an address (`amq.rabbitmq.reply-to.…`) encodes a process of the broker. RabbitMQ 3.10 closes the
+ * publisher's connection if the address is malformed or names a broker that is not running, and only the
+ * broker can tell that. So if a direct reply was unconfirmed when the broker closed the connection in this
+ * way, the reply is not repeated. Direct replies are delivered at most once anyway.
  */
 import { AmqpError } from '#amqp/error';
 import { isBrokerCrash } from '#amqp/refusal';
@@ -11,14 +12,19 @@ import { replyToOf } from '#amqp/wire';
 import type { AppendMessage } from './message';
 
 const PREFIX = 'amq.rabbitmq.reply-to.';
-/** Several prefetch windows. Another master may have taken the messages of the oldest ones. */
+/**
+ * The number of failed replies to remember, which covers several prefetch windows. Entries must be evicted,
+ * because another master may have taken their messages.
+ */
 const REMEMBERED_MAX = 10_000;
 
-/** The direct replies of one master, across sessions. */
+/** Remembers which direct replies have failed, across the sessions of one master. */
 export class DirectReplies {
   private readonly crashed = new Set<string>();
 
-  /** Calls `reply`, unless the message's last reply was a direct one that met a crash. */
+  /**
+   * Calls `reply`, unless the broker crashed the connection during an earlier direct reply to this message.
+   */
   async guard(message: Pick<AppendMessage, 'properties'>, reply: () => Promise<void>): Promise<void> {
     const replyTo = replyToOf(message);
     if (!replyTo?.startsWith(PREFIX)) return reply();

@@ -1,17 +1,16 @@
 /**
- * Decides what becomes of a message in the queue of appends once its append has ended:
+ * Decides what happens to a message of the append queue, given the outcome of its append:
  *
- *     appended   answered now, and settled once the entry is committed, whatever `w` it asked for:
- *                no later master can remove it then. A timeout is an answer too: the entry is in
- *                the log
- *     rejected   it is in no log, and the same message again would end the same: answered, and
- *                moved to the rejected ones
- *     later      this master cannot take it, or cannot tell what became of it: it is retried with
- *                the same id, and nobody is answered
+ *     appended   The client gets its reply now. Whatever `w` was, the message is settled only when the entry
+ *                is committed, because no later master can remove it then. An append that timed out counts
+ *                too, since its entry is in the log.
+ *     rejected   The message was not appended, and a retry would end in the same way. The client gets its
+ *                reply, and the message moves to the rejected queue.
+ *     later      This master cannot append the message, or cannot tell whether it did. The message is
+ *                retried with the same id, and the client gets no reply yet.
  */
 import type { Failure, Outcome } from '#master/core/append';
 
-/** What happens to the message. */
 export type Disposition =
   | { readonly is: 'appended'; readonly seq: number }
   | { readonly is: 'rejected'; readonly why: Failure }
@@ -19,6 +18,7 @@ export type Disposition =
 
 export function dispositionOf(outcome: Outcome): Disposition {
   if (outcome.outcome === 'acknowledged' || outcome.outcome === 'trimmed') return { is: 'appended', seq: outcome.seq };
+  // A refusal is temporary, unless corruption has destroyed data that the append depends on (`lost`).
   if (outcome.outcome === 'refused')
     return outcome.problem === 'lost' ? { is: 'rejected', why: outcome } : { is: 'later' };
   if (outcome.outcome === 'unresolved' && outcome.stored === true) return { is: 'appended', seq: outcome.seq };

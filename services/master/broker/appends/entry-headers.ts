@@ -1,7 +1,7 @@
 /**
- * Reads an entry's fields from the `rlog-` headers of a message. The names have a prefix because
- * libraries and applications already send headers such as `type`, which have always been ignored.
- * Values are only converted here; `fieldFaults` checks them.
+ * Reads an entry's fields from the `rlog-` headers of a queued append. The names have a prefix because
+ * libraries and applications send headers such as `type` for their own purposes, and those must be ignored.
+ * This file only converts the values; `fieldFaults` validates them.
  */
 
 import { TOO_DEEP_HEADER, UNDECODABLE_HEADER } from '#amqp/header-depth';
@@ -24,7 +24,7 @@ export const ENTRY_HEADERS = {
 
 const NAMES: readonly string[] = Object.values(ENTRY_HEADERS);
 
-/** Whether a header was meant for the log, known or not. */
+/** Returns true if a header is meant for the log, even if its name is unknown. */
 export function hasPrefix(name: string): boolean {
   return /^rlog-/i.test(name);
 }
@@ -39,7 +39,9 @@ export function fieldsIn(headers: Headers): HeaderFields {
   };
 }
 
-/** Unknown `rlog-` headers, and values in which decoding has replaced invalid bytes. */
+/**
+ * Returns the faults of the headers: unreadable headers, unknown `rlog-` names, and invalid UTF-8 in a value.
+ */
 export function headerFaults(headers: Headers): readonly RequestFault[] {
   if (UNDECODABLE_HEADER in headers) return [{ path: '', message: 'the headers cannot be decoded' }];
   if (TOO_DEEP_HEADER in headers)
@@ -54,12 +56,17 @@ export function headerFaults(headers: Headers): readonly RequestFault[] {
   ];
 }
 
-/** Some clients send text as a byte array, and a void value for one that is absent. */
+/**
+ * Normalizes a header's value. Some clients send text as a byte array, and an absent value as AMQP's void.
+ */
 function decoded(value: unknown): unknown {
   return Buffer.isBuffer(value) ? value.toString('utf8') : (value ?? undefined);
 }
 
-/** A number or a table may be sent as JSON text. Other text is returned for its rule to reject. */
+/**
+ * Parses a number or table that was sent as JSON text. Other text is returned unchanged, and fails
+ * validation.
+ */
 function parsed(value: unknown): unknown {
   const text = decoded(value);
   if (typeof text !== 'string') return text;

@@ -1,19 +1,24 @@
 /**
- * Holds a master back from a quorum queue until earlier deliveries have returned to it.
+ * Decides when a master may start to consume an append queue of the quorum type. It must wait until the
+ * deliveries of an earlier consumer have returned to the queue, or later appends would overtake them.
  *
- * Since RabbitMQ 4.3, a consumer whose broker is lost keeps its messages for
- * `consumer_disconnected_timeout`, while later messages go to other consumers. A queue argument
- * could prevent that, but existing queues and the declarations of clients would not have it.
+ * Since RabbitMQ 4.3, a consumer whose broker is lost keeps its messages for `consumer_disconnected_timeout`,
+ * while later messages go to other consumers. A queue argument could prevent that, but existing queues and
+ * those that clients declare would lack the argument.
  *
- * AMQP shows only the number of consumers. A lost one counts until its broker returns, also after the
- * timeout, so the wait is by time. A queue without a leader reports no messages and no consumers, like
- * an empty one. That answer proves nothing, and there is nothing to consume yet, so the wait goes on.
+ * AMQP shows only the number of consumers. A lost consumer is counted until its broker returns, even after
+ * the timeout, so the master waits for a fixed time at most. A queue without a leader reports no messages and
+ * no consumers, just like an empty queue. The master then keeps waiting, because that answer proves nothing
+ * and there is nothing to consume yet.
  */
 import type { QueueCounts } from '#amqp/channel';
 
-/** RabbitMQ's default timeout, and a margin. */
+/** RabbitMQ's default `consumer_disconnected_timeout`, plus a margin. */
 export const RETURNED_AFTER_MS = 65_000;
-/** The consumer of a closed connection is gone sooner. */
+/**
+ * A shorter wait is not reported, because the consumer of a connection that has just closed may still be
+ * counted.
+ */
 const REPORTED_AFTER_MS = 2_000;
 
 export function keepsLostDeliveries(brokerVersion: string): boolean {
@@ -22,9 +27,13 @@ export function keepsLostDeliveries(brokerVersion: string): boolean {
 }
 
 export class FormerConsumer {
+  /** The time since which the queue has shown a consumer, or null if it shows none. */
   private seenSinceMs: number | null = null;
 
-  /** `paused` is a wait that operators should hear of. */
+  /**
+   * Returns `gone` if the master may consume. Both other results mean that it must wait, and `paused` means
+   * that the wait should be reported to the operator.
+   */
   judge({ messageCount, consumerCount }: QueueCounts, nowMs: number): 'gone' | 'unknown' | 'paused' {
     if (consumerCount === 0) {
       this.seenSinceMs = null;

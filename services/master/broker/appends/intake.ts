@@ -1,16 +1,19 @@
 /**
- * Appends the deliveries of one consumer channel to the log, in the order of the queue.
+ * Appends the deliveries of one consumer channel to the log, in the order of the queue. queue.ts creates an
+ * intake whenever it starts to consume.
  *
- * Deliveries take turns: one is submitted when its predecessor has a position in the log or is rejected. A
- * turn normally takes a few microtasks, so deliveries still share a disk write, and they wait for their write
- * concerns concurrently. A refused delivery keeps its turn and is retried in place. Requeuing it would let
- * others overtake it, and would count against the delivery limit of a quorum queue.
+ * Deliveries take *turns*: a delivery is submitted when its predecessor has a position in the log or is
+ * rejected. A turn normally takes a few microtasks, so deliveries still share a disk write, and they wait for
+ * their write concerns concurrently. If the master refuses a delivery temporarily, the delivery keeps its
+ * turn and is retried in place. Requeuing it would let others overtake it, and would count against the
+ * delivery limit of a quorum queue.
  *
- * A message is rejected only after a majority has confirmed this master, because a later one might append
- * it. A conflict keeps its turn until then: if it has to be retried, nothing has overtaken it.
+ * A message is rejected only after a majority has confirmed that this master still leads, because a newer
+ * master might accept the message. A conflicting append keeps its turn until that confirmation, so that
+ * nothing has overtaken it if it must be retried.
  *
- * An intake ends when an admitted entry may have been lost: the epoch changed, or a write failed.
- * Nothing is submitted after that, and the broker redelivers every unsettled message with its id.
+ * An intake ends when an admitted entry may have been lost, because the epoch changed or a write failed.
+ * Nothing is submitted after that, and the broker redelivers every unsettled message with the same id.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -36,13 +39,17 @@ import { type AppendMessage, entryIn, readAppend } from './message';
 import { RemovedDelivery } from './screening';
 import { authorize, mayLookUp } from './user-grant';
 
-/** After a refusal. An overload usually ends with the next disk write or publisher confirm. */
+/**
+ * The backoff after a refusal. It is short, because an overload usually ends with the next disk write or
+ * confirm.
+ */
 const RETRY: RetryPolicy = { delayMsMin: 2, delayMsMax: 100 };
-/** After an error, such as an unreadable record. */
+/** The delay before a retry after an exception, such as an unreadable record. */
 const RETRY_AFTER_ERROR_MS = 1_000;
 /**
- * Redeliveries at which a message is copied to the rejected queue. By default a quorum queue drops
- * it after the 20th, and the last deliveries may be lost with their connections.
+ * The delivery counts at which a message is copied to the rejected queue as a precaution. By default, a
+ * quorum queue drops a message after its 20th redelivery. There are several counts, because any one delivery
+ * may be lost with its connection.
  */
 const LAST_REDELIVERIES: readonly unknown[] = [16, 17, 18, 19, 20];
 
@@ -67,7 +74,7 @@ export interface IntakeOptions {
   readonly logName: string;
   readonly messageBytesMax: number;
   readonly quorumAppend: boolean;
-  /** Left out: every publisher may append anywhere. */
+  /** Without grants, every publisher may append to any stream. */
   readonly grants?: GrantsFile | undefined;
   readonly trace: Trace;
 }
@@ -77,7 +84,7 @@ interface IntakeChannel {
   /** The queue may have the broker's default delivery limit. */
   readonly hasDeliveryLimit: boolean;
   readonly directReplies: DirectReplies;
-  /** The broker has confirmed a copy in the rejected queue. */
+  /** Called when the broker has confirmed a copy in the rejected queue. */
   readonly onRejected: (message: AppendMessage, problem: Problem) => void;
   /** Closes the consumer's channel. */
   readonly close: () => void;
@@ -86,16 +93,17 @@ interface IntakeChannel {
 interface Delivery {
   readonly message: AppendMessage;
   readonly handle: DeliveryHandle;
-  /** Lets the next delivery be submitted; null once it was called. */
+  /** Lets the next delivery be submitted. It is null once the turn has been passed. */
   passTurn: (() => void) | null;
 }
 
 /** The deliveries of one consumer channel in one epoch. */
 export class Intake {
-  /** Number of unsettled deliveries. */
+  /** The number of unsettled deliveries. */
   held = 0;
   private readonly epoch: number;
   private readonly ended = new AbortController();
+  /** Resolves when the newest delivery has passed its turn. */
   private lastTurn: Promise<void> = Promise.resolve();
 
   constructor(
@@ -111,14 +119,14 @@ export class Intake {
     return this.ended.signal.aborted || !this.channel.publisher.isOpen || !isSameEpoch;
   }
 
-  /** Returns the unsettled deliveries to the queue. */
+  /** Closes the channel, which makes the broker requeue the unsettled deliveries. */
   end(): void {
     if (this.ended.signal.aborted) return;
     this.ended.abort();
     this.channel.close();
   }
 
-  /** Resolves when the delivery is settled or the intake has ended. */
+  /** Processes a delivery in its turn. Resolves when the delivery is settled or the intake has ended. */
   async take(message: AppendMessage, handle: DeliveryHandle): Promise<void> {
     const delivery: Delivery = { message, handle, passTurn: null };
     const turn = this.lastTurn;
@@ -139,11 +147,15 @@ export class Intake {
     return this.channel.hasDeliveryLimit && LAST_REDELIVERIES.includes(properties.headers?.['x-delivery-count']);
   }
 
+  /** Returns true while this intake is still responsible for the delivery, and can settle it. */
   private holds({ handle }: Delivery): boolean {
     return !handle.hasLeft && !this.isOver;
   }
 
-  /** Retries a step that throws. @returns its result; false when the delivery is no longer held */
+  /**
+   * Retries a step for as long as it throws. Returns its result, or false once the delivery is no longer
+   * held.
+   */
   private async persist(delivery: Delivery, step: () => Promise<boolean>): Promise<boolean> {
     while (this.holds(delivery)) {
       try {
@@ -158,7 +170,10 @@ export class Intake {
     return false;
   }
 
-  /** @returns whether the message is committed or in the rejected queue */
+  /**
+   * Appends or rejects the message, and replies. Returns true if the delivery may be settled, and false if it
+   * must return to the queue.
+   */
   private async finish(delivery: Delivery): Promise<boolean> {
     const read = readAppend(delivery.message, this.options);
     if ('problem' in read) return this.reject(delivery, read.problem);
@@ -182,7 +197,10 @@ export class Intake {
     return this.holds(delivery);
   }
 
-  /** Retries refusals while the delivery has the turn. Null: the delivery is no longer held. */
+  /**
+   * Submits the append, and retries temporary refusals while the delivery has the turn. Returns null once the
+   * delivery is no longer held.
+   */
   private async submit(delivery: Delivery, request: AppendRequest): Promise<Outcome | null> {
     const { master } = this.options;
     const { writeConcern, timeoutMs, expectedSeq = null } = request;
@@ -200,9 +218,12 @@ export class Intake {
   }
 
   /**
-   * Answers with a permanent problem. An earlier delivery may have been appended under other limits
-   * or with more members; then the answer says so, and the message is not moved.
-   * @param isConfirmed a majority has confirmed this master for this problem already
+   * Copies the message to the rejected queue, and replies with the problem. Returns true if the delivery may
+   * be settled.
+   *
+   * An earlier delivery of the message may have been appended, under other limits or with more members. In
+   * that case the reply says so, and the message is not copied.
+   * @param isConfirmed true if the outcome has already waited for a majority to confirm this master
    */
   private async reject(delivery: Delivery, problem: Problem, isConfirmed = false): Promise<boolean> {
     const { master, quorumAppend } = this.options;
@@ -220,11 +241,15 @@ export class Intake {
     return true;
   }
 
-  /** Repeats the append of a known id, which compares the texts and awaits the commit. */
+  /**
+   * Finds out what became of an earlier delivery of the message. Returns null if the message has no valid
+   * entry or its id is unknown. Otherwise the append is repeated, which compares the two entries and waits
+   * for the commit.
+   */
   private async earlierDisposition(delivery: Delivery): Promise<Disposition | null> {
     const entry = entryIn(delivery.message);
     if (typeof entry?.id !== 'string' || this.options.seqOfId(entry.id) === null) return null;
-    // No log has this head, so the repeat cannot become a new entry.
+    // No log can reach this `expectedSeq`, so the repeated append cannot create a new entry.
     const asked = { writeConcern: 'majority', timeoutMs: null, expectedSeq: Number.MAX_SAFE_INTEGER } as const;
     const outcome = await this.submit(delivery, { ...entry, ...asked });
     return outcome === null ? { is: 'later' } : dispositionOf(outcome);
@@ -244,6 +269,7 @@ export class Intake {
     return directReplies.guard(message, () => answerTo(message, answer, { publisher, logName: this.options.logName }));
   }
 
+  /** Presents a delivery to the master as a client that waits for the outcome of its append. */
   private clientOf(delivery: Delivery): WaitingClient {
     const { handle, message } = delivery;
     return {

@@ -1,13 +1,13 @@
 /**
- * Reads an append from a message of the queue of appends: the body is the client's text, the
- * message id is the entry's id, and the headers are what the query of `POST /messages` is. So one
- * schema says what an append may ask for, whichever way it comes. The entry's other fields come
- * from headers too (entry-headers.ts).
+ * Converts a message of the append queue into an append request. The body is the client's text, and
+ * `message_id` is the entry's id. The id is required, so that a redelivery is recognized as the same append.
  *
- * The id must be given. With it a message that the broker hands out again is the same append.
+ * The headers `w`, `timeoutMs` and `expectedSeq` correspond to the query of `POST /messages`, and the same
+ * schema validates both. The entry's other fields come from `rlog-` headers (entry-headers.ts).
  *
- * Other headers belong to the client's library, to a tracer or to a shovel, and are no part of the
- * append. One that is nearly ours is refused: it was meant, and would be ignored.
+ * Any other header is ignored, because it belongs to the client's library, a tracer or a shovel. The
+ * exception is a name that looks like a misspelling of a known header. That message is rejected, so that the
+ * client's intent is not silently ignored.
  */
 import { isUtf8 } from 'node:buffer';
 import type { Message } from 'amqplib/callback_api';
@@ -22,13 +22,13 @@ import { nearestName } from '#process/nearest';
 import { type EveryField, fieldFaults, type NewEntry } from '#protocol/entry';
 import { ENTRY_HEADERS, fieldsIn, hasPrefix, headerFaults } from './entry-headers';
 
-/** Headers that are part of an append. */
+/** The headers that correspond to query parameters. */
 const NAMES = ['w', 'timeoutMs', 'expectedSeq'];
 
 interface AppendLimits {
-  /** Largest message, in UTF-8 bytes. */
+  /** The size limit of a message, in UTF-8 bytes. */
   readonly messageBytesMax: number;
-  /** LOG_NAME. */
+  /** The value of LOG_NAME. */
   readonly logName: string;
 }
 
@@ -36,8 +36,8 @@ interface AppendLimits {
 export type AppendMessage = Pick<Message, 'properties' | 'content'> & Partial<Pick<Message, 'fields'>>;
 
 /**
- * Reads one message. Without a `w` the append is answered once it is committed: an absent node must
- * not hold up the queue unless the client asks for that.
+ * Returns the message's append request, or the problem that makes it invalid. `w` defaults to a majority, so
+ * that an absent node holds up the queue only if the client asks for that.
  */
 export function readAppend(
   { properties, content }: AppendMessage,
@@ -47,7 +47,7 @@ export function readAppend(
   const id: unknown = properties.messageId;
   const faults: RequestFault[] = [];
   if (id === undefined) faults.push({ path: 'message_id', message: 'must be given: it is the id of the entry' });
-  // amqplib has replaced the invalid bytes, so different ids would be taken for repeats of one.
+  // amqplib replaces invalid bytes with U+FFFD, so two different ids could be taken for the same id.
   if (typeof id === 'string' && id.includes('\ufffd'))
     faults.push({ path: 'message_id', message: 'must be UTF-8, without U+FFFD' });
   if (!isUtf8(content)) faults.push({ path: '', message: 'the body is not UTF-8' });
@@ -63,7 +63,10 @@ export function readAppend(
   return { request: Object.assign(read.entry, read.params) };
 }
 
-/** The entry of a message, whatever its size and write concern; null: no master would accept it. */
+/**
+ * Returns the message's entry, regardless of its size and write concern. Returns null if the entry is
+ * malformed, so that no master can have appended it.
+ */
 export function entryIn(message: AppendMessage): NewEntry | null {
   const fields = fieldsOf(message);
   const isValid = fields.id !== undefined && isUtf8(message.content) && fieldFaults(fields).length === 0;
@@ -74,14 +77,17 @@ function fieldsOf({ properties, content }: AppendMessage): EveryField<NewEntry> 
   return { message: content.toString('utf8'), id: properties.messageId, ...fieldsIn(properties.headers ?? {}) };
 }
 
-/** Nodes take what is in the queues of the log for messages of other nodes. */
+/**
+ * Returns true if the name belongs to one of the log's own queues. A reply must not go there, because a node
+ * would take it for a message from another node.
+ */
 export function isQueueOf(logName: string, queue: string): boolean {
   return queue.startsWith(`${logName}.`);
 }
 
 /**
- * The headers that are part of an append, or were meant to be, as text. AMQP has a dozen types of
- * number, and some clients send text.
+ * Returns the headers that belong to the append, including misspelled ones. All values are converted to text,
+ * because AMQP has a dozen number types and some clients send numbers as text.
  */
 export function askedOf(headers: unknown): Query {
   return textsOf(headers, (name) => hasPrefix(name) || isMeant(name));
@@ -93,18 +99,23 @@ function textsOf(headers: unknown, isWanted: (name: string) => boolean): Query {
   return Object.fromEntries(given.map(([name, value]) => [name, textOf(value)]));
 }
 
-/** `String` throws for a table with a field named `toString`. */
+/**
+ * Converts a header's value to text. A table becomes JSON, because `String` throws if it has a field
+ * `toString`.
+ */
 function textOf(value: unknown): string {
   return typeof value === 'object' && !Buffer.isBuffer(value) ? JSON.stringify(value) : String(value);
 }
 
+/** Returns true if the name is one of `NAMES`, or looks like a misspelling of one of them. */
 function isMeant(name: string): boolean {
-  // A name of one letter is near to every other one.
+  // Short names are not compared by edit distance, because every short name is close to `w`.
   return name.toLowerCase() === 'w' || (name.length > 3 && nearestName(name, NAMES) !== null);
 }
 
 const AMQP_NAMES: Readonly<Record<string, string>> = { id: 'message_id', ...ENTRY_HEADERS };
 
+/** Replaces the HTTP names of fields in a fault with the names of the AMQP properties and headers. */
 function inAmqpWords({ path, message }: RequestFault): RequestFault {
   const renamed = (field: string): string => AMQP_NAMES[field] ?? field;
   return { path: renamed(path), message: message.replace(/(?<=^needs )\w+$/, renamed) };

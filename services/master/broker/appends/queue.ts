@@ -1,14 +1,15 @@
 /**
  * Consumes the queue `<log>.appends` (APPEND_QUEUE) while the master accepts appends. Each delivery is an
- * append like one over HTTP, with the same ids, availability conditions and limits; intake.ts submits them.
+ * append with the same ids, availability conditions and limits as over HTTP. intake.ts submits the
+ * deliveries.
  *
- *     closed    there is no consumer → open, within LOOK_MS of the master's readiness
- *     open      → closed, when the intake is over, or holds nothing while the master is not ready
+ * The master polls its own readiness, and *opens* the queue (starts a consumer) when it is ready. It *closes*
+ * the queue when the intake is over, or when the master is not ready and the intake holds no delivery.
  *
- * Closing ends the consumer's channel, and the broker redelivers what was not settled. A classic queue puts
- * such messages back in their original positions. A quorum queue puts them behind the messages that were
- * returned earlier, so its order only survives if each consumer takes all returned messages at once. Its
- * prefetch count is therefore fixed, and does not follow the sizes of the messages.
+ * Closing ends the consumer's channel, and the broker redelivers the unsettled messages. A classic queue puts
+ * them back in their original positions. A quorum queue puts them behind the messages that were returned
+ * earlier, so the order survives only if each consumer takes all returned messages at once. The prefetch
+ * count of a quorum queue is therefore fixed, and does not adapt to the sizes of the messages.
  */
 import { AmqpError } from '#amqp/error';
 import { type AmqpSession, pause } from '#amqp/session';
@@ -25,43 +26,50 @@ import type { AppendMessage } from './message';
 import { Screening } from './screening';
 import { userOf } from './user-grant';
 
-/** How often it is looked whether the master takes appends. */
+/** The interval at which the master's readiness is polled. */
 const LOOK_MS = 100;
-/** Pause after an intake has ended, so that a lasting fault causes few redeliveries. */
+/** The pause after an intake has ended, so that a lasting fault causes few redeliveries. */
 const REOPEN_AFTER_MS = 1_000;
 /**
- * Appends that wait at once, of small ones: as many as a busy log has on the way, so that a group
- * for the disk never lacks them.
+ * The highest prefetch count. It matches the number of small appends that a busy log has in flight, so that
+ * group commits do not run short of appends.
  */
 const PREFETCH = 1_000;
-/** A fixed prefetch count allows for this many bytes of messages of MAX_MESSAGE_BYTES. */
+/**
+ * A quorum queue's prefetch count is chosen so that messages of MAX_MESSAGE_BYTES add up to about this size.
+ */
 const FIXED_PREFETCH_BYTES = 128 * 1024 * 1024;
 const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5_000 };
-/** After so long without trouble, what was in the way is over. */
+/** A warning is cleared after this time without another failure. */
 const STABLE_AFTER_MS = 2_000;
-/** A broken publisher can send thousands of messages a second. The others are logged at debug level. */
+/**
+ * The minimum interval between two warnings about rejected messages, because a broken publisher can send
+ * thousands a second. The rejections in between are logged at debug level.
+ */
 const REJECTION_WARNING_MS = 10_000;
 const PAUSED = `paused for up to ${RETURNED_AFTER_MS / 1000} s, because another consumer may hold earlier appends`;
 
 interface AppendQueueOptions extends IntakeOptions {
   readonly queueType: QueueType;
-  /** A broken invariant. */
+  /** Called with an unexpected error, which means that an invariant is broken. */
   readonly fail: (error: unknown) => void;
 }
 
-/** What declaring the queue has shown. The broker's default type applies when none is named. */
+/**
+ * The properties of the queue that the declarations have revealed. The queue may have existed with other
+ * settings, and it has the broker's default type if its declaration named none.
+ */
 interface QueueTraits {
   readonly isClassic: boolean;
   readonly hasDeliveryLimit: boolean;
 }
 
-/** The queue of appends of one master. */
 export class AppendQueue implements SessionWork {
-  /** Number of messages that were copied to the rejected queue. */
+  /** The number of messages that were copied to the rejected queue. */
   rejected = 0;
   private warnedAt = Number.NEGATIVE_INFINITY;
   private session: AmqpSession | null = null;
-  /** Null: the queue is closed. */
+  /** The current intake, or null while the queue is closed. */
   private intake: Intake | null = null;
   /** Resolves when the channel of the last intake that ended is closed. */
   private closing: Promise<void> = Promise.resolve();
@@ -89,7 +97,10 @@ export class AppendQueue implements SessionWork {
     await this.close();
   }
 
-  /** Resolves when the session has ended or was detached. */
+  /**
+   * Declares and consumes the queue, and retries after errors of the broker, until the session ends or is
+   * detached.
+   */
   private async serve(session: AmqpSession): Promise<void> {
     for (let attempt = 1; this.isCurrent(session); attempt += 1) {
       try {
@@ -116,7 +127,7 @@ export class AppendQueue implements SessionWork {
     const rejected = { queue: rejectedAppendsQueue, settings: rejectedAppendsQueueArguments(queueType) };
     await declareClientQueue(session, rejected, trace);
     if (isAsAsked && queueType === 'quorum') return { isClassic: false, hasDeliveryLimit: false };
-    // AMQP shows the type of a queue only by refusing a declaration with another one.
+    // AMQP reveals a queue's type only by refusing a declaration with another type.
     const isClassic = await declareClientQueue(session, { queue, settings: { 'x-queue-type': 'classic' } }, trace);
     if (!isClassic) trace('warn', 'appends.delivery-limit', { queue });
     return { isClassic, hasDeliveryLimit: !isClassic };
@@ -138,8 +149,8 @@ export class AppendQueue implements SessionWork {
   }
 
   /**
-   * Opens and closes the queue as the master takes appends. Rejects when the publisher has ended;
-   * resolves when the session has.
+   * Opens and closes the queue as the master's readiness changes. Resolves when the session ends or is
+   * detached, and rejects if only the publisher ends.
    */
   private async watch(session: AmqpSession, traits: QueueTraits): Promise<void> {
     const publisher = await QueuePublisher.open(session, 'answers');

@@ -1,19 +1,19 @@
 /**
  * Removes messages that the broker cannot deliver from the append queue.
  *
- * RabbitMQ 4 converts an AMQP 1.0 message when it delivers it to an AMQP 0-9-1 consumer. For some
- * values, such as a UUID among the application properties, the conversion crashes and the broker
- * closes the connection. The consumer never sees that message, so it cannot reject it. Only a get
- * without acknowledgement removes it, because the queue drops it before the conversion.
+ * RabbitMQ 4 converts an AMQP 1.0 message when it delivers it to an AMQP 0-9-1 consumer. For some values,
+ * such as a UUID among the application properties, the conversion crashes and the broker closes the
+ * connection. The consumer never sees that message, so it cannot reject it. Only a basic.get with `noAck`
+ * removes the message, because the queue then drops it before the conversion.
  *
- *     consuming   → screening, when the connection ends with such a crash
- *     screening   gets and finishes one message at a time, so that a crash identifies its message
- *                 → discarding, after CRASHES_MIN gets in a row have crashed
- *                 → consuming, when the queue is empty or `prefetch` messages have passed
- *     discarding  gets one message without acknowledgement → screening
+ *     consuming    The normal state. Screening begins when the connection ends with such a crash.
+ *     screening    The master gets and finishes one message at a time, so that a crash identifies its
+ *                  message. Consuming resumes when the queue is empty or `prefetch` messages have passed.
+ *     discarding   After `CRASHES_MIN` gets in a row have crashed, the master gets one message with `noAck`.
+ *                  Screening then continues.
  *
- * A quorum queue puts a returned message behind the other returned ones, so the get that should
- * discard may receive a readable message. Its handle is a `RemovedDelivery`.
+ * A quorum queue puts a returned message behind the other returned messages, so the discarding get may
+ * receive a readable message instead. That message is passed on with a `RemovedDelivery` as its handle.
  */
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { AmqpChannel } from '#amqp/channel';
@@ -22,7 +22,7 @@ import { isBrokerCrash } from '#amqp/refusal';
 import type { AmqpSession } from '#amqp/session';
 import { DeliveryHandle, QueueConsumer } from '#node/consumer/queue-consumer';
 
-/** One crash may have another cause, and discarding cannot be undone. */
+/** A single crash may have another cause, and discarding cannot be undone. */
 const CRASHES_MIN = 2;
 const CLOSE_TIMEOUT_MS = 1_000;
 
@@ -33,14 +33,14 @@ type Consumer = Pick<QueueConsumer, 'attach' | 'start' | 'stop'>;
 /** A delivery that has already left its queue: the broker does not redeliver it. */
 export class RemovedDelivery extends DeliveryHandle {}
 
-/** What is known of one queue across sessions. */
+/** The state of one queue's screening, which outlives the sessions that the crashes end. */
 export class Screening {
-  /** Messages to pass one by one before consuming resumes; 0 while consuming. */
+  /** The number of messages to get one by one before consuming resumes, or 0 while consuming. */
   left = 0;
-  /** Gets in a row that have crashed. */
+  /** The number of consecutive gets that have crashed. */
   crashes = 0;
 
-  /** A `QueueConsumer` for one session that screens the queue first, if necessary. */
+  /** Returns a consumer for one session, which screens the queue first if necessary. */
   consumer(options: ConsumerOptions, events: ConsumerEvents): Consumer {
     return new ScreeningConsumer(this, options, events);
   }
@@ -70,7 +70,9 @@ class ScreeningConsumer implements Consumer {
     else this.screen(this.session).catch((error: unknown) => this.events.callbackThrew(error));
   }
 
-  /** The owner also calls this when the session has ended. */
+  /**
+   * Stops consuming. The owner also calls this after the session has ended, which is how a crash is noticed.
+   */
   async stop(): Promise<void> {
     this.isStopped = true;
     if (isBrokerCrash(this.session?.consume.reason?.message ?? '')) this.state.left = this.options.prefetch;
@@ -90,7 +92,10 @@ class ScreeningConsumer implements Consumer {
     if (!this.isStopped && session.isOpen) this.consumer.start();
   }
 
-  /** Resolves when the next message is settled, or its channel has ended. */
+  /**
+   * Gets one message and passes it on. Resolves when it is settled, the channel has ended, or the queue is
+   * empty.
+   */
   private async passOne(session: AmqpSession, channel: AmqpChannel): Promise<void> {
     const noAck = this.state.crashes >= CRASHES_MIN;
     const message = await this.get(session, channel, noAck);
@@ -113,7 +118,7 @@ class ScreeningConsumer implements Consumer {
     const { queue } = this.options;
     const { crashes } = this.state;
     this.state.crashes = 0;
-    // The queue must answer first: a crash then has its cause in the message.
+    // If the queue answers this check, a crash during the get can be blamed on the message.
     await channel.checkQueue(queue);
     try {
       return await channel.get(queue, { noAck });

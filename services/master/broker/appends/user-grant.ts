@@ -1,4 +1,7 @@
-/** Applies GRANTS_FILE to a queued append. Its `user_id`, which the broker validates, names the grant. */
+/**
+ * Applies GRANTS_FILE to a queued append. The message's `user_id`, which the broker validates, names the
+ * grant.
+ */
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { Writer } from '#master/appends/writer';
 import type { AppendRequest } from '#master/core/append';
@@ -12,7 +15,10 @@ interface Authority {
   readonly master: Pick<MasterPort, 'reader'>;
 }
 
-/** The request with its writer, or its refusal. */
+/**
+ * Returns the request with its writer recorded in the headers, or the problem if no grant permits the append.
+ * Without a grants file, the request is returned unchanged.
+ */
 export function authorize(
   request: AppendRequest,
   message: AppendMessage,
@@ -30,8 +36,10 @@ export function authorize(
 }
 
 /**
- * Whether a rejected message may be compared with the log. The result would confirm a guess at another
- * team's entry. But a redelivery may have been appended under other grants, and must not be rejected too.
+ * Returns true if the master may check whether a message that it rejects is already in the log. The reply
+ * could confirm a guess about another team's entry, so the sender needs the right to read the stream. A
+ * redelivery is always checked: it may have been appended under earlier grants, and must not also reach the
+ * rejected queue.
  */
 export function mayLookUp(message: AppendMessage, { grants }: Authority): boolean {
   if (grants === undefined || message.fields?.redelivered === true) return true;

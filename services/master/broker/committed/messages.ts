@@ -1,9 +1,11 @@
 /**
- * Forms the messages of the stream: the body is the entry's JSON, and the headers are `seq`, `epoch`,
- * `log` and `eventId`, the id that the entry has as a server-sent event. With it a reader goes on at
- * `GET /messages` of any node, and the next master after the last message of the stream.
+ * Builds the messages of the committed stream. The body is the entry's JSON, and there are four headers:
  *
- * `log` is the whole identity, with its branches: epochs are comparable within one branch only.
+ * - `seq` and `epoch` repeat those fields of the entry.
+ * - `log` is the log's whole identity, including its branches, because epochs are comparable only within a
+ *   branch.
+ * - `eventId` is the entry's resume token, which is also its id as a server-sent event. With it, a reader can
+ *   continue at `GET /messages` of any node, and the next master can continue the stream (resume.ts).
  */
 import type { Options } from 'amqplib/callback_api';
 import type { LogReader } from '#http/reading/log-reader';
@@ -18,8 +20,8 @@ export interface StreamMessage {
 }
 
 /**
- * The messages for consecutive entries, the first of which has the seq `from`. Empty when the log
- * was truncated meanwhile.
+ * Returns the messages for consecutive entries, the first of which has the seq `from`. Returns no messages if
+ * the log has been truncated since the entries were read.
  */
 export function streamMessages(
   entries: readonly Uint8Array[],
@@ -44,7 +46,7 @@ export function streamMessages(
   return messages;
 }
 
-/** Not every id can be a property; it is in the body too. */
+/** Builds an entry's message. An id that cannot be a `message_id` appears only in the body. */
 function messageOf(bytes: Uint8Array, headers: Options.Publish['headers']): StreamMessage {
   const { id } = entryWithoutHeadersOf(bytes);
   const messageId = isIdProperty(id) ? { messageId: id } : {};

@@ -1,18 +1,19 @@
 /**
- * Decides where to go on with a stream of committed entries, from the messages at its end. Each
- * carries the resume token of its entry, so the stream is judged as a reader is that comes back
- * (resume-token.ts): it may end in this log, in another one, or in a branch that a force has left.
+ * Decides at which seq a master continues the committed stream, given the messages at the stream's end. Each
+ * message carries the resume token of its entry, so the stream is treated like a reader that reconnects
+ * (resume-token.ts). The stream may end in this log, in another log, or in a branch that a force has
+ * abandoned.
  *
- * The highest seq counts, not the last message. Whoever publishes begins after what it has found, and
- * in order, so everything below the highest seq is in the stream before it; a master that was
- * deposed may have sent a few known entries behind it. Once the stream has a message of this branch,
- * readers have left the other branches, whose messages no longer count.
+ * The highest seq counts, not the last message, because a deposed master may have added a few duplicates
+ * after it. Each master publishes in order and starts after the end that it found, so the lower seqs are
+ * assumed to be in the stream (stream.ts names the exceptions). Once the stream has a message of this branch,
+ * the messages of other branches no longer count, because readers have left those branches.
  */
 import { judge, type LogShape, parseResumePoint, type ResumePosition, type ResumeToken } from '#protocol/resume-token';
 
 /**
- * The next seq to publish: the first one that is kept for a stream without entries. Null: the stream knows of a branch of the
- * log that this node has yet to learn of.
+ * Returns the next seq to publish, which is the first retained seq if the stream has no entries. Returns null
+ * if the stream has entries from a branch of the log that this node does not know yet.
  */
 export function nextSeq(found: readonly ResumeToken[], here: ResumePosition, outline: LogShape): number | null {
   const ofThisBranch = found.filter(({ log }) => log === here.log);
@@ -24,11 +25,12 @@ export function nextSeq(found: readonly ResumeToken[], here: ResumePosition, out
     isReset ||= verdict.verdict === 'reset';
     next = Math.max(next, verdict.from);
   }
-  // Only a message tells readers of a truncation. Without a new entry, the last one is repeated.
+  // Readers learn of a reset only from a message. So if there is no new entry, the last entry is published
+  // again.
   return isReset ? Math.max(here.first, Math.min(next, here.head)) : next;
 }
 
-/** The token in a message's header; null for a message that no master has published. */
+/** Returns the resume token in an `eventId` header, or null if no master has published the message. */
 export function tokenIn(header: unknown): ResumeToken | null {
   const point = typeof header === 'string' ? parseResumePoint(header) : null;
   return point?.kind === 'token' ? point.token : null;

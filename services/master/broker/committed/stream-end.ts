@@ -1,23 +1,24 @@
 /**
- * Reads the end of a stream. AMQP 0-9-1 has no question for the last message: a consumer with the
- * offset `last` is given the last chunk, which is what the broker wrote at once, and then whatever
- * follows.
+ * Reads the end of the committed stream, so that a master can continue it. AMQP 0-9-1 cannot ask for the last
+ * message. Instead, a consumer with the offset `last` receives the last chunk (the messages that the broker
+ * wrote together), and then whatever follows.
  *
- * The broker sends a chunk in one go, but some time after it has accepted the consumer. So an empty
- * stream looks like a slow one; the owner then publishes an entry, which is sure to come.
+ * The broker sends a chunk in one go, but only some time after it has accepted the consumer. An empty stream
+ * therefore looks like a slow stream. To tell them apart, stream.ts publishes an entry, which is sure to
+ * arrive.
  */
 import type { AmqpChannel } from '#amqp/channel';
 import { type AmqpSession, pause } from '#amqp/session';
 import type { ResumeToken } from '#protocol/resume-token';
 import { tokenIn } from './resume';
 
-/** A stream accepts no consumer without a bound; the messages are small or few. */
+/** A stream refuses a consumer without a prefetch count. A chunk's messages are either small or few. */
 const PREFETCH = 200;
 const CLOSE_TIMEOUT_MS = 1_000;
 
 /** The end of one stream, as one consumer sees it. */
 export class StreamEnd {
-  /** Of the entries that were delivered. */
+  /** The resume tokens of the entries that have been delivered. */
   readonly tokens: ResumeToken[] = [];
   private delivered = 0;
   private wake: () => void = () => undefined;
@@ -27,7 +28,7 @@ export class StreamEnd {
 
   private constructor(private readonly channel: AmqpChannel) {}
 
-  /** Rejects with an `AmqpError`. */
+  /** Starts to consume the stream at its last chunk. Rejects with an `AmqpError`. */
   static async open(session: AmqpSession, stream: string, threw: (error: unknown) => void): Promise<StreamEnd> {
     const channel = await session.openChannel('consume', 'end of the stream');
     const end = new StreamEnd(channel);
@@ -46,8 +47,8 @@ export class StreamEnd {
   }
 
   /**
-   * Resolves once a message has come, the channel has ended, or `withinMs` have passed.
-   * @returns whether a message has come
+   * Waits for the first message. Returns false if none arrives before `withinMs` pass, the channel ends or
+   * the signal aborts.
    */
   async hasShown(withinMs: number, signal: AbortSignal): Promise<boolean> {
     await Promise.race([this.firstDelivery, this.channel.ended, pause(withinMs, signal)]);
@@ -55,8 +56,9 @@ export class StreamEnd {
   }
 
   /**
-   * Resolves when the broker has sent everything that it had: answers come in the order of the
-   * requests, and behind the deliveries before them. Rejects with an `AmqpError`.
+   * Resolves when the broker has sent everything that it had. The broker's reply to a request arrives behind
+   * all earlier deliveries, so a harmless request is repeated until a round trip brings no new message.
+   * Rejects with an `AmqpError`.
    */
   async readAll(): Promise<void> {
     for (let seen = -1; seen < this.delivered; ) {

@@ -1,18 +1,19 @@
 /**
- * Publishes the committed entries to the stream `<log>.committed`: COMMITTED_STREAM. It is a reader
- * of the log like any other. No append waits for it, and while clients append, it catches up as
- * slowly as a member does (catch-up-pace.ts).
+ * Publishes the committed entries to the RabbitMQ stream `<log>.committed` (COMMITTED_STREAM). The publisher
+ * is an ordinary reader of the log, so no append waits for it. While clients append, it throttles its
+ * catch-up as a member's is throttled (catch-up-pace.ts).
  *
- *     waiting      no session, or this master does not lead → finding
- *     finding      reads the end of the stream, and decides where to go on (resume.ts) → publishing
- *     publishing   one chunk at a time: read, published, confirmed; then the next
- *     any          the session or the leadership ends → waiting; a channel ends → finding, after a delay
+ * A *run* begins when this master leads and has a session. The run reads the end of the stream to find the
+ * next seq (resume.ts). It then reads, publishes and confirms one chunk of entries at a time. If a channel
+ * fails, a new run begins after a backoff.
  *
- * Each entry is in the stream at least once, and the stream has no hole: a channel delivers in
- * order, what it lost is a tail, and the next run finds the end again. Entries come twice where a
- * run began, and where the broker refused a part of a chunk, which is published again as a whole.
- * RabbitMQ drops repeated publishes by their id only for clients of its stream protocol. Readers
- * drop the repeats (docs/amqp.md).
+ * A channel delivers in order, so a failed channel loses only a tail, which the next run publishes again. If
+ * the broker nacks part of a chunk, the whole chunk is published again. Both cases can produce duplicates,
+ * because RabbitMQ deduplicates only for clients of its stream protocol.
+ *
+ * The stream can also have gaps. If the session or channel ends between a nack and its retry, the next run
+ * continues after the highest seq and skips the nacked entries. Entries that were trimmed before they were
+ * published are missing too. Readers drop the duplicates, and read the gaps over HTTP (docs/amqp.md).
  */
 import { AmqpError } from '#amqp/error';
 import { type AmqpSession, pause } from '#amqp/session';
@@ -30,30 +31,32 @@ import { nextSeq } from './resume';
 import { StreamEnd } from './stream-end';
 
 /**
- * A chunk. From 256 unconfirmed messages on RabbitMQ stops reading from the whole connection
+ * The most entries in a chunk. At 256 unconfirmed messages, RabbitMQ stops reading from the whole connection
  * (`stream_messages_soft_limit`).
  */
 const CHUNK_ENTRIES = 200;
 const CHUNK_BYTES = 256 * 1024;
-/** The interval at which the stream checks whether this master leads. */
+/** The longest wait before a run checks again that this master still leads. */
 const LOOK_MS = 200;
-/** A stream that shows nothing for so long is taken for an empty one, which costs a repeat at most. */
+/**
+ * A stream that delivers nothing for this long is assumed to be empty. A wrong guess costs only a duplicate.
+ */
 const EMPTY_AFTER_MS = 500;
-/** What the broker has confirmed comes to a consumer within milliseconds. */
+/** The timeout for a confirmed message to reach the consumer, which normally takes milliseconds. */
 const SHOWN_WITHIN_MS = 30_000;
 const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5_000 };
 
 interface CommittedStreamOptions {
   readonly reader: Pick<LogReader, 'position' | 'outline' | 'foreign' | 'read' | 'whenVisible'>;
   /**
-   * Whether the master takes trims. They wait for the stream, even if full disks keep the leadership from
-   * opening.
+   * Returns true if the master accepts trims. A trim waits until its entries are in the stream, so publishing
+   * must also run while full disks keep the leader from committing its first record.
    */
   readonly canTrim?: () => boolean;
   readonly topology: Pick<Topology, 'committedStream'>;
   readonly bounds: StreamBounds;
   readonly trace: Trace;
-  /** A broken invariant. */
+  /** Called with an unexpected error, which means that an invariant is broken. */
   readonly fail: (error: unknown) => void;
 }
 
@@ -64,9 +67,8 @@ interface PublishRun {
   readonly epoch: number;
 }
 
-/** The stream of one master. */
 export class CommittedStream implements SessionWork {
-  /** Seq up to which the stream has the log; 0 while that is not known. */
+  /** The last seq that has been published, or 0 while that is unknown. A trim may not go beyond it. */
   published = 0;
   private session: AmqpSession | null = null;
   private trouble: string | null = null;
@@ -108,13 +110,13 @@ export class CommittedStream implements SessionWork {
     return this.session === session && session.isOpen;
   }
 
-  /** The entries that are committed at this node are those of the log only while this node leads. */
+  /** Whether this node leads. Only then are its committed entries sure to be those of the log. */
   private get mayPublish(): boolean {
     const { reader, canTrim } = this.options;
     return (reader.position().logHead !== null || canTrim?.() === true) && reader.foreign() === null;
   }
 
-  /** Resolves when the leadership is over. */
+  /** Performs one run. Resolves when the leadership, the session or the publisher's channel has ended. */
   private async publishWhileAllowed(session: AmqpSession): Promise<void> {
     const { queue: stream } = this;
     const { bounds, trace, reader } = this.options;
@@ -132,14 +134,17 @@ export class CommittedStream implements SessionWork {
     }
   }
 
-  /** Publishes from this seq on, and pauses so that appends can run beside it. */
+  /**
+   * Publishes from this seq until the run is over. While it catches up, it pauses to leave capacity for
+   * appends.
+   */
   private async publishOn(first: number, run: PublishRun): Promise<void> {
     const { reader } = this.options;
     const pace = new CatchUpPace();
     for (let next = first; this.isCurrent(run); ) {
       const at = performance.now();
       const { head: lastIndex, first } = reader.position();
-      // What a master without the stream has trimmed is gone.
+      // A master without COMMITTED_STREAM may have trimmed entries that were never published.
       next = Math.max(next, first);
       next += await this.publishFrom(next, run);
       this.published = next - 1;
@@ -176,7 +181,9 @@ export class CommittedStream implements SessionWork {
     }
   }
 
-  /** Publishes the first entry as soon as it is committed. @returns false when the run is over */
+  /**
+   * Publishes the first retained entry as soon as it is committed. Returns false if the run ends before that.
+   */
   private async publishFirst(run: PublishRun): Promise<boolean> {
     const { reader } = this.options;
     while (this.isCurrent(run)) if ((await this.publishFrom(reader.position().first, run, 1)) > 0) return true;
@@ -184,8 +191,8 @@ export class CommittedStream implements SessionWork {
   }
 
   /**
-   * Publishes the committed entries from this seq on, a chunk at most.
-   * @returns their number; 0 when there is none within `LOOK_MS`
+   * Publishes at most one chunk of committed entries, starting at `from`. Returns their number, which is 0 if
+   * none becomes available within `LOOK_MS`.
    */
   private async publishFrom(from: number, run: PublishRun, countMax = CHUNK_ENTRIES): Promise<number> {
     const { reader } = this.options;
@@ -199,7 +206,10 @@ export class CommittedStream implements SessionWork {
     return messages.length;
   }
 
-  /** Resolves when all of them are in the stream, in order. */
+  /**
+   * Publishes the messages, and repeats all of them after a nack. Resolves when one attempt is fully
+   * confirmed.
+   */
   private async publishAll(messages: readonly StreamMessage[], { publisher, session }: PublishRun): Promise<void> {
     for (let attempt = 1; ; attempt += 1) {
       const all = await Promise.allSettled(
