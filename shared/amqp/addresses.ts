@@ -3,13 +3,13 @@ import { describeUrl } from './error';
 import type { Trace } from './trace';
 
 /**
- * The brokers that a node may use, and which of them it uses now. It belongs to the process, so a node
- * that changes its role stays with its broker.
+ * Holds the URLs of the brokers that a node may use, and remembers which is current. The object belongs to
+ * the process, so a node that changes its role stays with its broker.
  */
 export class BrokerAddresses {
   private at = 0;
 
-  /** @param urls AMQP URLs, one or more, tried in turn; the constructor throws when there is none */
+  /** @param urls the AMQP URLs, which are tried in turn. The constructor throws if there is none. */
   constructor(
     private urls: readonly string[],
     private readonly file: CredentialFile<readonly string[]> | null = null,
@@ -35,18 +35,21 @@ export class BrokerAddresses {
     return this.urls;
   }
 
-  /** The address of the same broker as it was read last. */
+  /**
+   * Returns the URL of the same broker with the credentials that were read last, or `url` if it is no longer
+   * listed.
+   */
   withCurrentCredentials(url: string): string {
     const isSame = (each: string): boolean => describeUrl(each) === describeUrl(url);
     return this.urls.includes(url) ? url : (this.urls.find(isSame) ?? url);
   }
 
-  /** Continues with this one, if it is still among them. */
+  /** Makes this URL the current one, if it is still listed. */
   turnTo(url: string): void {
     if (this.urls.includes(url)) this.at = this.urls.indexOf(url);
   }
 
-  /** Goes on to the next one. */
+  /** Makes the next URL the current one. */
   turn(): void {
     this.at = (this.at + 1) % this.urls.length;
   }

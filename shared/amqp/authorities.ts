@@ -1,24 +1,23 @@
 /**
- * Reads the authorities that the broker's certificate may be of. The file is read for every
- * connection, so that a new one counts from the next on; while it cannot be used, what was read
- * last stays in force.
+ * Reads the CA certificates against which the broker's certificate is verified. The file is read for each new
+ * connection, so it can be replaced without a restart. While the file is unusable, its last good content
+ * applies.
  */
 import { readCertificates } from '#process/certificate-files';
 import type { Trace } from './trace';
 
-/** The authorities in one file. */
 export class Authorities {
   private last: Buffer | null = null;
-  /** What was wrong with the file when it was last read, and logged; null: nothing. */
+  /** The error of the last read, or null if it succeeded. The same error is not logged twice in a row. */
   private trouble: string | null = null;
 
-  /** @param file null: the authorities that Node knows */
+  /** @param file the path of the CA file, or null to use Node's default CAs */
   constructor(
     private readonly file: string | null,
     private readonly trace: Trace,
   ) {}
 
-  /** Null for those that Node knows. Throws an `Error` while the file was never good. */
+  /** Returns the certificates, or null for Node's default CAs. Throws if the file has never been usable. */
   read(): Buffer | null {
     if (this.file === null) return null;
     try {

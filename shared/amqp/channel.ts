@@ -1,17 +1,16 @@
 /**
- * Wraps one AMQP channel of amqplib: every request to the broker is a promise that always settles,
- * the channel's end is a promise, and ack and requeue do nothing once the channel has ended.
+ * Wraps one AMQP channel of amqplib. Every request to the broker returns a promise that always settles, and
+ * the channel's end is a promise too. `ack` and `requeue` do nothing once the channel has ended.
  *
- * States: *opening* → *open* → *ended* (the broker refused a request, the connection ended, or
- * `close` was called). A refused declaration ends the channel that it was made on, so a declaration
- * that may be refused is made on a channel of its own.
+ * A channel ends when the broker refuses a request, when the connection ends, or when `close` is called. A
+ * declaration that may be refused therefore needs a channel of its own.
  *
- * amqplib closes a channel whose consumer throws, and throws when a channel is used after its end;
- * this class catches both.
+ * amqplib closes a channel whose consumer throws, and it throws if a channel is used after its end. This
+ * class catches both exceptions.
  *
- * Unless a method says otherwise, a request rejects with an `AmqpError`: `missing`, `locked`,
- * `mismatch` or `denied` when the broker refused it (the channel has ended then), `timeout`,
- * `channel-lost`, or the reason why the channel or connection had ended.
+ * Unless a method says otherwise, a request rejects with an `AmqpError`. If the broker refused the request,
+ * the code is `missing`, `locked`, `mismatch` or `denied`. Otherwise the error is `timeout`, `channel-lost`,
+ * or the reason why the channel or connection had ended.
  */
 import type { Channel, ConfirmChannel, ConsumeMessage, Message, Options, Replies } from 'amqplib/callback_api';
 import { type AmqpConnection, closedHere } from './connection';
@@ -24,11 +23,12 @@ import { Settlements } from './settlements';
  * long because the declaration of a quorum queue waits for a majority of the queue's nodes.
  */
 const REQUEST_TIMEOUT_MS = 30_000;
-/** A healthy broker answers long before. */
+/** A request that takes this long is reported as slow. A healthy broker answers much sooner. */
 const SLOW_REQUEST_MS = 2_000;
 /**
- * Settled deliveries are answered together: so many of them, or a fraction of the prefetch count so
- * that the consumer never waits for it, and after this many milliseconds at the latest.
+ * Acks are batched. A batch is sent when it has `ACKED_TOGETHER` deliveries, or after `ACK_DELAY_MS`. With a
+ * small prefetch count, a batch is limited to 1/`ACKED_SHARE` of that count, so that the consumer does not
+ * run dry.
  */
 export const ACKED_TOGETHER = 16;
 const ACKED_SHARE = 4;
@@ -36,29 +36,29 @@ export const ACK_DELAY_MS = 50;
 
 /** Options of a new channel. */
 export interface ChannelOptions {
-  /** Publisher confirms: needed for `publishConfirmed`. */
+  /** Enables publisher confirms, which `publishConfirmed` needs. */
   readonly confirm?: boolean;
   /**
-   * Frames that may wait for the socket on each side of amqplib's buffer before `publish` returns
+   * The number of frames that may wait on each side of amqplib's stream buffer before `publish` returns
    * false.
    */
   readonly highWaterMark?: number;
 }
 
 interface ConsumeOptions {
-  /** Names the consumer on its channel, for `cancel`; the broker names it when left out. */
+  /** The consumer's name on its channel, for `cancel`. By default, the broker chooses a name. */
   readonly consumerTag?: string;
   readonly noAck: boolean;
-  /** As in basic.consume; a stream's offset, for example. */
+  /** The arguments of basic.consume, such as a stream's offset. */
   readonly arguments?: Readonly<Record<string, string | number>>;
   readonly onMessage: (message: ConsumeMessage) => void;
   /**
-   * The broker cancelled the consumer (basic.cancel): the queue was deleted, or moved to another
-   * broker.
+   * Called when the broker cancels the consumer (basic.cancel), because the queue was deleted or has moved to
+   * another broker.
    */
   readonly onCancel: () => void;
   /**
-   * `onMessage` threw, which is a broken invariant of the owner. The delivery is left unsettled.
+   * Called if `onMessage` or `onCancel` throws, which is a bug of the owner. The delivery stays unsettled.
    */
   readonly onThrow: (error: unknown) => void;
 }
@@ -71,7 +71,7 @@ export interface QueueOptions {
   readonly arguments: Readonly<Record<string, string | number | boolean>>;
 }
 
-/** What queue.declare-ok reports: messages that are ready for delivery, and consumers. */
+/** The counts in queue.declare-ok: the messages that are ready for delivery, and the consumers. */
 export type QueueCounts = Pick<Replies.AssertQueue, 'messageCount' | 'consumerCount'>;
 
 type Reply<T> = (error: unknown, value?: T) => void;
@@ -83,7 +83,9 @@ export class AmqpChannel {
   private endReason: AmqpError | null = null;
   private resolveEnded: (error: AmqpError) => void = () => undefined;
   private channel: Channel | null = null;
-  /** `close` was called: nothing is sent any more, and close-ok is awaited. */
+  /**
+   * `close` was called, and the channel waits for close-ok. Deliveries and settlements are ignored meanwhile.
+   */
   private closing = false;
   private readonly settlements = new Settlements();
   private ackedTogether = 1;
@@ -109,12 +111,14 @@ export class AmqpChannel {
     return this.endReason === null && !this.closing;
   }
 
-  /** Why the channel ended; null while it is open. */
+  /** The reason why the channel has ended, or null until then. */
   get reason(): AmqpError | null {
     return this.endReason;
   }
 
-  /** Largest frame that the broker accepts. A message's properties must fit into one. */
+  /**
+   * The size of the largest frame that the broker accepts. A message's properties must fit into one frame.
+   */
   get frameBytesMax(): number {
     return (this.connection.model.connection as unknown as { readonly frameMax: number }).frameMax;
   }
@@ -187,7 +191,7 @@ export class AmqpChannel {
     return this.request(`consume ${queue}`, (reply) => this.raw().consume(queue, take, options, reply));
   }
 
-  /** Takes one message (basic.get); null: the queue has none ready. */
+  /** Gets one message (basic.get). Returns null if the queue has no message ready. */
   async get(queue: string, options: { readonly noAck: boolean }): Promise<ConsumeMessage | null> {
     let message = null as ConsumeMessage | null;
     await this.request(`get from ${queue}`, (reply) =>
@@ -200,22 +204,23 @@ export class AmqpChannel {
     return message;
   }
 
-  /** Ends a consumer; what it was given stays with this channel, to be settled. */
+  /** Cancels a consumer. Its unsettled deliveries stay on this channel, and must still be settled. */
   cancel(consumerTag: string): Promise<void> {
     return this.request(`cancel ${consumerTag}`, (reply) => this.raw().cancel(consumerTag, reply));
   }
 
   /**
-   * Sends a message. Returns false when the buffer has passed its mark; `onDrain` tells when it has
-   * drained. Throws an `AmqpError` when the channel has ended or the message cannot be encoded.
+   * Sends a message. Returns false if the buffer has passed its high-water mark; `onDrain` reports when it
+   * has drained. Throws an `AmqpError` if the channel has ended or the message cannot be encoded.
    */
   publish(exchange: string, routingKey: string, body: Buffer, options: Options.Publish): boolean {
     return this.attempt('publish', () => this.raw().publish(exchange, routingKey, body, withLongs(options)));
   }
 
   /**
-   * Like `publish`, on a channel opened with `confirm`. `settled` is called exactly once: with null
-   * for the broker's confirm, or with an `AmqpError` (`nacked`, or the channel's end).
+   * Sends a message on a channel that was opened with `confirm`, and returns or throws like `publish`. Unless
+   * it throws, `settled` is called exactly once: with null for a confirm, or with an `AmqpError` for a nack
+   * or the channel's end.
    */
   publishConfirmed(
     { exchange, routingKey }: { readonly exchange: string; readonly routingKey: string },
@@ -243,8 +248,8 @@ export class AmqpChannel {
   }
 
   /**
-   * Acknowledges a delivery of this channel, soon: with those that are settled before and after it.
-   * Does nothing when the channel has ended.
+   * Acknowledges a delivery of this channel, as part of the next batch of acks. Does nothing if the channel
+   * has ended.
    */
   ack({ fields }: Pick<ConsumeMessage, 'fields'>): void {
     if (!this.isOpen) return;
@@ -263,8 +268,8 @@ export class AmqpChannel {
   }
 
   /**
-   * Sends what is buffered and closes. Resolves when the broker has agreed, the channel has ended
-   * otherwise, or `timeoutMs` milliseconds have passed. Never rejects.
+   * Sends the buffered messages and acks, and closes the channel. Resolves when the broker has confirmed the
+   * close, the channel has ended in another way, or `timeoutMs` has passed. Never rejects.
    */
   async close(timeoutMs: number): Promise<void> {
     if (this.endReason !== null) return;
@@ -302,8 +307,8 @@ export class AmqpChannel {
   }
 
   /**
-   * amqplib reports "message nacked" for a nack, and "channel closed" for all messages that were
-   * unconfirmed when the channel ended.
+   * Converts the error of a failed confirm. amqplib reports "message nacked" for a nack, and "channel closed"
+   * for each message that was unconfirmed when the channel ended.
    */
   private refusalOf(error: unknown): AmqpError {
     if (error instanceof Error && error.message === 'message nacked') {
@@ -338,6 +343,9 @@ export class AmqpChannel {
     }
   }
 
+  /**
+   * Issues a request and waits for its reply. Reports a slow reply, and drops the connection after a timeout.
+   */
   private request<T>(what: string, issue: (reply: Reply<T>) => void): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
@@ -374,7 +382,7 @@ function create(connection: AmqpConnection, options: ChannelOptions, reply: Repl
     : connection.model.createChannel(settings, reply);
 }
 
-/** As much of a delivery as amqplib reads to acknowledge it. */
+/** Returns a stub with the only field that amqplib reads to acknowledge a delivery. */
 function deliveryOf(deliveryTag: number): Message {
   return { fields: { deliveryTag } } as Message;
 }

@@ -1,17 +1,14 @@
 /**
- * Wraps one AMQP connection of amqplib: opened within a time limit, observed from its first moment,
- * ended exactly once.
+ * Wraps one AMQP connection of amqplib. The connection opens within a timeout, has error listeners from its
+ * first moment, and ends exactly once. It ends when the broker closes it, the socket fails, heartbeats are
+ * missed, or `close` or `destroy` is called. An ended connection is never reopened.
  *
- * States: *opening* (left by open-ok, an error, the timeout or the caller's signal) → *open* →
- * *ended* (the broker closed it, the socket failed, heartbeats were missed, or `close`/`destroy`
- * was called). `ended` tells why; an ended connection is never revived.
+ * This file uses amqplib's callback API, which hands over the connection in the same turn of the event loop
+ * in which it opens. With the promise API, an error event could arrive before it has a listener, and would
+ * crash the process. One gap remains inside amqplib: a fatal close in the same packet as open-ok.
  *
- * The callback API of amqplib is used because it hands over the connection in the same turn in
- * which it opens. With its promises there is a turn in between, in which an error event has no
- * listener and ends the process. What remains is amqplib's own gap: a fatal close in the very
- * packet that carries open-ok. The socket is destroyed through an abort signal, because amqplib
- * only half-closes it, and a dead peer would keep the socket, and with it this process, alive for
- * minutes.
+ * The socket is destroyed through an abort signal, because amqplib only half-closes it. A dead peer would
+ * otherwise keep the socket, and thus this process, alive for minutes.
  */
 import { type Connection, connect } from 'amqplib/callback_api';
 import { AmqpError, amqpErrorOf, describeUrl } from './error';
@@ -23,31 +20,32 @@ limitHeaderDepth();
 
 interface ConnectOptions {
   readonly url: string;
-  /** Authorities of the broker's certificate; null: those that Node knows. */
+  /** The CA certificates for verifying the broker, or null for Node's default CAs. */
   readonly ca: Buffer | null;
   /**
-   * AMQP heartbeat in seconds, 1 or more; overrides the URL's. A dead peer is detected after two to
-   * three heartbeats.
+   * The AMQP heartbeat in seconds, 1 or more, which overrides any value in the URL. A dead peer is detected
+   * after two to three heartbeats.
    */
   readonly heartbeatS: number;
-  /** Shown by the broker's tools: the node, and the purpose of the connection. */
+  /** The name that the broker's tools show. It consists of the node id and the connection's purpose. */
   readonly name: string;
-  /** Time limit for all of opening: name lookup, socket, TLS and handshake, in milliseconds. */
+  /** The timeout in milliseconds for the name lookup, the socket, TLS and the AMQP handshake together. */
   readonly timeoutMs: number;
   /** Aborts opening. */
   readonly signal: AbortSignal;
 }
 
-/** Time for the last frames (close-ok, a last publish) to leave before the socket is destroyed. */
+/** The time that the last frames (close-ok, a last publish) get to leave before the socket is destroyed. */
 const LINGER_MS = 500;
 
-/** One connection; made by `open`. */
 export class AmqpConnection {
   /** Resolves with the reason when the connection has ended; never rejects. */
   readonly ended: Promise<AmqpError>;
-  /** The connection of amqplib, for channels. */
+  /** amqplib's own connection object, on which channels are opened. */
   readonly model: Connection;
-  /** Called when a request has waited for seconds, and with null when it is answered after all. */
+  /**
+   * Called with a request's description when it has waited for seconds, and with null when it is answered.
+   */
   onSlowRequest: (what: string | null) => void = () => undefined;
   private endReason: AmqpError | null = null;
   private resolveEnded: (error: AmqpError) => void = () => undefined;
@@ -121,14 +119,14 @@ export class AmqpConnection {
     return this.blockedReason !== null;
   }
 
-  /** Why the connection ended; null while it is open. */
+  /** The reason why the connection has ended, or null while it is open. */
   get reason(): AmqpError | null {
     return this.endReason;
   }
 
   /**
-   * Closes in order (connection.close), so that the broker frees exclusive queues at once. Resolves
-   * when the broker has agreed or `timeoutMs` milliseconds have passed. Never rejects.
+   * Closes gracefully (connection.close), so that the broker frees exclusive queues at once. Resolves when
+   * the broker has confirmed the close or `timeoutMs` has passed. Never rejects.
    */
   async close(timeoutMs: number): Promise<void> {
     if (!this.isOpen) return;
@@ -164,7 +162,7 @@ export class AmqpConnection {
   }
 }
 
-/** The `AmqpError` `closed` of an end that this side asked for. */
+/** Returns the reason for an end that this side has asked for. */
 export function closedHere(): AmqpError {
   return new AmqpError('closed on this side', { code: 'closed', blastRadius: 'connection' });
 }
@@ -173,7 +171,10 @@ function timeoutError(what: string, timeoutMs: number): AmqpError {
   return new AmqpError(`${what}: no answer within ${timeoutMs} ms`, { code: 'timeout', blastRadius: 'connection' });
 }
 
-/** `signal` is an option of net and tls sockets that amqplib passes on but its types omit. */
+/**
+ * Connects through amqplib, which passes `signal` on to the net or tls socket although its types omit that
+ * option.
+ */
 function dial(
   options: ConnectOptions,
   signal: AbortSignal,

@@ -1,25 +1,28 @@
 /**
- * Classifies the errors between a node and its broker: one error type with a closed set of codes,
- * how far the damage reaches (blast radius), and the cause.
+ * Defines `AmqpError`, the one error type between a node and its broker. It has a code from a closed set, a
+ * *blast radius* that says how far the damage reaches, and the original cause.
  *
- * amqplib passes on what it received: a socket's error, a reply code of the broker, a sentence.
- * Only `amqpErrorOf` interprets these, so no other file reads error messages. Reply codes: AMQP
- * 0-9-1 specification, "constants".
+ * amqplib passes on whatever it received: a socket error, a reply code of the broker, or just a sentence.
+ * `amqpErrorOf` classifies these, and refusal.ts recognizes particular texts of RabbitMQ. The reply codes are
+ * listed under "constants" in the AMQP 0-9-1 specification.
  */
 
 import { remedyOf, sizeLimitIn } from './refusal';
 
 /**
- * - `unreachable`: no connection could be opened. `denied`: the broker refused this user (login,
- *   vhost, permission).
- * - `connection-lost`, `channel-lost`: it was open and ended. `timeout`: no answer within the
- *   limit; the connection is dropped.
- * - `missing`: the queue or exchange does not exist. `locked`: it is exclusive to another
- *   connection. `mismatch`: it exists with other settings.
- * - `nacked`: the broker did not take a publish. `returned`: no queue was bound. `overloaded`: the
- *   message was not sent. `too-large`: it was not sent, or the broker ended the channel for its
- *   size.
- * - `not-up`: there is no session now. `closed`: this side closed on purpose.
+ * - `unreachable`: No connection could be opened.
+ * - `denied`: The broker refused this user's login, vhost or permission.
+ * - `connection-lost`, `channel-lost`: The connection or channel was open, and has ended.
+ * - `timeout`: The broker did not answer in time. Usually the connection is dropped.
+ * - `missing`: The queue or exchange does not exist.
+ * - `locked`: The queue is exclusive to another connection.
+ * - `mismatch`: The queue or exchange exists with other settings.
+ * - `nacked`: The broker did not accept a published message.
+ * - `returned`: The message reached no queue.
+ * - `too-large`: The message was not sent because of its size, or its size made the broker close the channel.
+ * - `overloaded`: The message was not sent, because too many bytes are unconfirmed.
+ * - `not-up`: There is currently no session.
+ * - `closed`: This side closed on purpose.
  */
 type AmqpErrorCode =
   | 'unreachable'
@@ -57,7 +60,7 @@ export class AmqpError extends Error {
 }
 
 /**
- * Where an error occurred: `connecting` until open-ok, then on a connection or one of its channels.
+ * The place where an error occurred: while `connecting` (until open-ok), on a connection, or on a channel.
  */
 export type MetOn = 'connecting' | 'connection' | 'channel';
 
@@ -83,9 +86,9 @@ export function amqpErrorOf(cause: unknown, { what, on }: { what: string; on: Me
 }
 
 /**
- * For the text of a 406 (precondition-failed) about a declaration: a sentence that names the
- * object, the setting and the remedy; null for any other text. Another 406 (an unknown delivery
- * tag, a consumer's timeout) is an ordinary end of the channel.
+ * Explains a 406 (precondition-failed) about a declaration, in a sentence that names the object, the setting
+ * and the remedy. Returns null for any other text. Another 406, such as an unknown delivery tag or a consumer
+ * timeout, counts as an ordinary end of the channel.
  */
 export function mismatchOf(said: string): string | null {
   const match = /inequivalent arg '([^']*)' for (queue|exchange) '([^']*)' in vhost '([^']*)'(?:: ?([^"]*))?/.exec(
@@ -98,17 +101,17 @@ export function mismatchOf(said: string): string | null {
   return `${kind} ${name} exists with other settings: ${setting}${detail}. Delete it in the management UI${ctl}; it is then redeclared and no entry is lost`;
 }
 
-/** The setting in which an existing object differs, for a `mismatch`; null for any other error. */
+/** Returns the setting in which the existing object of a `mismatch` differs, or null for any other error. */
 export function mismatchedSettingOf({ cause }: AmqpError): string | null {
   return /inequivalent arg '([^']*)'/.exec(String(cause))?.[1] ?? null;
 }
 
-/** Whether the broker's host name did not resolve, so that nothing was dialled. */
+/** Returns true if the broker's host name did not resolve, so that no connection was attempted. */
 export function isUnresolved({ cause }: AmqpError): boolean {
   return (cause as NodeJS.ErrnoException | undefined)?.syscall === 'getaddrinfo';
 }
 
-/** A broker's URL without credentials, for logs: `amqps://host:port/vhost`. */
+/** Returns a broker's URL without its credentials, for logs: `amqps://host:port/vhost`. */
 export function describeUrl(url: string): string {
   if (!URL.canParse(url)) return '(not an address)';
   const { protocol, host, pathname } = new URL(url);

@@ -1,6 +1,6 @@
 /**
- * Takes an exclusive queue as a lock, for the master and for a node's id. The steps are decided in
- * shared/protocol/exclusive-names.ts; this file sends them to the broker.
+ * Takes an exclusive queue as a lock, such as the master's lock or a node's id.
+ * shared/protocol/exclusive-names.ts decides the steps, and this file sends them to the broker.
  */
 import {
   findHolder,
@@ -20,7 +20,7 @@ export type ExclusiveSession = ProbingSession & Pick<AmqpSession, 'onThrowAwayCh
 
 /** The name could not be taken. */
 export class LockedError extends AmqpError {
-  /** A living process holds it. False: its holder may be gone. */
+  /** True if a running process holds the name, and false if the holder may be gone. */
   readonly isHeld: boolean;
 
   constructor({ outcome, queue }: Taking) {
@@ -32,9 +32,9 @@ export class LockedError extends AmqpError {
 }
 
 /**
- * Resolves with the name of the queue that this connection now holds: `name` or one of its fallbacks.
- * Rejects with a `LockedError`, or another `AmqpError`.
- * @param take the procedure; the log's lock needs `takeLock`
+ * Takes the name, and returns the queue that this connection now holds: `name` or one of its fallbacks.
+ * Rejects with a `LockedError` or another `AmqpError`.
+ * @param take the procedure to follow. The log's lock needs `takeLock`.
  */
 export async function takeExclusive(
   session: ExclusiveSession,
@@ -49,7 +49,10 @@ export async function takeExclusive(
   return step.value.queue;
 }
 
-/** As `findHolder`. Rejects with an `AmqpError` when the session ends. */
+/**
+ * Looks for a holder of the name or its fallbacks, without taking it. Returns `none` if the name is free.
+ * Rejects with an `AmqpError` if the session ends.
+ */
 export async function probeExclusive(session: ProbingSession, name: string): Promise<QueueState> {
   const steps = findHolder(name);
   let step = steps.next();

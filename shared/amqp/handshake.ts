@@ -1,12 +1,11 @@
 /**
- * Two repairs of amqplib's handshake (2.x), both at the one place where it is dialled.
+ * Works around two flaws in the handshake of amqplib 2.x, for connection.ts.
  *
- * - A broker that refuses a connection says why in connection.close (no such vhost, no permission,
- *   a connection limit). After connection.open amqplib drops that text and reports "Expected
- *   ConnectionOpenOk". The frame is read here before amqplib judges it. amqplib exports no hook for
- *   that, so a method of its connection class is wrapped; without the method nothing is wrapped,
- *   and only the text is missing.
- * - amqplib decodes the user and password of a URL as Latin-1, while RabbitMQ compares UTF-8.
+ * - A broker that refuses a connection gives its reason in connection.close: a missing vhost, a missing
+ *   permission or a connection limit. After connection.open, amqplib drops that text and reports "Expected
+ *   ConnectionOpenOk". amqplib has no hook for this, so a method of its connection class is wrapped to read
+ *   the frame first. If a version of amqplib lacks that method, only the text is lost.
+ * - amqplib decodes the user and password of a URL as Latin-1, while RabbitMQ compares them as UTF-8.
  */
 import { dirname, join } from 'node:path';
 import { credentials } from 'amqplib/callback_api';
@@ -25,9 +24,9 @@ interface Handshaking {
 /** Class 10, method 50 of AMQP 0-9-1. */
 const CONNECTION_CLOSE = (10 << 16) + 50;
 
-/** Makes amqplib report the broker's own code and text. Needed once in a process. */
+/** Makes amqplib report the broker's own code and text. Must be called once per process. */
 export function keepReasonOfClose(): void {
-  // `exports` of the package closes its folders to import; an absolute path is none of its names.
+  // The package's `exports` hide this file, but they do not apply to an absolute path.
   const path = join(dirname(require.resolve('amqplib')), 'lib/connection.js');
   const { Connection } = require(path) as { readonly Connection?: { readonly prototype: Handshaking } };
   const step = Connection?.prototype.step;
@@ -40,14 +39,14 @@ export function keepReasonOfClose(): void {
   };
 }
 
-/** The user and password of an AMQP URL, `guest` where it names neither. */
+/** Returns the user and password of an AMQP URL, or `guest` for both if the URL has neither. */
 export function credentialsOf(url: string): ReturnType<typeof credentials.plain> {
   const { username, password } = new URL(url);
   if (username === '' && password === '') return credentials.plain('guest', 'guest');
   return credentials.plain(decodeURIComponent(username), decodeURIComponent(password));
 }
 
-/** As amqplib reports a close of an open connection: the reply code is the error's `code`. */
+/** Builds the error that amqplib would report for an open connection, with the reply code as its `code`. */
 function refusalOf({ fields = {} }: Frame): Error {
   const { replyCode: code, replyText = '' } = fields;
   return Object.assign(new Error(replyText), { code });

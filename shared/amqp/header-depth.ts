@@ -1,17 +1,19 @@
 /**
- * Replaces headers that cannot be used by a marker, so that the consumer can reject their message.
- * amqplib closes the connection if it cannot decode a header, and would do so at every redelivery.
- * It does decode any nesting, but one frame has room for enough levels to overflow the stack of
- * code that walks the headers.
+ * Replaces the headers of a delivery with a marker if they are unusable, so that the consumer can reject the
+ * message. There are two cases:
+ *
+ * - amqplib cannot decode a header. It would close the connection, and would do so again at every redelivery.
+ * - The headers are nested too deeply. amqplib decodes them, but one frame can hold enough levels to overflow
+ *   the stack of code that walks the headers.
  *
  * amqplib has no hook for this, so its private `recvFrame` is wrapped.
  */
 import { dirname, join } from 'node:path';
 import { JSON_DEPTH_MAX } from '#protocol/bounded-json';
 
-/** The only header of a delivery whose own were nested too deeply. */
+/** The marker that replaces headers which are nested too deeply. */
 export const TOO_DEEP_HEADER = 'rlog-headers-too-deep';
-/** The only header of a delivery whose own could not be decoded. */
+/** The marker that replaces headers which cannot be decoded. */
 export const UNDECODABLE_HEADER = 'rlog-headers-undecodable';
 
 interface Frame {
@@ -24,7 +26,7 @@ interface RawFrame {
 }
 
 interface Receiver {
-  /** Received bytes, from the start of the next frame. */
+  /** The received bytes, from the start of the next frame. */
   readonly unparsed: { readonly bytes: Buffer };
   recvFrame?(): Frame | false;
 }
@@ -38,7 +40,7 @@ interface Framing {
 const CONTENT_HEADER = { type: 2, flagsAt: 12, propertiesAt: 14 };
 const FLAGS = { contentType: 0x8000, contentEncoding: 0x4000, headers: 0x2000 };
 
-/** Needed once in a process. */
+/** Installs the wrapper. Must be called once per process. */
 export function limitHeaderDepth(): void {
   const lib = join(dirname(require.resolve('amqplib')), 'lib');
   const { Connection } = require(join(lib, 'connection.js')) as { Connection?: { readonly prototype: Receiver } };
@@ -53,7 +55,8 @@ export function limitHeaderDepth(): void {
         frame.fields.headers = { [TOO_DEEP_HEADER]: '' };
       return frame;
     } catch (error) {
-      // amqplib has already moved past a whole frame.
+      // Recovery is possible only for a complete content header that amqplib has already consumed. That frame
+      // is decoded again without its headers.
       const raw = parseFrame(bytes);
       if (raw === false || raw.type !== CONTENT_HEADER.type || this.unparsed.bytes === bytes) throw error;
       const frame = decodeFrame({ ...raw, payload: withoutHeaders(raw.payload) });
@@ -67,6 +70,7 @@ function isDeeper(value: unknown, levels: number): boolean {
   return levels === 0 || Object.values(value).some((member) => isDeeper(member, levels - 1));
 }
 
+/** Returns a copy of a content header's payload without the headers table and its flag. */
 function withoutHeaders(payload: Buffer): Buffer {
   const flags = payload.readUInt16BE(CONTENT_HEADER.flagsAt);
   let at = CONTENT_HEADER.propertiesAt;

@@ -1,6 +1,6 @@
 /**
- * Keeps the reasons why a link has no session, one for each broker that was tried. The last reason
- * alone would hide a broker that blocks declarations behind the refused connections of dead ones.
+ * Collects the reasons why a link has no session, one for each broker that was tried. If only the last reason
+ * were kept, the refused connections of dead brokers would hide a live broker that blocks declarations.
  */
 import { describeUrl } from './error';
 
@@ -13,7 +13,7 @@ interface Reason {
 export class LinkTrouble {
   private readonly reasons = new Map<string, Reason>();
 
-  /** Null: nothing is known to be in the way. */
+  /** All distinct reasons in one text, or null if there are none. */
   get text(): string | null {
     const texts = new Set([...this.reasons.values()].map(({ text }) => text));
     return texts.size === 0 ? null : [...texts].join('; ');
@@ -23,7 +23,7 @@ export class LinkTrouble {
     this.reasons.set(describeUrl(url), reason);
   }
 
-  /** A request of the set-up waits. */
+  /** Records that the broker is slow to answer the request `what` while the session is being set up. */
   recordSlow(url: string, what: string, isBlocked = false): void {
     const cause = isBlocked
       ? 'its memory or disk alarm blocks this connection'
@@ -32,7 +32,10 @@ export class LinkTrouble {
     this.recordFailure(url, { text, wasConnected: true });
   }
 
-  /** The other brokers do not matter any more, unless this one has failed after connecting before. */
+  /**
+   * Clears all reasons, because the link has found a broker. They are kept if this broker has accepted a
+   * connection before and then failed.
+   */
   recordConnected(url: string): void {
     if (this.reasons.get(describeUrl(url))?.wasConnected !== true) this.clear();
   }

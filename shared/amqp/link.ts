@@ -1,23 +1,22 @@
 /**
- * Keeps one session with one of several brokers, and replaces it whenever it ends.
+ * Keeps a session (session.ts) with one of several brokers, and replaces it whenever it ends. The link's
+ * owner, its *role*, supplies the set-up of each session. Until `close` is called, the link loops through
+ * these states:
  *
- * States, and how each is left:
+ *     connecting   The link opens the session's connections.
+ *     setting up   The role's `setUp` declares, binds and consumes.
+ *     up           The role works until the session ends.
+ *     waiting      After any failure or end, the link waits and then tries the next address. It keeps the
+ *                  address if this side closed the session. The backoff is exponential, capped and jittered,
+ *                  and grows with each round through the addresses.
  *
- *     connecting   both connections open → setting up; an error → waiting
- *     setting up   the role's `setUp` succeeded → up; it failed or the session ended → waiting
- *     up           the session ended → waiting
- *     waiting      capped exponential backoff with jitter after each round of the list, then
- *                  connecting to the next address; to the same one if the role closed the session
- *     closed       from any of them, by `close`; final
+ * When any part of a session ends, the whole session is dropped and set up again. There are thus no
+ * half-alive sessions, such as a dead channel on a live connection. amqplib's own recovery is not used,
+ * because it restores only the connection, knows only one address, and can adopt a dead connection.
  *
- * Nothing is carried over from one session to the next: when a part of a session ends, all of it is
- * dropped and set up again. So there are no half-alive sessions (a dead channel on a living
- * connection, a consumer on the old one of two connections). amqplib's own recovery was rejected:
- * it reconnects only the connection, to one address, and can adopt a dead one.
- *
- * A link may have another one as its *anchor*. Its sessions then go to the anchor's broker, and end
- * with the anchor's session at the latest. Their own failures leave the anchor alone, unless there is no
- * connection to spare and they have borrowed its session.
+ * A link may have another link as its *anchor*. Its sessions then go to the anchor's broker, and end when the
+ * anchor's session ends. Their own failures do not affect the anchor, unless the link has *borrowed* the
+ * anchor's session because it may open no connection of its own.
  */
 import type { LogEvent } from '#protocol/log-events';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
@@ -38,29 +37,33 @@ export interface Mooring {
 
 /** A link on which others depend. */
 export interface Anchor {
-  /** Resolves once it has a session; with null when the signal aborts. */
+  /** Resolves once the anchor's session is up, or with null if the signal aborts. */
   whenUp(signal: AbortSignal): Promise<Mooring | null>;
 }
 
 export interface LinkOptions {
   readonly brokers: BrokerAddresses;
-  /** Left out or null: the link chooses its broker itself. */
+  /** Without an anchor, the link chooses its broker itself. */
   readonly anchor?: Anchor | null;
   /**
-   * Connections of a session; it makes do with one less where the broker allows no more. 0: it
-   * borrows the anchor's session.
+   * The number of connections in a session. With 0, the link borrows the anchor's session. If the broker's
+   * connection limit is reached, two connections fall back to one, and an anchored link falls back to
+   * borrowing.
    */
   readonly connections: 0 | 1 | 2;
-  /** Names the first connection. Left out: `publish`. */
+  /**
+   * The name of the link in logs, and of its first connection. That connection is called `publish` by
+   * default.
+   */
   readonly purpose?: string;
-  /** AMQP heartbeat in seconds. */
+  /** The AMQP heartbeat in seconds. */
   readonly heartbeatS: number;
-  /** File with the authorities of the broker's certificate; left out: those that Node knows. */
+  /** The file with the CA certificates for verifying the broker. Without it, Node's default CAs apply. */
   readonly caFile?: string | null;
-  /** Node id, for the names of the connections. */
+  /** The node id, which appears in the names of the connections. */
   readonly node: string;
   readonly retry?: RetryPolicy;
-  /** Time limit in milliseconds for each connection. */
+  /** The timeout for opening each connection, in milliseconds. */
   readonly connectTimeoutMs?: number;
 }
 
@@ -70,23 +73,24 @@ export interface LinkOptions {
  */
 export interface LinkRole<Ready> {
   /**
-   * Declares, binds and consumes. A rejection ends the session, and the next session tries again.
-   * It must not wait for anything but the session.
+   * Declares, binds and consumes. A rejection ends the session, and the next session tries again. Every wait
+   * in `setUp` must end when the session ends, or the link would hang.
    */
   setUp(session: AmqpSession): Promise<Ready>;
   up(ready: Ready, session: AmqpSession): void;
   /** Called once after `up`, unless `close` was called. */
   down(error: AmqpError): void;
   /**
-   * The broker blocks our publishes for this reason; null when it has unblocked them or the
-   * connection has ended.
+   * Called with the broker's reason when it blocks publishes, and with null when it unblocks them or the
+   * connection ends.
    */
   blockedChanged(reason: string | null): void;
-  /**
-   * Why there is no session, in the broker's words; null when one has lasted. Called when it changes.
-   */
+  /** Called when `LinkStatus.trouble` changes. */
   troubleChanged(reason: string | null): void;
-  /** Delay of the first attempts, if the role must reconnect urgently. Left out or null: they back off. */
+  /**
+   * Returns the longest delay between the first attempts, if the role must reconnect urgently. If the method
+   * is absent or returns null, the normal backoff applies.
+   */
   quickRetryMs?(): number | null;
   callbackThrew(error: unknown): void;
   trace: Trace;
@@ -94,12 +98,12 @@ export interface LinkRole<Ready> {
 
 /** The state of the link, for /health. */
 export interface LinkStatus {
-  /** Both connections are open. */
+  /** All connections of the session are open. */
   readonly connected: boolean;
   readonly blocked: boolean;
   /** The role's `setUp` has succeeded. */
   readonly up: boolean;
-  /** Why there is no lasting session, in the broker's words; null while there is one. */
+  /** The reason why there is no lasting session, in the broker's words, or null if no problem is known. */
   readonly trouble: string | null;
 }
 
@@ -115,7 +119,7 @@ const EVENT_OF_END: Readonly<Record<SessionEnd['phase'], LogEvent>> = {
 };
 
 const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5000 };
-/** Attempts after a stable session that may come without backoff. */
+/** The number of attempts after a stable session that may use `quickRetryMs` instead of the backoff. */
 export const QUICK_RETRIES = 32;
 const CONNECT_TIMEOUT_MS = 5000;
 /**
@@ -124,7 +128,7 @@ const CONNECT_TIMEOUT_MS = 5000;
  */
 const STABLE_AFTER_MS = 2000;
 const CLOSE_TIMEOUT_MS = 2000;
-/** Of ends that the broker's settings cause, and that the next session may meet again. */
+/** The errors that the broker's settings cause, and that the next session is thus likely to meet again. */
 const KEPT_CODES: ReadonlySet<string> = new Set<AmqpError['code']>(['denied', 'mismatch', 'too-large']);
 
 /** The session loop of one node. */
@@ -136,21 +140,27 @@ export class AmqpLink<Ready> implements Anchor {
   private closing: Promise<void> | null = null;
   private isUp = false;
   private url = '';
-  /** Ends the wait for the end of the session. */
+  /**
+   * Makes `runSession` stop waiting for the end of the session, so that `leave` need not close a borrowed
+   * session.
+   */
   private left: () => void = () => undefined;
   private borrowed: AmqpSession | null = null;
   private readonly waitingForUp = new Set<() => void>();
   private readonly reasons = new LinkTrouble();
-  /** Failed attempts since the last stable session. */
+  /** The number of failed attempts since the last stable session. */
   private failures = 0;
-  /** Those of them that were repeated without backoff. */
+  /** The number of those failures that were retried without backoff. */
   private quickRetries = 0;
-  /** Subject of the last warning; a repetition is logged at debug level. Null when up. */
+  /**
+   * The phase and error code of the last failure, or null once it is resolved. A repeat is logged at debug
+   * level.
+   */
   private trouble: string | null = null;
-  /** As last told to the role. */
+  /** The reason that was last passed to the role's `troubleChanged`. */
   private toldTrouble: string | null = null;
   private steady: NodeJS.Timeout | null = null;
-  /** When the last session ended, or became up, in milliseconds of the monotonic clock. */
+  /** The time at which the link last came up or went down, in milliseconds of the monotonic clock. */
   private downSinceMs = performance.now();
 
   constructor(
@@ -166,15 +176,18 @@ export class AmqpLink<Ready> implements Anchor {
   }
 
   /**
-   * Closes the session in order and starts no other. May be called in every state; resolves within
-   * two seconds.
+   * Closes the session gracefully, and starts no other. May be called in any state, and resolves within two
+   * seconds.
    */
   close(): Promise<void> {
     this.closing ??= this.shutDown();
     return this.closing;
   }
 
-  /** As `close`, but a borrowed session stays open for the anchor. The role must have closed its channels. */
+  /**
+   * Closes the link, but leaves a borrowed session open for the anchor. The role must have closed its
+   * channels.
+   */
   leave(): Promise<void> {
     if (!this.isBorrowing) return this.close();
     this.stop.abort();
@@ -194,7 +207,7 @@ export class AmqpLink<Ready> implements Anchor {
     };
   }
 
-  /** The session is the anchor's, so closing this link closes that too. */
+  /** Whether the session is the anchor's. In that case, `close` ends the anchor's session too. */
   get isBorrowing(): boolean {
     return this.session !== null && this.session === this.borrowed;
   }
@@ -223,7 +236,9 @@ export class AmqpLink<Ready> implements Anchor {
     return AmqpConnection.open({ ...options, signal: this.stop.signal }, onBlocked);
   }
 
-  /** What `status` and `troubleChanged` say is in the way. */
+  /**
+   * Sets the reason that `status` reports, and notifies the role if it has changed. Null clears the reason.
+   */
   tellTrouble(reason: string | null): void {
     if (this.toldTrouble === reason) return;
     this.toldTrouble = reason;
@@ -235,8 +250,10 @@ export class AmqpLink<Ready> implements Anchor {
   }
 
   /**
-   * Runs one session, and waits out the backoff after it. As a part of the loop, it would keep the session's error
-   * during the next session, and the stack of that error refers to the role that ended the session.
+   * Runs one session, and waits out the backoff after it.
+   *
+   * This code must not be inlined into the loop of `run`. The loop would retain the session's error
+   * throughout the next session, and the error's stack would keep the role that ended the session in memory.
    */
   private async runAttempt(): Promise<void> {
     const { brokers, anchor = null } = this.options;
@@ -253,7 +270,7 @@ export class AmqpLink<Ready> implements Anchor {
     if (quickMs !== null) this.quickRetries += 1;
     this.failures += 1;
     this.reportEnd(url, end);
-    // What this side has closed says nothing against the broker.
+    // A session that this side has closed is no reason to leave the broker.
     if (end.error.code !== 'closed' && mooring === null) brokers.turn();
     // With a long election timeout, the first quick retries would be slower than the backoff.
     const delayMs = quickMs === null ? this.retryDelayMs() : Math.min(quickMs, RETRY.delayMsMin * this.failures);
@@ -261,22 +278,25 @@ export class AmqpLink<Ready> implements Anchor {
   }
 
   /**
-   * The backoff grows with the rounds through the list; within a round the next address is tried
-   * almost at once. Otherwise each address without a broker would delay by a full wait the moment
-   * at which a node finds the one broker that is back.
+   * Returns the delay before the next attempt. The backoff grows with each full round through the addresses,
+   * but within a round the next address is tried almost at once. Otherwise, each dead address would add a
+   * full backoff before the node finds the one broker that is back.
    */
   private retryDelayMs(): number {
     const rounds = this.roundsOf(this.failures - this.quickRetries);
     return retryDelayMs(this.options.retry ?? RETRY, Number.isInteger(rounds) ? rounds : 1, Math.random());
   }
 
-  /** Failed rounds through the list; a fraction while addresses are left in this round. */
+  /** Converts failures to rounds through the addresses. The result is a fraction in the middle of a round. */
   private roundsOf(failures: number): number {
     const { brokers, anchor = null } = this.options;
     return failures / (anchor === null ? brokers.count : 1);
   }
 
-  /** Resolves with the reason why the session ended; never rejects. */
+  /**
+   * Connects, sets up a session and waits for its end. Returns the phase and reason of the end, and never
+   * rejects.
+   */
   private async runSession(url: string, anchored: AmqpSession | null): Promise<SessionEnd> {
     let session: AmqpSession;
     try {
@@ -294,8 +314,8 @@ export class AmqpLink<Ready> implements Anchor {
     this.left = () => leaving.abort();
     await this.setUp(session);
     const phase = this.isUp ? 'up' : 'setting up';
-    // The anchor's session outlives this link. A listener that stayed on it, or a wait for its `ended`, would keep
-    // the link's role in memory.
+    // The anchor's session outlives this link. A leftover listener on that session, or a wait for its
+    // `ended`, would keep the link's role in memory.
     await eitherAborts(session.signal, leaving.signal);
     anchored?.signal.removeEventListener('abort', end);
     const error = session.signal.aborted ? await session.ended : closedHere();
@@ -354,8 +374,8 @@ export class AmqpLink<Ready> implements Anchor {
   }
 
   /**
-   * A right to write or to read may be missed only when it is used, so a session shows that the
-   * trouble is over by lasting.
+   * Clears the reported trouble now that a session is up. If the broker's settings caused the trouble, the
+   * session must first last for a while, because a missing permission shows only when it is used.
    */
   private becomeSteadySoon(): void {
     const isLost = this.toldTrouble === null || !KEPT_CODES.has(this.trouble?.split(' ').at(-1) ?? '');
@@ -389,7 +409,8 @@ export class AmqpLink<Ready> implements Anchor {
   }
 
   private reportConnected(url: string, session: AmqpSession): void {
-    // A right that was denied is tried again by the next session, whichever broker it reaches.
+    // Connecting does not prove that a problem with the broker's settings is solved, so such a reason is
+    // kept.
     if (!KEPT_CODES.has(this.trouble?.split(' ').at(-1) ?? '')) this.reasons.recordConnected(url);
     this.tellTrouble(this.reasons.text);
     if (!this.isBorrowing) session.consume.onSlowRequest = (what) => this.reportSlow(url, what);
@@ -412,7 +433,8 @@ export class AmqpLink<Ready> implements Anchor {
 
   private reportEnd(url: string, { phase, error }: SessionEnd): void {
     const trouble = `${phase} ${error.code}`;
-    // The list may name brokers that are not deployed, as in compose.yaml.
+    // An unresolved host name within a round causes no warning. The list may name brokers that are not
+    // deployed, as in compose.yaml.
     const isSkipped = isUnresolved(error) && !Number.isInteger(this.roundsOf(this.failures));
     const level = isSkipped || trouble === this.trouble ? 'debug' : 'warn';
     if (!isSkipped) this.trouble = trouble;

@@ -1,13 +1,12 @@
 /**
- * The largest message that the broker takes. RabbitMQ (`max_message_size`) tells it to nobody, but
- * names it when it closes the channel of a larger message. So a size that was never taken before is
- * tried first, with a message for no queue on a channel that is thrown away: neither the session nor
- * an entry depends on the answer.
+ * Discovers the size of the largest message that the broker accepts. RabbitMQ does not advertise its
+ * `max_message_size`, but names it when it closes the channel of a larger message. So before a node sends a
+ * message of an untested size, it runs a *trial*: it publishes a dummy message to no queue, on a throw-away
+ * channel. A refusal then harms neither the session nor an entry.
  *
- *     unknown ──refused──▶ told ──a larger one is taken, asked again after ASK_AGAIN_MS──▶ unknown
- *
- * Sizes up to `taken` need no trial. It begins low and at least doubles with each trial, so there
- * are ten trials in the life of a process that sends ever larger messages.
+ * Each trial at least doubles the size that is known to be accepted, so ten successful trials cover all
+ * sizes. A limit that the broker has named is trusted for `ASK_AGAIN_MS`. After that, a larger message causes
+ * a new trial, in case the limit has been raised.
  */
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
 import { transferMs } from '#protocol/slowness';
@@ -15,21 +14,28 @@ import { AmqpError } from './error';
 import { sizeLimitIn } from './refusal';
 import type { AmqpSession } from './session';
 
+/** Every broker is assumed to accept a body of this many bytes. */
 const TAKEN_FROM_START = 16 * 1024;
 const ASK_AGAIN_MS = 10_000;
 const ANSWER_MS = 5_000;
 const CLOSE_MS = 1_000;
 
-/** The limit of one node's broker; it outlives the sessions. */
+/** The size limit of one node's broker, which is remembered across sessions. */
 export class MessageLimit {
+  /** The size of the largest body that the broker is known to accept. */
   private taken = TAKEN_FROM_START;
+  /**
+   * The limit that the broker has named, or null if it has named none or has since accepted a larger body.
+   */
   private told: number | null = null;
   private askAgainAt = 0;
   private asking: Promise<void> | null = null;
 
   constructor(private readonly changed: (bytesMax: number) => void) {}
 
-  /** Bytes of the largest body that the broker takes, as far as it said. */
+  /**
+   * The size limit of a body in bytes: the limit that the broker has named, or else the protocol's maximum.
+   */
   get bytesMax(): number {
     return this.told ?? MESSAGE_BYTES_MAX;
   }
@@ -39,24 +45,24 @@ export class MessageLimit {
     return this.told !== null;
   }
 
-  /** Bytes up to which every body is known to be taken. */
+  /** The size in bytes up to which the broker is known to accept every body. */
   get knownBytes(): number {
     return Math.max(this.taken, this.told ?? 0);
   }
 
-  /** True: no trial is needed to know that the broker takes a body of this size, or that it does not. */
+  /** Returns true if it is known without a trial whether the broker accepts a body of this size. */
   isKnown(bytes: number): boolean {
     if (bytes <= this.knownBytes || bytes > MESSAGE_BYTES_MAX) return true;
     return this.told !== null && performance.now() < this.askAgainAt;
   }
 
-  /** The broker has confirmed a body of this size. */
+  /** Records that the broker has confirmed a body of this size. */
   noteTaken(bytes: number): void {
     this.taken = Math.max(this.taken, bytes);
     if (bytes > this.bytesMax) this.become(null);
   }
 
-  /** The broker has refused a message: for its size, or otherwise, which teaches nothing. */
+  /** Records the limit if the error names one, and ignores any other error. */
   noteRefusal({ message }: AmqpError): void {
     const limit = sizeLimitIn(message);
     if (limit === null) return;
@@ -65,7 +71,10 @@ export class MessageLimit {
     this.become(limit);
   }
 
-  /** Finds out whether the broker takes a body of this size, unless that is known. Never rejects. */
+  /**
+   * Runs a trial for a body of this size, unless the answer is known or the session cannot publish. Errors of
+   * the broker do not make it reject.
+   */
   async learn(session: AmqpSession, bytes: number): Promise<void> {
     while (this.asking !== null) await this.asking;
     if (this.isKnown(bytes) || !session.isOpen || session.publish.isBlocked) return;
@@ -91,13 +100,16 @@ export class MessageLimit {
   }
 }
 
-/** False: no answer in time. Rejects with the refusal. */
+/**
+ * Runs a trial. Returns true if the broker confirms it, and false on a timeout. Rejects if the broker
+ * refuses.
+ */
 async function isTaken(session: AmqpSession, size: number): Promise<boolean> {
   const channel = await session.openChannel('publish', 'size', { confirm: true });
   try {
     return await new Promise<boolean>((resolve, reject) => {
       const overdue = setTimeout(() => resolve(false), ANSWER_MS + transferMs(size));
-      // To the default exchange, for a queue that cannot be: its name would be ours.
+      // No queue can have an empty name, so the broker checks the size and then drops the message.
       channel.publishConfirmed({ exchange: '', routingKey: '' }, Buffer.alloc(size), {}, (error) => {
         clearTimeout(overdue);
         if (error === null) resolve(true);

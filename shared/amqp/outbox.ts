@@ -1,11 +1,11 @@
 /**
- * Sends messages without confirms and with bounded memory: for messages that the protocol repeats,
- * where a late message is worse than none.
+ * Sends messages without confirms and with bounded memory. It is meant for messages that the protocol
+ * repeats, for which a late message is worse than none.
  *
- * States: *flowing* → *full*, when the channel's buffer passes its mark → *flowing*, when it has
- * drained. An outbox that is full, detached, or on a connection that the broker blocks drops what
- * it is given, and counts it. The mark is in frames of at most 128 KiB: amqplib holds FRAMES_MAX of
- * them on either side of a channel's buffer, so at most 32 MiB and one message.
+ * The outbox drops and counts a message if it has no session, if the broker blocks the connection, or if the
+ * outbox is *full*. It is full from the moment at which the channel's buffer passes its high-water mark until
+ * the buffer has drained. amqplib holds `FRAMES_MAX` frames of at most 128 KiB on each side of that buffer,
+ * so the outbox holds at most 32 MiB plus one message.
  */
 import type { Options } from 'amqplib/callback_api';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
@@ -16,10 +16,10 @@ import type { AmqpSession } from './session';
 const FRAMES_MAX = 128;
 
 interface OutgoingMessage {
-  /** '' for the default exchange. */
+  /** The name of the exchange, or '' for the default exchange. */
   readonly exchange: string;
   /**
-   * With the default exchange: the name of the queue. If it does not exist, the broker drops the
+   * For the default exchange, the name of the queue. If that queue does not exist, the broker drops the
    * message silently.
    */
   readonly routingKey: string;
@@ -29,14 +29,14 @@ interface OutgoingMessage {
 
 /** The outbox of one node; it survives the sessions that it is attached to. */
 export class Outbox {
-  /** Number of messages that were not sent since the start. */
+  /** The total number of messages that were dropped. */
   dropped = 0;
   private lane: { readonly session: AmqpSession; readonly channel: AmqpChannel } | null = null;
   private full = false;
 
   /**
-   * Opens the outbox's channel, an essential one of the session. Rejects with an `AmqpError`.
-   * @param prepare runs while the channel is open and the outbox is still detached
+   * Opens the outbox's channel, whose end also ends the session. Rejects with an `AmqpError`.
+   * @param prepare runs after the channel has opened, and before the outbox begins to use it
    */
   async attach(
     session: AmqpSession,
@@ -52,7 +52,7 @@ export class Outbox {
     this.full = false;
   }
 
-  /** Drops what is sent until the next `attach`. */
+  /** Makes the outbox drop all messages until the next `attach`. */
   detach(): void {
     this.lane = null;
   }

@@ -1,9 +1,10 @@
 /**
- * Asks a queue whether it answers, by a confirmed publish: it is acknowledged when the queue is
- * alive, refused when the queue's broker is down, and returned when there is no queue. (RabbitMQ 4.2
- * and later take up to 70 s to answer a declaration of a queue whose broker is down.)
+ * Finds out whether a queue is alive by publishing an empty message, a *probe*, with a confirm. The broker
+ * confirms the probe if the queue is alive, nacks it if the queue's broker is down, and returns it if there
+ * is no such queue. A declaration would be too slow: if the queue's broker is down, RabbitMQ 4.2 and later
+ * take up to 70 s to answer it.
  *
- * A probe expires at once where no consumer takes it, so that it is no part of a backlog.
+ * Such a probe expires at once unless a consumer takes it, so it does not add to a backlog.
  */
 import type { QueueState } from '#protocol/exclusive-names';
 import { AmqpChannel } from './channel';
@@ -15,11 +16,13 @@ import { type AmqpSession, pause } from './session';
 export const PROBE_TYPE = 'probe';
 
 /**
- * The refusal takes milliseconds if the dead broker's host resets connections. If the host is silent,
- * it comes after `net_ticktime`, and from then on every 7 s (`net_setuptime`).
+ * The timeout of a probe. The nack takes milliseconds if the dead broker's host resets connections. If that
+ * host is silent, the first nack comes after `net_ticktime`, and later ones come every 7 s (`net_setuptime`).
  */
 const ANSWER_MS = 30_000;
-/** A broker that has blocked the connection does not answer. */
+/**
+ * The interval for checking whether the broker has blocked the connection, in which case no answer will come.
+ */
 const BLOCKED_CHECK_MS = 100;
 const CLOSE_MS = 1000;
 
@@ -29,16 +32,16 @@ export interface ProbingSession extends Pick<AmqpSession, 'openChannel'> {
 }
 
 /**
- * Publishes a probe over the connection that publishes: the broker may block it, while the other
- * connection must stay readable. While the broker blocks it, the state is not known. Rejects with an
- * `AmqpError` when the channel ends.
+ * Returns the state of a queue, which is `unknown` after a timeout or while the broker blocks publishers. The
+ * probe uses the publishing connection, so that the broker has no reason to block the consuming connection.
+ * Rejects with an `AmqpError` if the channel ends.
  */
 export async function probeQueue(session: ProbingSession, queue: string): Promise<QueueState> {
   const [state = 'unknown'] = await probeQueues(session, [queue]);
   return state;
 }
 
-/** As `probeQueue`, for several queues in one round trip. */
+/** Probes several queues in one round trip, and returns their states in the same order. See `probeQueue`. */
 export async function probeQueues(session: ProbingSession, queues: readonly string[]): Promise<readonly QueueState[]> {
   const states = queues.map((): QueueState => 'unknown');
   if (session.publish.isBlocked) return states;
@@ -71,13 +74,17 @@ export async function probeQueues(session: ProbingSession, queues: readonly stri
 
 /** The correlation id of a probe that a node sends to its own queue. */
 export const SELF_PROBE = 'self';
-/** A delivery takes milliseconds. Leaving a broker in vain costs more than waiting. */
+/**
+ * The timeout of `losesProbe`. A delivery takes milliseconds, but leaving a broker needlessly costs more than
+ * waiting.
+ */
 const DELIVERY_MS = 5_000;
 
 /**
- * Sends a probe to `queue` on a new connection.
- * @param arrived aborts when the probe has arrived, or its fate no longer matters
- * @returns true when the broker took it and it did not arrive; an unreachable or blocking broker shows nothing
+ * Sends a probe to the node's own `queue` over a new connection, to find out whether the dialled broker can
+ * reach that queue. Returns true if the probe was sent and did not arrive. Returns false if the broker is
+ * unreachable or blocks publishers, because that proves nothing.
+ * @param arrived aborts when the probe has arrived, or when the result no longer matters
  */
 export async function losesProbe(
   dial: () => Promise<AmqpConnection>,

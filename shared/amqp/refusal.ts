@@ -1,26 +1,23 @@
 /**
- * What RabbitMQ says when it refuses something, read for a person: the limit that it names, and what
- * an operator can do about a missing right. The texts are those of RabbitMQ 3.10 to 4.3.
+ * Recognizes the texts with which RabbitMQ refuses something, extracts the limits that they name, and
+ * suggests remedies to the operator. The texts are those of RabbitMQ 3.10 to 4.3.
  */
 
 /**
- * The broker's `max_message_size` in bytes, from the text that it closes a channel with for a larger
- * message; null for any other text.
+ * Returns the broker's `max_message_size` in bytes, if the text is its refusal of a larger message. Returns
+ * null for any other text.
  */
 export function sizeLimitIn(said: string): number | null {
   const match = /message size \d+ is larger than configured max size (\d+)/.exec(said);
   return match === null ? null : Number(match[1]);
 }
 
-/** The broker has no room for another connection of this user, or in this vhost. */
+/** Returns true if the text says that the connection limit of the user or vhost is reached. */
 export function isConnectionLimit(said: string): boolean {
   return /connection limit \(\d+\) is reached/.test(said);
 }
 
-/**
- * What ends a refusal, as a sentence to be put after the broker's own words; '' where the words are
- * all that is known.
- */
+/** Returns a remedy that can be appended to the broker's own text, or '' if no remedy is known. */
 export function remedyOf(said: string): string {
   if (/Login was refused|Login failed/i.test(said))
     return '. The user or the password in AMQP_URL is wrong (percent-encoded UTF-8 in a URL)';
@@ -34,11 +31,15 @@ export function remedyOf(said: string): string {
   return `. Grant it: rabbitmqctl set_permissions --vhost ${quoted(where)} ${quoted(user)} <configure> <write> <read>, see docs/operations/rabbitmq.md`;
 }
 
+/** Quotes a word for the shell, if necessary. */
 function quoted(word: string): string {
   return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
-/** Whether the broker closed a connection because a channel crashed. Its other 541s state a cause. */
+/**
+ * Returns true if the broker closed a connection because one of its channel processes crashed. Its other 541
+ * errors state a cause.
+ */
 export function isBrokerCrash(said: string): boolean {
   return said.includes('541 (INTERNAL-ERROR) with message "INTERNAL_ERROR"');
 }

@@ -1,14 +1,13 @@
 /**
- * Holds one session with a broker: two connections and their channels, which end together. Where
- * the broker allows only one, it is both; then an alarm stops everything, not only publishes.
+ * Holds one session with a broker: two connections and their channels, which end together.
  *
- * There are two connections because a broker that runs low on memory or disk stops *reading* from
- * connections that publish. Requests and settlements use `consume`, which never publishes, so they
- * are answered even then.
+ * There are two connections because a broker that runs low on memory or disk stops *reading* from connections
+ * that publish. Declarations and settlements use `consume`, which does not publish, so they work even during
+ * such an alarm. If only one connection is allowed, it serves as both, and an alarm stops everything.
  *
- * States: *open* → *ended*, by the first end of a connection or of an essential channel, or by
- * `end`. `close` leads there by way of *closing*, which only its own completion or timeout ends. At
- * the end both sockets are destroyed, and `signal` aborts every wait of the set-up.
+ * A session ends as soon as a connection or an essential channel ends, or when `end` is called. Once `close`
+ * has been called, only its completion or its timeout ends the session. At the end, both sockets are
+ * destroyed and `signal` aborts.
  */
 
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
@@ -18,7 +17,7 @@ import { AmqpError } from './error';
 
 interface PersistOptions {
   readonly policy: RetryPolicy;
-  /** Whether another attempt is worthwhile; any other error is thrown. */
+  /** Returns true if the error is worth a retry. Any other error is thrown. */
   readonly retriable: (error: AmqpError) => boolean;
   /** Called before each wait; `attempt` counts the failures from 1. */
   readonly onFailure: (error: AmqpError, attempt: number) => void;
@@ -26,7 +25,7 @@ interface PersistOptions {
 
 const CHANNEL_CLOSE_TIMEOUT_MS = 1000;
 
-/** One session; made by `AmqpLink`. Its methods reject with an `AmqpError`. */
+/** A session, which `AmqpLink` creates. Its methods reject with an `AmqpError`. */
 export class AmqpSession {
   /** Resolves with the reason when the session has ended; never rejects. */
   readonly ended: Promise<AmqpError>;
@@ -59,7 +58,7 @@ export class AmqpSession {
     return this.publish === this.consume ? [this.publish] : [this.publish, this.consume];
   }
 
-  /** Opens a channel that the session cannot do without: the session ends when it ends. */
+  /** Opens an *essential* channel, whose end also ends the session. */
   async openEssential(
     side: 'publish' | 'consume',
     purpose: string,
@@ -92,8 +91,8 @@ export class AmqpSession {
   }
 
   /**
-   * Repeats a step, each time on a new channel, until it succeeds. Rejects with an error that is
-   * not retriable, or with the reason of the session's end.
+   * Retries a step with backoff, each time on a new channel, until it succeeds. Rejects if an error is not
+   * retriable or the session ends.
    */
   async persist<T>(purpose: string, options: PersistOptions, step: (channel: AmqpChannel) => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt += 1) {
@@ -114,8 +113,8 @@ export class AmqpSession {
   }
 
   /**
-   * Sends what is buffered, frees exclusive queues and ends. Resolves within `timeoutMs`
-   * milliseconds.
+   * Closes gracefully: sends the buffered messages and frees the exclusive queues. Resolves within
+   * `timeoutMs`.
    */
   close(timeoutMs: number): Promise<void> {
     this.closing ??= this.closeGracefully(timeoutMs);
@@ -125,7 +124,8 @@ export class AmqpSession {
   private async closeGracefully(timeoutMs: number): Promise<void> {
     if (this.endReason !== null) return;
     const overdue = setTimeout(() => this.becomeEnded(closedHere()), timeoutMs);
-    // Separately, so that a dead connection does not keep the other one, and with it the lock.
+    // The connections close concurrently, so that a dead one does not delay the other, which may hold the
+    // lock.
     await Promise.all(this.connections.map((connection) => this.closeConnection(connection, timeoutMs)));
     clearTimeout(overdue);
     this.becomeEnded(closedHere());
@@ -134,8 +134,8 @@ export class AmqpSession {
   private async closeConnection(connection: AmqpConnection, timeoutMs: number): Promise<void> {
     // The broker does not read a blocked connection, so it would not answer the close.
     if (connection.isBlocked) return connection.destroy(closedHere());
-    // The close of a connection overtakes what its channels have buffered; that of a channel does
-    // not.
+    // The channels are closed first, because connection.close would overtake the frames that they have
+    // buffered.
     const channels = [...this.channels.keys()].filter((channel) => this.channels.get(channel) === connection);
     await Promise.all(channels.map((channel) => channel.close(timeoutMs)));
     await connection.close(timeoutMs);

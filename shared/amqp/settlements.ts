@@ -1,30 +1,29 @@
 /**
- * Collects the settled deliveries of one channel, so that one basic.ack with `multiple` answers for
- * many of them. Nothing waits for such an answer: the broker only bounds how many deliveries are
- * unanswered (basic.qos).
+ * Batches the acks of one channel, so that a single basic.ack with `multiple` covers many deliveries. The
+ * delay is harmless, because the broker only limits the number of unacknowledged deliveries (basic.qos).
  *
- *     delivered ──settle──▶ settled ──take──▶ answered
- *         └──────forget (given back)
- *
- * A delivery that is settled before an older one is answered by itself: `multiple` would include
- * the older one.
+ * A delivery is *settled* when its consumer has finished with it. channel.ts later takes the settled
+ * deliveries and sends their acks. A delivery that is settled before an older delivery gets an ack of its
+ * own, because `multiple` would include the older one.
  */
 
-/** The answers that are due. A tag that is 0 or missing: none. */
+/** The acks that are due. */
 interface Answers {
-  /** Every delivery up to this tag is settled; itself is not answered yet. */
+  /**
+   * The tag to acknowledge with `multiple`, or 0 if there is none. No delivery up to this tag is unsettled.
+   */
   readonly upTo: number;
-  /** Settled deliveries beyond an unsettled one. */
+  /** The tags to acknowledge one by one, because an older delivery is still unsettled. */
   readonly single: readonly number[];
 }
 
 /** The delivery tags of one channel, which ascend. */
 export class Settlements {
-  /** In the order of delivery. */
+  /** The tags of the unsettled deliveries, oldest first. */
   private readonly unsettled = new Set<number>();
   private settled: number[] = [];
 
-  /** Number of settled deliveries that are not answered. */
+  /** The number of settled deliveries whose acks have not been taken yet. */
   get count(): number {
     return this.settled.length;
   }
@@ -37,12 +36,12 @@ export class Settlements {
     if (this.unsettled.delete(tag)) this.settled.push(tag);
   }
 
-  /** The delivery is given back to its queue. */
+  /** Forgets a delivery that is requeued, and thus needs no ack. */
   forget(tag: number): void {
     this.unsettled.delete(tag);
   }
 
-  /** Removes what is settled. */
+  /** Returns the acks that are due, and forgets their deliveries. */
   take(): Answers {
     const [oldest = Number.POSITIVE_INFINITY] = this.unsettled;
     const upTo = this.settled.reduce((highest, tag) => (tag < oldest ? Math.max(highest, tag) : highest), 0);

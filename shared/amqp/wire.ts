@@ -1,10 +1,9 @@
 /**
- * Converts between wire messages and AMQP messages: sets the properties of outgoing ones and parses
- * incoming ones.
+ * Converts between wire messages and AMQP messages: sets the properties of outgoing messages, and parses
+ * incoming messages.
  *
- * Incoming messages are untrusted until they are parsed. One that does not parse is counted,
- * reported with its type and size (never its text) and dropped; no message from a peer makes this
- * code throw.
+ * An incoming message is untrusted, and no content makes this code throw. A message that does not parse is
+ * described by its type and size, without its body. The caller counts, reports and drops it.
  */
 import type { Message, Options } from 'amqplib/callback_api';
 import { NAME_PATTERN } from '#protocol/topology';
@@ -13,16 +12,13 @@ import type { WireMessage } from '#protocol/wire/messages';
 
 /** A message that could not be parsed. */
 export interface Malformed {
-  /** The AMQP `type` property, shortened; null when there was none. */
+  /** The AMQP `type` property, shortened, or null if the message had none. */
   readonly type: string | null;
   readonly bytes: number;
   /** The queue that it was delivered from. */
   readonly queue: string;
   readonly what: string;
-  /**
-   * The node that sent it, from its `app_id`, when that node runs a release without log ids; null
-   * otherwise.
-   */
+  /** The sender's node id (`app_id`) if the sender runs a release without log ids, and null otherwise. */
   readonly outdatedNode: string | null;
 }
 
@@ -33,19 +29,18 @@ export interface Envelope {
   /** The queue for answers. */
   readonly replyTo: string;
   readonly persistent: boolean;
-  /** The broker drops the message after this many whole milliseconds in a queue; null for never. */
+  /** The time for which the message may wait in a queue, in whole milliseconds, or null for no limit. */
   readonly expiresMs: number | null;
-  /** Left out: none. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
-/** The body of an AMQP message; shares memory with the encoded wire message. */
+/** Encodes a wire message as the body of an AMQP message. */
 export function bodyOf(message: WireMessage): Buffer {
   const bytes = encodeWire(message);
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** The properties of an AMQP message with this wire message; its timestamp is now, in seconds. */
+/** Returns the AMQP properties for a wire message. The timestamp is the current time in seconds. */
 export function propertiesOf(message: WireMessage, envelope: Envelope): Options.Publish {
   return {
     type: message.type,
@@ -80,13 +75,16 @@ function isNodeId(value: unknown): value is string {
   return typeof value === 'string' && NAME_PATTERN.test(value);
 }
 
-/** When the message was sent by its sender's clock, in milliseconds; null when it does not say. */
+/**
+ * Returns the time of sending by the sender's clock, in milliseconds, or null if the message has no
+ * timestamp.
+ */
 export function sentAtOf({ properties }: Pick<Message, 'properties'>): number | null {
   const timestamp: unknown = properties.timestamp;
   return typeof timestamp === 'number' ? timestamp * 1000 : null;
 }
 
-/** The queue that the sender wants answers in; null when it named none. */
+/** Returns the queue in which the sender wants answers, or null if it named none. */
 export function replyToOf({ properties }: Pick<Message, 'properties'>): string | null {
   const replyTo: unknown = properties.replyTo;
   return typeof replyTo === 'string' && replyTo !== '' ? replyTo : null;
