@@ -129,7 +129,7 @@ const CONNECT_TIMEOUT_MS = 5000;
 const STABLE_AFTER_MS = 2000;
 const CLOSE_TIMEOUT_MS = 2000;
 /** The errors that the broker's settings cause, and that the next session is thus likely to meet again. */
-const KEPT_CODES: ReadonlySet<string> = new Set<AmqpError['code']>(['denied', 'mismatch', 'too-large']);
+const SETTINGS_CODES: ReadonlySet<string> = new Set<AmqpError['code']>(['denied', 'mismatch', 'too-large']);
 
 /** The session loop of one node. */
 export class AmqpLink<Ready> implements Anchor {
@@ -144,7 +144,7 @@ export class AmqpLink<Ready> implements Anchor {
    * Makes `runSession` stop waiting for the end of the session, so that `leave` need not close a borrowed
    * session.
    */
-  private left: () => void = () => undefined;
+  private stopWaiting: () => void = () => undefined;
   private borrowed: AmqpSession | null = null;
   private readonly waitingForUp = new Set<() => void>();
   private readonly reasons = new LinkTrouble();
@@ -156,12 +156,12 @@ export class AmqpLink<Ready> implements Anchor {
    * The phase and error code of the last failure, or null once it is resolved. A repeat is logged at debug
    * level.
    */
-  private trouble: string | null = null;
+  private lastFailure: string | null = null;
   /** The reason that was last passed to the role's `troubleChanged`. */
   private toldTrouble: string | null = null;
-  private steady: NodeJS.Timeout | null = null;
+  private stableTimer: NodeJS.Timeout | null = null;
   /** The time at which the link last came up or went down, in milliseconds of the monotonic clock. */
-  private downSinceMs = performance.now();
+  private changedAtMs = performance.now();
 
   constructor(
     private readonly options: LinkOptions,
@@ -191,7 +191,7 @@ export class AmqpLink<Ready> implements Anchor {
   leave(): Promise<void> {
     if (!this.isBorrowing) return this.close();
     this.stop.abort();
-    this.left();
+    this.stopWaiting();
     this.closing ??= Promise.resolve(this.running).then(() => undefined);
     return this.closing;
   }
@@ -265,8 +265,8 @@ export class AmqpLink<Ready> implements Anchor {
     if (this.stop.signal.aborted) return;
     // The anchor reports its own end, and has its own backoff.
     if (mooring?.session.isOpen === false) return;
-    const mayHurry = this.quickRetries < QUICK_RETRIES && !KEPT_CODES.has(end.error.code);
-    const quickMs = mayHurry ? (this.role.quickRetryMs?.() ?? null) : null;
+    const mayRetryQuickly = this.quickRetries < QUICK_RETRIES && !SETTINGS_CODES.has(end.error.code);
+    const quickMs = mayRetryQuickly ? (this.role.quickRetryMs?.() ?? null) : null;
     if (quickMs !== null) this.quickRetries += 1;
     this.failures += 1;
     this.reportEnd(url, end);
@@ -311,7 +311,7 @@ export class AmqpLink<Ready> implements Anchor {
     if (this.stop.signal.aborted || anchored?.isOpen === false) end();
     else this.reportConnected(url, session);
     const leaving = new AbortController();
-    this.left = () => leaving.abort();
+    this.stopWaiting = () => leaving.abort();
     await this.setUp(session);
     const phase = this.isUp ? 'up' : 'setting up';
     // The anchor's session outlives this link. A leftover listener on that session, or a wait for its
@@ -329,11 +329,11 @@ export class AmqpLink<Ready> implements Anchor {
     this.borrowed = anchored;
     if (connections === 0 && anchored !== null) return anchored;
     const first = this.dial(url, purpose, (reason) => this.call(() => this.reportBlocked(reason)));
-    const publish = await first.catch((error: unknown) => this.makeDo(error, anchored));
+    const publish = await first.catch((error: unknown) => this.fallBackTo(error, anchored));
     if (publish instanceof AmqpSession) return publish;
     if (connections === 1) return new AmqpSession(publish, publish);
     try {
-      const consume = await this.dial(url, 'consume').catch((error: unknown) => this.makeDo(error, publish));
+      const consume = await this.dial(url, 'consume').catch((error: unknown) => this.fallBackTo(error, publish));
       return new AmqpSession(publish, consume);
     } catch (error) {
       publish.destroy(closedHere());
@@ -342,7 +342,7 @@ export class AmqpLink<Ready> implements Anchor {
   }
 
   /** Returns `spare` if the error is the broker's connection limit, and throws it otherwise. */
-  private makeDo<Spare extends { readonly isOpen: boolean }>(error: unknown, spare: Spare | null): Spare {
+  private fallBackTo<Spare extends { readonly isOpen: boolean }>(error: unknown, spare: Spare | null): Spare {
     if (!(error instanceof AmqpError) || !isConnectionLimit(error.message) || spare?.isOpen !== true) throw error;
     this.role.trace('warn', 'broker.one-connection', { reason: error.message });
     return spare;
@@ -361,14 +361,14 @@ export class AmqpLink<Ready> implements Anchor {
 
   private becomeUp(ready: Ready, session: AmqpSession): void {
     this.isUp = true;
-    const lasted = {
+    const facts = {
       ...this.named,
-      elapsedMs: Math.round(performance.now() - this.downSinceMs),
+      elapsedMs: Math.round(performance.now() - this.changedAtMs),
       attempts: this.failures + 1,
     };
-    this.role.trace('info', 'broker.session-up', lasted);
-    this.downSinceMs = performance.now();
-    this.becomeSteadySoon();
+    this.role.trace('info', 'broker.session-up', facts);
+    this.changedAtMs = performance.now();
+    this.clearTroubleWhenStable();
     this.call(() => this.role.up(ready, session));
     for (const wake of [...this.waitingForUp]) wake();
   }
@@ -377,23 +377,26 @@ export class AmqpLink<Ready> implements Anchor {
    * Clears the reported trouble now that a session is up. If the broker's settings caused the trouble, the
    * session must first last for a while, because a missing permission shows only when it is used.
    */
-  private becomeSteadySoon(): void {
-    const isLost = this.toldTrouble === null || !KEPT_CODES.has(this.trouble?.split(' ').at(-1) ?? '');
+  private clearTroubleWhenStable(): void {
+    const isResolved = this.toldTrouble === null || !this.wasFailureOfSettings;
     const settle = () => {
-      this.trouble = null;
+      this.lastFailure = null;
       this.reasons.clear();
       this.tellTrouble(null);
     };
-    if (isLost) settle();
-    else this.steady = setTimeout(settle, STABLE_AFTER_MS);
+    if (isResolved) settle();
+    else this.stableTimer = setTimeout(settle, STABLE_AFTER_MS);
   }
 
   private becomeDown(error: AmqpError): void {
     if (!this.isUp) return;
     this.isUp = false;
-    if (this.steady !== null) clearTimeout(this.steady);
-    if (performance.now() - this.downSinceMs >= STABLE_AFTER_MS) [this.failures, this.quickRetries] = [0, 0];
-    this.downSinceMs = performance.now();
+    if (this.stableTimer !== null) clearTimeout(this.stableTimer);
+    if (performance.now() - this.changedAtMs >= STABLE_AFTER_MS) {
+      this.failures = 0;
+      this.quickRetries = 0;
+    }
+    this.changedAtMs = performance.now();
     if (!this.stop.signal.aborted) this.call(() => this.role.down(error));
   }
 
@@ -408,19 +411,24 @@ export class AmqpLink<Ready> implements Anchor {
     return this.options.purpose === undefined ? {} : { link: this.options.purpose };
   }
 
+  /** Whether the broker's settings caused the last failure. */
+  private get wasFailureOfSettings(): boolean {
+    return SETTINGS_CODES.has(this.lastFailure?.split(' ').at(-1) ?? '');
+  }
+
   private reportConnected(url: string, session: AmqpSession): void {
     // Connecting does not prove that a problem with the broker's settings is solved, so such a reason is
     // kept.
-    if (!KEPT_CODES.has(this.trouble?.split(' ').at(-1) ?? '')) this.reasons.recordConnected(url);
+    if (!this.wasFailureOfSettings) this.reasons.recordConnected(url);
     this.tellTrouble(this.reasons.text);
     if (!this.isBorrowing) session.consume.onSlowRequest = (what) => this.reportSlow(url, what);
     const facts = {
       ...this.named,
       url: describeUrl(url),
-      elapsedMs: Math.round(performance.now() - this.downSinceMs),
+      elapsedMs: Math.round(performance.now() - this.changedAtMs),
       attempts: this.failures + 1,
     };
-    const repeated = this.trouble?.startsWith('setting up') ?? false;
+    const repeated = this.lastFailure?.startsWith('setting up') ?? false;
     this.role.trace(repeated ? 'debug' : 'info', 'broker.connected', facts);
   }
 
@@ -432,12 +440,12 @@ export class AmqpLink<Ready> implements Anchor {
   }
 
   private reportEnd(url: string, { phase, error }: SessionEnd): void {
-    const trouble = `${phase} ${error.code}`;
+    const failure = `${phase} ${error.code}`;
     // An unresolved host name within a round causes no warning. The list may name brokers that are not
     // deployed, as in compose.yaml.
     const isSkipped = isUnresolved(error) && !Number.isInteger(this.roundsOf(this.failures));
-    const level = isSkipped || trouble === this.trouble ? 'debug' : 'warn';
-    if (!isSkipped) this.trouble = trouble;
+    const level = isSkipped || failure === this.lastFailure ? 'debug' : 'warn';
+    if (!isSkipped) this.lastFailure = failure;
     if (error.code !== 'closed') {
       this.reasons.recordFailure(url, { text: error.message, wasConnected: phase !== 'connecting' });
       this.tellTrouble(this.reasons.text);

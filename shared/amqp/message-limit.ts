@@ -15,7 +15,7 @@ import { sizeLimitIn } from './refusal';
 import type { AmqpSession } from './session';
 
 /** Every broker is assumed to accept a body of this many bytes. */
-const TAKEN_FROM_START = 16 * 1024;
+const ASSUMED_ACCEPTED_BYTES = 16 * 1024;
 const ASK_AGAIN_MS = 10_000;
 const ANSWER_MS = 5_000;
 const CLOSE_MS = 1_000;
@@ -23,11 +23,11 @@ const CLOSE_MS = 1_000;
 /** The size limit of one node's broker, which is remembered across sessions. */
 export class MessageLimit {
   /** The size of the largest body that the broker is known to accept. */
-  private taken = TAKEN_FROM_START;
+  private acceptedBytes = ASSUMED_ACCEPTED_BYTES;
   /**
    * The limit that the broker has named, or null if it has named none or has since accepted a larger body.
    */
-  private told: number | null = null;
+  private namedLimit: number | null = null;
   private askAgainAt = 0;
   private asking: Promise<void> | null = null;
 
@@ -37,38 +37,38 @@ export class MessageLimit {
    * The size limit of a body in bytes: the limit that the broker has named, or else the protocol's maximum.
    */
   get bytesMax(): number {
-    return this.told ?? MESSAGE_BYTES_MAX;
+    return this.namedLimit ?? MESSAGE_BYTES_MAX;
   }
 
   /** Whether the broker has named a limit. */
   get isLowered(): boolean {
-    return this.told !== null;
+    return this.namedLimit !== null;
   }
 
   /** The size in bytes up to which the broker is known to accept every body. */
   get knownBytes(): number {
-    return Math.max(this.taken, this.told ?? 0);
+    return Math.max(this.acceptedBytes, this.namedLimit ?? 0);
   }
 
   /** Returns true if it is known without a trial whether the broker accepts a body of this size. */
   isKnown(bytes: number): boolean {
     if (bytes <= this.knownBytes || bytes > MESSAGE_BYTES_MAX) return true;
-    return this.told !== null && performance.now() < this.askAgainAt;
+    return this.namedLimit !== null && performance.now() < this.askAgainAt;
   }
 
   /** Records that the broker has confirmed a body of this size. */
   noteTaken(bytes: number): void {
-    this.taken = Math.max(this.taken, bytes);
-    if (bytes > this.bytesMax) this.become(null);
+    this.acceptedBytes = Math.max(this.acceptedBytes, bytes);
+    if (bytes > this.bytesMax) this.setLimit(null);
   }
 
   /** Records the limit if the error names one, and ignores any other error. */
   noteRefusal({ message }: AmqpError): void {
     const limit = sizeLimitIn(message);
     if (limit === null) return;
-    this.taken = Math.min(this.taken, limit);
+    this.acceptedBytes = Math.min(this.acceptedBytes, limit);
     this.askAgainAt = performance.now() + ASK_AGAIN_MS;
-    this.become(limit);
+    this.setLimit(limit);
   }
 
   /**
@@ -78,7 +78,7 @@ export class MessageLimit {
   async learn(session: AmqpSession, bytes: number): Promise<void> {
     while (this.asking !== null) await this.asking;
     if (this.isKnown(bytes) || !session.isOpen || session.publish.isBlocked) return;
-    const size = Math.min(Math.max(bytes, 2 * this.taken), MESSAGE_BYTES_MAX);
+    const size = Math.min(Math.max(bytes, 2 * this.acceptedBytes), MESSAGE_BYTES_MAX);
     this.asking = this.ask(session, size);
     await this.asking;
     this.asking = null;
@@ -86,16 +86,16 @@ export class MessageLimit {
 
   private async ask(session: AmqpSession, size: number): Promise<void> {
     try {
-      if (await isTaken(session, size)) this.noteTaken(size);
+      if (await runTrial(session, size)) this.noteTaken(size);
     } catch (error) {
       if (!(error instanceof AmqpError)) throw error;
       this.noteRefusal(error);
     }
   }
 
-  private become(told: number | null): void {
-    if (this.told === told) return;
-    this.told = told;
+  private setLimit(limit: number | null): void {
+    if (this.namedLimit === limit) return;
+    this.namedLimit = limit;
     this.changed(this.bytesMax);
   }
 }
@@ -104,7 +104,7 @@ export class MessageLimit {
  * Runs a trial. Returns true if the broker confirms it, and false on a timeout. Rejects if the broker
  * refuses.
  */
-async function isTaken(session: AmqpSession, size: number): Promise<boolean> {
+async function runTrial(session: AmqpSession, size: number): Promise<boolean> {
   const channel = await session.openChannel('publish', 'size', { confirm: true });
   try {
     return await new Promise<boolean>((resolve, reject) => {

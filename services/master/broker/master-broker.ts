@@ -142,7 +142,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   constructor(options: MasterBrokerOptions, events: MasterBrokerEvents) {
     const { node, topology, control } = options;
     const troubleChanged = (): void => events.troubleChanged(this.status().trouble);
-    const shape = control === undefined ? {} : { anchor: control, connections: spareOf(options), purpose: 'publish' };
+    const shape =
+      control === undefined ? {} : { anchor: control, connections: anchoredConnections(options), purpose: 'publish' };
     super(options, { ...events, troubleChanged }, topology.repliesQueue, shape, control?.sizes);
     this.topology = new MasterTopology(topology, options, events.trace);
     this.standbys = new HeardStandbys(options.controlExpiresMs);
@@ -158,7 +159,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
 
   /** Runs the work whenever this master holds the lock. Must be called before `start`. */
   accompany(work: SessionWork): void {
-    const options = { ...this.options, anchor: this.link, connections: spareOf(this.options) };
+    const options = { ...this.options, anchor: this.link, connections: anchoredConnections(this.options) };
     this.works.push(new WorkLink(work, options, this.events));
   }
 
@@ -298,11 +299,11 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   override get warnings(): readonly string[] {
     const works = this.works.flatMap(({ warnings }) => warnings);
     const homes = this.homes.warningsWith(this.options.control?.homeName ?? null);
-    const isFetched = this.active === null && this.options.control?.status().up === true;
+    const hasOnlyControl = this.active === null && this.options.control?.status().up === true;
     const { connected, blocked } = this.link.status();
     // On a single connection, an alarm suspends the attempt before it has an outcome.
     const isUndecided = this.active === null && connected && (this.isUndecided || blocked);
-    const own = [...(isFetched ? [WITHOUT_SESSION] : []), ...(isUndecided ? [LOCK_UNDECIDED] : [])];
+    const own = [...(hasOnlyControl ? [WITHOUT_SESSION] : []), ...(isUndecided ? [LOCK_UNDECIDED] : [])];
     return [...super.warnings, ...own, ...this.topology.warnings, ...works, ...homes];
   }
 
@@ -491,7 +492,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
 /**
  * Returns the number of connections for a session that has an anchor. 0 makes it borrow the anchor's session.
  */
-function spareOf({ connections }: AdapterOptions): LinkOptions['connections'] {
+function anchoredConnections({ connections }: AdapterOptions): LinkOptions['connections'] {
   return connections === 1 ? 0 : 1;
 }
 

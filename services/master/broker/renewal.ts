@@ -79,7 +79,7 @@ export class QueueRenewal {
     if (!this.session.isOpen) return;
     if (this.session.publish.isBlocked) return this.noteWaiting(oldest, { answered: true });
     await Promise.allSettled([this.renewAll(oldest)]);
-    this.session.end(silent(oldest));
+    this.session.end(silenceError(oldest));
   }
 
   private renewAll(batch: PublishBatch): Promise<void> {
@@ -120,7 +120,7 @@ function silentMsMax({ body }: PublishBatch): number {
   return SILENT_MS_MAX + transferMs(body.length);
 }
 
-function silent(oldest: PublishBatch): AmqpError {
+function silenceError(oldest: PublishBatch): AmqpError {
   const message = `the broker confirmed nothing for ${silentMsMax(oldest)} ms`;
   return new AmqpError(message, { code: 'timeout', blastRadius: 'connection' });
 }

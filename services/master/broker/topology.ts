@@ -77,12 +77,12 @@ export class MasterTopology {
   async declareAll(session: AmqpSession, channel: AmqpChannel, members: readonly string[]): Promise<void> {
     const declared: string[] = [];
     for (const node of members) {
-      if (await this.isTaken(session, node, () => this.declareOrRenew(session, node))) declared.push(node);
+      if (await this.tryStep(session, node, () => this.declareOrRenew(session, node))) declared.push(node);
     }
     await channel.declareFanout(this.names.controlExchange);
     await channel.declareFanout(this.names.entriesExchange);
     for (const node of declared) {
-      await this.isTaken(session, node, () => this.bind(session, node));
+      await this.tryStep(session, node, () => this.bind(session, node));
     }
   }
 
@@ -93,7 +93,7 @@ export class MasterTopology {
 
   /** Declares and binds the queue of one member. Rejects when the broker refuses it. */
   async declareMember(session: AmqpSession, node: string): Promise<void> {
-    await this.orReport(session, node, async () => {
+    await this.runStep(session, node, async () => {
       await this.declareOrRenew(session, node);
       await this.bind(session, node);
     });
@@ -139,9 +139,9 @@ export class MasterTopology {
    * Runs a step for a member's queue. Returns false if the broker refused the step but the session is still
    * open.
    */
-  private async isTaken(session: AmqpSession, node: string, step: () => Promise<void>): Promise<boolean> {
+  private async tryStep(session: AmqpSession, node: string, step: () => Promise<void>): Promise<boolean> {
     try {
-      await this.orReport(session, node, step);
+      await this.runStep(session, node, step);
       return true;
     } catch (error) {
       if (isRefusal(error, session)) return false;
@@ -152,7 +152,7 @@ export class MasterTopology {
   /**
    * Runs a step for a member's queue. A refusal is rethrown, and remains a warning until the queue is bound.
    */
-  private async orReport(session: AmqpSession, node: string, step: () => Promise<void>): Promise<void> {
+  private async runStep(session: AmqpSession, node: string, step: () => Promise<void>): Promise<void> {
     try {
       await step();
     } catch (error) {

@@ -137,7 +137,7 @@ export class Intake {
     if (handle instanceof RemovedDelivery) void this.copyToRejected(delivery, REMOVED);
     else if (this.isNearDeliveryLimit(message)) void this.copyToRejected(delivery, AT_DELIVERY_LIMIT);
     await turn;
-    if (await this.persist(delivery, () => this.finish(delivery))) handle.settle();
+    if (await this.retryStep(delivery, () => this.finish(delivery))) handle.settle();
     else this.end();
     passTurn(delivery);
     this.held -= 1;
@@ -156,7 +156,7 @@ export class Intake {
    * Retries a step for as long as it throws. Returns its result, or false once the delivery is no longer
    * held.
    */
-  private async persist(delivery: Delivery, step: () => Promise<boolean>): Promise<boolean> {
+  private async retryStep(delivery: Delivery, step: () => Promise<boolean>): Promise<boolean> {
     while (this.holds(delivery)) {
       try {
         return await step();
@@ -227,15 +227,15 @@ export class Intake {
    */
   private async reject(delivery: Delivery, problem: Problem, isConfirmed = false): Promise<boolean> {
     const { master, quorumAppend } = this.options;
-    const isBlind = !mayLookUp(delivery.message, this.options);
-    const earlier =
-      isBlind || problem.kind === PROBLEM_KINDS.idConflict ? null : await this.earlierDisposition(delivery);
+    const isLookupForbidden = !mayLookUp(delivery.message, this.options);
+    const skipsLookup = isLookupForbidden || problem.kind === PROBLEM_KINDS.idConflict;
+    const earlier = skipsLookup ? null : await this.earlierDisposition(delivery);
     if (earlier?.is === 'later') return false;
     passTurn(delivery);
     if (quorumAppend && !isConfirmed && (await master.confirmRead()).outcome !== 'confirmed') return false;
     const unstored = problem.kind === PROBLEM_KINDS.lost ? {} : { stored: false };
     const known = earlier?.is === 'appended' ? { stored: true, seq: earlier.seq } : unstored;
-    const members = isBlind ? MAYBE_STORED_BEFORE : known;
+    const members = isLookupForbidden ? MAYBE_STORED_BEFORE : known;
     if (earlier?.is !== 'appended' && !(await this.copyToRejected(delivery, problem))) return false;
     await this.answer(delivery, problemAnswer({ ...problem, members: { ...problem.members, ...members } }));
     return true;
@@ -257,7 +257,7 @@ export class Intake {
 
   private copyToRejected(delivery: Delivery, problem: Problem): Promise<boolean> {
     const { publisher } = this.channel;
-    return this.persist(delivery, async () => {
+    return this.retryStep(delivery, async () => {
       await moveTo(this.options.topology.rejectedAppendsQueue, delivery.message, { problem, publisher });
       this.channel.onRejected(delivery.message, problem);
       return true;

@@ -54,7 +54,7 @@ export function readAppend(
   if (isQueueOf(logName, replyToOf({ properties }) ?? ''))
     faults.push({ path: 'reply_to', message: `must not begin with ${logName}., as the queues of the log do` });
   faults.push(...headerFaults(properties.headers ?? {}));
-  const query = textsOf(properties.headers, (name) => !hasPrefix(name) && isMeant(name));
+  const query = textsOf(properties.headers, (name) => !hasPrefix(name) && resemblesParameter(name));
   const asked = parseQuery(APPEND_QUERY, query);
   const outside = 'faults' in asked ? { query: null, faults: asked.faults } : { query: asked.data, faults: [] };
   const read = readSingle(fieldsOf({ properties, content }), { ...outside, defaultWriteConcern: 'majority' });
@@ -90,7 +90,7 @@ export function isQueueOf(logName: string, queue: string): boolean {
  * because AMQP has a dozen number types and some clients send numbers as text.
  */
 export function askedOf(headers: unknown): Query {
-  return textsOf(headers, (name) => hasPrefix(name) || isMeant(name));
+  return textsOf(headers, (name) => hasPrefix(name) || resemblesParameter(name));
 }
 
 function textsOf(headers: unknown, isWanted: (name: string) => boolean): Query {
@@ -108,7 +108,7 @@ function textOf(value: unknown): string {
 }
 
 /** Returns true if the name is one of `NAMES`, or looks like a misspelling of one of them. */
-function isMeant(name: string): boolean {
+function resemblesParameter(name: string): boolean {
   // Short names are not compared by edit distance, because every short name is close to `w`.
   return name.toLowerCase() === 'w' || (name.length > 3 && nearestName(name, NAMES) !== null);
 }
