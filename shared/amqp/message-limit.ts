@@ -4,7 +4,7 @@
  * message of an untested size, it runs a *trial*: it publishes a dummy message to no queue, on a throw-away
  * channel. A refusal then harms neither the session nor an entry.
  *
- * Each trial at least doubles the size that is known to be accepted, so ten successful trials cover all
+ * Each successful trial at least doubles the size that is known to be accepted, so ten of them cover all
  * sizes. A limit that the broker has named is trusted for `ASK_AGAIN_MS`. After that, a larger message causes
  * a new trial, in case the limit has been raised.
  */

@@ -15,7 +15,7 @@
  * the caller knows what must still arrive.
  *
  * A promotable node also has a *control connection*, which is this session's anchor (shared/amqp/link.ts) and
- * carries all wire messages except records. Such a node can lead before this session is up, and after it has
+ * carries announcements, votes and acks. Such a node can lead before this session is up, and after it has
  * ended. Once this session is connected, the master sends fetched records over it, so that they delay no
  * announcement. Records for a repair arrive over it, so that they delay no ack.
  */

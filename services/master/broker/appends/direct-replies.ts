@@ -13,7 +13,7 @@ import type { AppendMessage } from './message';
 
 const PREFIX = 'amq.rabbitmq.reply-to.';
 /**
- * The number of failed replies to remember, which covers several prefetch windows. Entries must be evicted,
+ * The number of failed replies to remember, which covers several prefetch windows. The oldest are forgotten,
  * because another master may have taken their messages.
  */
 const REMEMBERED_MAX = 10_000;
