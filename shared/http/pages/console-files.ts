@@ -90,15 +90,17 @@ export class ConsoleFiles {
     });
   }
 
-  /**
-   * Returns the cached files, or null if the console is not built. Null is not cached, since a build may
-   * follow.
-   */
+  /** Returns the cached files, or null if the console is not built. */
   private async read(): Promise<Console | null> {
     this.reading ??= readConsole(this.directory);
-    const files = await this.reading;
-    if (files === null) this.reading = null;
-    return files;
+    let files: Console | null = null;
+    try {
+      files = await this.reading;
+      return files;
+    } finally {
+      // A missing build or a failed read is not cached, so that the next request tries again.
+      if (files === null) this.reading = null;
+    }
   }
 }
 
@@ -107,8 +109,9 @@ async function readConsole(directory: string): Promise<Console | null> {
   try {
     const names = await readdir(join(directory, 'assets'));
     const served = names.filter((name) => extname(name) in MEDIA_TYPES);
-    const assets = served.map(async (name) => [name, await readStatic(join(directory, 'assets', name))] as const);
-    return { page: await readStatic(join(directory, 'index.html')), assets: new Map(await Promise.all(assets)) };
+    const readAsset = async (name: string) => [name, await readStatic(join(directory, 'assets', name))] as const;
+    const page = await readStatic(join(directory, 'index.html'));
+    return { page, assets: new Map(await Promise.all(served.map(readAsset))) };
   } catch (error) {
     return nullIfMissing(error);
   }

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Router from '@koa/router';
@@ -58,6 +58,22 @@ test('a build without a console has a page of links', async () => {
   expect((await service.ask({ path: '/assets/index-abc123.js' })).status).toBe(404);
   build();
   expect((await service.ask({ path: '/', headers: BROWSER })).text).toBe(PAGE);
+});
+
+test('after a failed read of an asset, the next request reads the console again', async () => {
+  build();
+  const unreadable = join(folder, 'assets/folder.js');
+  mkdirSync(unreadable);
+  expect((await service.ask({ path: '/', headers: BROWSER })).status).toBe(500);
+  rmSync(unreadable, { recursive: true });
+  expect((await service.ask({ path: '/', headers: BROWSER })).text).toBe(PAGE);
+});
+
+test('files that vanish while the console is read leave no unhandled rejection, which would stop the node', async () => {
+  mkdirSync(join(folder, 'assets'));
+  symlinkSync(join(folder, 'removed'), join(folder, 'assets/index-abc123.js'));
+  const answer = await service.ask({ path: '/', headers: BROWSER });
+  expect([answer.status, answer.text]).toEqual([200, expect.stringContaining('<ul>')]);
 });
 
 test('an asset is kept by the browser for good, and sent as small as it can be', async () => {
