@@ -16,7 +16,14 @@ import { registeredTracer, startGroupSpan } from '#node/tracing/spans';
 import { StoredGroups } from '#node/tracing/stored-groups';
 import { parseTraceHeaders } from '#node/tracing/traceparent';
 import type { LogRecord } from '#protocol/record';
-import type { Append, AppendAnswer, MasterEffect, MasterEvent } from './core/events';
+import {
+  type Append,
+  type AppendAnswer,
+  isPublishOutcome,
+  type MasterEffect,
+  type MasterEvent,
+  type PublishOutcome,
+} from './core/events';
 import type { Publish } from './core/leadership/publish-window';
 import type { MasterView } from './core/view';
 
@@ -110,7 +117,7 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
 
   private endSpans(event: MasterEvent): void {
     if (event.type === 'stored' || event.type === 'storeFailed') this.stores.end({ isStored: event.type === 'stored' });
-    else if (event.type === 'confirmed' || event.type === 'unconfirmed') this.endPublish(event);
+    else if (isPublishOutcome(event)) this.endPublish(event);
     else if (event.type === 'giveUp' && event.why === 'gone') this.endAppend(event.request, null);
   }
 
@@ -140,10 +147,10 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
     if (span !== null) this.publishes.set(id, span);
   }
 
-  private endPublish({ type, publish }: Extract<MasterEvent, { type: 'confirmed' | 'unconfirmed' }>): void {
+  private endPublish({ type, publish }: PublishOutcome): void {
     const span = this.publishes.get(publish);
     this.publishes.delete(publish);
-    if (type === 'unconfirmed') span?.setStatus({ code: SpanStatusCode.ERROR });
+    if (type !== 'confirmed') span?.setStatus({ code: SpanStatusCode.ERROR });
     span?.end();
   }
 }

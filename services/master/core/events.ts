@@ -218,6 +218,13 @@ export type MasterEvent =
 
 export type EventOf<Type extends MasterEvent['type']> = Extract<MasterEvent, { readonly type: Type }>;
 
+/** The event that ends the publish of a batch. */
+export type PublishOutcome = EventOf<'confirmed' | 'nacked' | 'unconfirmed'>;
+
+export function isPublishOutcome(event: MasterEvent): event is PublishOutcome {
+  return event.type === 'confirmed' || event.type === 'nacked' || event.type === 'unconfirmed';
+}
+
 /** The answer to an append, or to a wait for a write concern. */
 export type AppendAnswer =
   | Outcome

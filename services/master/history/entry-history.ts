@@ -9,7 +9,7 @@
  * The history starts empty with each leadership, so it knows nothing about entries that were received
  * earlier.
  */
-import type { Append, MasterEffect, MasterEvent } from '../core/events';
+import { type Append, isPublishOutcome, type MasterEffect, type MasterEvent } from '../core/events';
 import type { MasterView } from '../core/view';
 import { Milestones } from './milestones';
 
@@ -149,7 +149,7 @@ export class EntryHistory {
       const { message } = event;
       if (message.type === 'ack' || message.type === 'heartbeat')
         this.positions.ackedBy(message.node).reach(view.ackedBy(message.node), now);
-    } else if (event.type === 'confirmed' || event.type === 'unconfirmed') {
+    } else if (isPublishOutcome(event)) {
       const seq = unconfirmed.get(event.publish) ?? 0;
       unconfirmed.delete(event.publish);
       if (event.type === 'confirmed') confirmed.reach(seq, now);

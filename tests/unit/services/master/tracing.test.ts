@@ -109,6 +109,13 @@ describe('with an SDK', () => {
     expect(tracer.named('publish')).toMatchObject([{ parent, attributes, isEnded: true }]);
   });
 
+  test.each(['nacked', 'unconfirmed'])('the span of a publish that is %s ends as an error', async (type) => {
+    await appendUnit(node, APPEND, CALLER);
+    tracing?.observe({ type: 'flush' }, [{ do: 'publish', publish: { id: 9, records: [FIRST] }, header: HEADER }]);
+    tracing?.observe({ type, publish: 9, random: 0 }, []);
+    expect(tracer.named('publish')).toMatchObject([{ status: { code: SpanStatusCode.ERROR }, isEnded: true }]);
+  });
+
   test('the batch names the request and its span', async () => {
     await appendUnit(node, APPEND, CALLER);
     const span = { ...tracer.named('append')[0]?.spanContext(), isRemote: true };

@@ -91,3 +91,14 @@ test('a new leadership knows nothing of what was there before', () => {
   master.append(4, 1, 'new');
   expect([3, 4].map((seq) => master.history.of(seq)?.requestId)).toEqual([undefined, 'new']);
 });
+
+test.each(['confirmed', 'nacked', 'unconfirmed'])('the history forgets a batch once it is %s', (type) => {
+  master.append(100, 1, 'one');
+  const header = new LeadershipHarness([]).leadership.header(0);
+  master.step(101, { type: 'flush' }, { do: 'publish', publish: { id: 7, records: [record(1)] }, header });
+  const { unconfirmed } = master.history.positions;
+  expect([...unconfirmed.keys()]).toEqual([7]);
+  master.step(102, { type, publish: 7, random: 0 });
+  expect([...unconfirmed.keys()]).toEqual([]);
+  expect(master.history.of(1)?.confirmedMs).toBe(type === 'confirmed' ? 2 : null);
+});
