@@ -3,6 +3,7 @@
  * ones.
  */
 import type { Entry } from '../answers';
+import { warnQuietly } from './run-options';
 
 /**
  * Failures within this time after a warning are combined into one, so that a handler that keeps failing does
@@ -44,16 +45,9 @@ export class FailureWarnings {
     this.timer ??= setTimeout(() => this.flushQuietly(), Math.max(0, ms));
   }
 
-  /**
-   * Emits the pending warning, and ignores an error of `onWarning`. That error must neither be uncaught in a
-   * timer, nor replace the error that ends the consumer.
-   */
+  /** Emits the pending warning, and ignores an error of `onWarning`. */
   flushQuietly(): void {
-    try {
-      this.flush();
-    } catch {
-      // There is no other place to report it.
-    }
+    warnQuietly(() => this.flush());
   }
 
   private flush(): void {

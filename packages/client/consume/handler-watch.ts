@@ -2,7 +2,7 @@
 import { ConsumerError, subjectOf } from '../errors';
 import { TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
-import { type RunOptions, warn } from './run-options';
+import { type RunOptions, warn, warnQuietly } from './run-options';
 
 /**
  * Without `handlerTimeoutMs`, nothing ends a handler that hangs, so a call that takes this long causes a
@@ -47,9 +47,9 @@ export async function watched<Result>(
       reject(error);
       own.abort(error);
     };
+    const warnOfDelay = (): void => warnQuietly(() => warn(name, options, late(SLOW_HANDLER_WARNING_MS)));
     if (isLimited) timer = setTimeout(expire, limitMs);
-    else if (limitMs === undefined)
-      timer = setTimeout(() => warn(name, options, late(SLOW_HANDLER_WARNING_MS)), SLOW_HANDLER_WARNING_MS);
+    else if (limitMs === undefined) timer = setTimeout(warnOfDelay, SLOW_HANDLER_WARNING_MS);
   });
   const unwatch = whenAborted(failed, () => {
     clearTimeout(timer);

@@ -23,7 +23,7 @@ import { ConcurrentCalls, type Produced } from './concurrent-calls';
 import { type Batch, type Handled, type Signals, STOP_TIMEOUT_MS } from './consumer-run';
 import type { FailureWarnings } from './failure-warnings';
 import { digestOf, isWholeLog } from './input';
-import { type RunOptions, warn } from './run-options';
+import { type RunOptions, warn, warnQuietly } from './run-options';
 import type { Step } from './steps';
 
 /**
@@ -126,8 +126,10 @@ export class Handling {
     const { concurrency, stopTimeoutMs = STOP_TIMEOUT_MS } = options;
     const { closed, failed } = signals;
     const call = (step: Step, aborted: AbortSignal): Promise<Produced> => this.outputOrParked(step, aborted);
-    const onFailure = (error: unknown, { entries }: Step, isFirst: boolean): void =>
-      isFirst ? signals.failAfterBatch(error) : warnings.record({ entries, error, sequel: IS_ENDING });
+    const onFailure = (error: unknown, { entries }: Step, isFirst: boolean): void => {
+      if (isFirst) signals.failAfterBatch(error);
+      else warnQuietly(() => warnings.record({ entries, error, sequel: IS_ENDING }));
+    };
     this.calls =
       concurrency === undefined ? null : new ConcurrentCalls({ concurrency, stopTimeoutMs }, closed, call, onFailure);
     whenAborted(failed, () => this.calls?.abort(failed.reason));

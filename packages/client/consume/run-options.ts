@@ -73,3 +73,15 @@ export function checkRunOptions(options: RunOptions): void {
 export function warn(name: string, { onWarning = console.warn }: RunOptions, text: string): void {
   onWarning(`${subjectOf(name)} ${text}`);
 }
+
+/**
+ * Runs `emit`, and ignores an error of `onWarning`. In a timer that error would be uncaught, and after a
+ * failure it would replace the error that ends the consumer.
+ */
+export function warnQuietly(emit: () => void): void {
+  try {
+    emit();
+  } catch {
+    // There is no other place to report it.
+  }
+}

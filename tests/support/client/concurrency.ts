@@ -109,8 +109,15 @@ export function concurrency(target: Target) {
     expect(park.mock.calls).toMatchObject([[[{ message: 'c1' }], expect.anything()]]);
   });
 
-  test('a stop reports the first failure, and a later one is a warning', async () => {
-    const [{ opened, open }, onWarning] = [gate(), jest.fn()];
+  const closedLogger = () => {
+    throw new Error('the logger is closed');
+  };
+
+  test.each([
+    ['returns', () => undefined],
+    ['throws', closedLogger],
+  ])('a stop reports the first failure, and a later one goes to an onWarning that %s', async (_, warn) => {
+    const [{ opened, open }, onWarning] = [gate(), jest.fn(warn)];
     const { consumer, called } = await consuming('a1 b1', { onWarning }, async (word) => {
       if (word === 'a1') await opened;
       throw new Error(`${word} is bad`);

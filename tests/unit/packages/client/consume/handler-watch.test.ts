@@ -13,3 +13,13 @@ test.each([
   await jest.advanceTimersByTimeAsync(600_000);
   expect(onWarning.mock.calls).toEqual(said);
 });
+
+test('a slow handler goes on if onWarning throws', async () => {
+  const onWarning = jest.fn(() => {
+    throw new Error('the logger is closed');
+  });
+  const call = { name: 'mailer', seq: 7, failed: new AbortController().signal };
+  const handled = watched(() => new Promise((resolve) => setTimeout(resolve, 90_000, 'sent')), call, { onWarning });
+  await jest.advanceTimersByTimeAsync(90_000);
+  expect([await handled, onWarning.mock.calls.length]).toEqual(['sent', 1]);
+});
