@@ -1,4 +1,7 @@
-/** The first step of the exercise: runs the echo server and its client as processes. */
+/**
+ * Plays the first step of the demo, which needs no cluster: it runs the echo server and its client as
+ * processes.
+ */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -21,7 +24,7 @@ const SERVER = join(__dirname, '../../services/echo/server.js');
 const CLIENT = join(__dirname, '../../services/echo/client.js');
 const END_WITH_PARENT = join(__dirname, '../launcher/broker/leash/end-with-parent.js');
 
-/** @throws Error that says what was expected and what was seen; the signal's reason */
+/** Runs the step. Rejects with an `Error` that says what went wrong, or because the signal has aborted. */
 export async function playEcho(screen: Screen, signal: AbortSignal): Promise<void> {
   const server = spawn(process.execPath, ['--require', END_WITH_PARENT, SERVER], {
     env: { HTTP_PORT: '0' },
@@ -52,6 +55,7 @@ export async function playEcho(screen: Screen, signal: AbortSignal): Promise<voi
   }
 }
 
+/** Returns the first log line in `text` that has this event, and throws if there is none. */
 function lineOf(text: string, event: string): LogLine {
   const lines = text.split('\n').flatMap((each) => fieldsOf(each) ?? []);
   const line = lines.find((each) => each.event === event);

@@ -1,4 +1,7 @@
-/** The process behind `npm run demo` and `rlog demo`: plays the steps in order, and stops at the first failure. */
+/**
+ * Implements `npm run demo` and `rlog demo`. The demo plays the requirements of the replicated log exercise
+ * (docs/tutorial.md) as a series of steps on real processes, and stops at the first step that fails.
+ */
 import { constants } from 'node:os';
 import { createInterface } from 'node:readline';
 import { messageOf } from '#launcher/broker/launch-error';
@@ -11,7 +14,10 @@ import { play } from './play';
 import { Screen } from './screen';
 import { type Requirement, STEPS } from './steps';
 
-/** Settings with which a reader can break the cluster. No other variable reaches the nodes. */
+/**
+ * The variables that the demo passes from its environment to the nodes. A user can set them to see a step
+ * fail.
+ */
 const PASSED = ['DEFAULT_W', 'QUORUM_APPEND', 'DELAY_MS', 'FAIL_RATE'];
 const ALL: readonly Requirement[] = [ECHO, ...STEPS];
 const IDS = ALL.map(({ id }) => id);
@@ -19,7 +25,7 @@ const IDS = ALL.map(({ id }) => id);
 const PROGRAM = defineProgram({
   does: 'Plays the replicated log exercise on real processes and a real RabbitMQ, and checks each step.',
   synopsis: ['npm run demo -- [STEP …] [options]', 'rlog demo [STEP …] [options]'],
-  // Without a "--" before it, npm takes the option and leaves it in this variable.
+  // In `npm run demo --step`, which lacks the "--", npm consumes the option and sets this variable instead.
   options: { '--step': { ...flag('wait for Enter before each step'), variable: 'npm_config_step' } },
   operands: { min: 0, max: IDS.length, rule: `At most ${IDS.length} steps can be given.` },
   notes: `The steps are ${IDS.join(', ')}. Each has a new log, on free ports and in a temporary folder.
@@ -59,7 +65,12 @@ async function main({ values, operands }: Arguments<ValuesOf<typeof PROGRAM>>): 
   }
 }
 
-/** @param keys the lines of stdin, one for each step until they end; null: no step waits */
+/**
+ * Provides a broker, and plays the chosen steps in order.
+ *
+ * @param keys the lines of stdin. Each step waits for one line, until stdin ends. If this is null, no step
+ * waits.
+ */
 async function playAll(chosen: readonly Requirement[], keys: AsyncIterator<string> | null): Promise<void> {
   const startedAt = performance.now();
   const settings = PASSED.flatMap((name) => (process.env[name] ? [[name, process.env[name]] as const] : []));

@@ -1,4 +1,4 @@
-/** Plays one step on a cluster of its own, and removes that cluster however the step ends. */
+/** Plays one step of the demo on a new cluster, and removes that cluster whether the step passes or fails. */
 import { messageOf } from '#launcher/broker/launch-error';
 import { awaitReady } from '#launcher/readiness';
 import { Cleanup } from '#testing/cleanup';
@@ -7,15 +7,19 @@ import type { Screen } from './screen';
 import { check, NODES, Stage } from './stage';
 import type { Step } from './steps';
 
-/** The demo writes a few kilobytes, so a nearly full disk will do. */
+/** The settings of every node. The free space check is off, because the demo writes only a few kilobytes. */
 const SETTINGS = { LOG_REPLICATION: 'true', DISK_FREE_MIN: '0' };
 
+/** The context that all steps of one run share. */
 export interface Venue extends Pick<LaunchOptions, 'amqpUrl' | 'env'> {
   readonly signal: AbortSignal;
   readonly screen: Screen;
 }
 
-/** @throws Error that says what was expected and what was seen; the signal's reason */
+/**
+ * Plays the step. If it fails or the signal aborts, this rejects with an `Error` that gives the cause,
+ * followed by the errors and crashes that the launcher has reported.
+ */
 export async function play(step: Step, { screen, ...venue }: Venue): Promise<void> {
   const { absent = [] } = step;
   const cleanup = new Cleanup();

@@ -1,4 +1,7 @@
-/** Performs and prints the steps of the demo: plain text in a file, with colours in a terminal. */
+/**
+ * Prints the output of the demo, in colour if it goes to a terminal. `send` and `control` also perform the
+ * request or the action that they print.
+ */
 import { styleText } from 'node:util';
 import { compact, type LogLine } from '#launcher/log-line';
 import { canPause, type Node } from '#launcher/node';
@@ -8,11 +11,11 @@ export interface Request {
   readonly method: 'POST' | 'PUT';
   readonly path: '/messages' | '/faults';
   readonly body: object;
-  /** The step continues while this request waits. */
+  /** Whether the output says that the step continues while this request waits. */
   readonly isBackground?: boolean;
 }
 
-/** A receipt, a problem, or the faults of a node. */
+/** A node's response. Its body is a receipt, a problem document, or the node's injected faults. */
 export interface HttpResponse {
   readonly status: number;
   readonly elapsedMs: number;
@@ -26,7 +29,7 @@ export interface HttpResponse {
   };
 }
 
-/** The messages that each node lists, by its name; null: it is not running. */
+/** The messages that each node lists, by node name. Null means that the node is not running. */
 export type Lists = Readonly<Record<string, readonly string[] | null>>;
 
 /** The part of the master's `/health` that the exercise is about. */
@@ -38,7 +41,7 @@ export interface Health {
 export type Action = 'stop' | 'start' | 'pause' | 'resume';
 
 const COLUMNS = 100;
-/** As wide as the column with the names of the nodes. */
+/** The indent of a row's text. It is as wide as the column with the names of the nodes. */
 const INDENT = ' '.repeat(17);
 
 const DONE: Readonly<Record<Action, string>> = {
@@ -68,7 +71,10 @@ export class Screen {
     this.row(`< ${status}`, `after ${time}: ${text}`, status < 300 ? 'green' : 'yellow');
   }
 
-  /** Rejects when the signal aborts. */
+  /**
+   * Sends a request, and prints it. Also prints the response if it is a receipt or a problem. Rejects if the
+   * signal aborts.
+   */
   async send({ node, method, path, body, isBackground }: Request, signal: AbortSignal): Promise<HttpResponse> {
     const json = JSON.stringify(body);
     this.request(node.name, `${method} ${path} ${json}${isBackground ? ' (in the background)' : ''}`);
@@ -92,7 +98,10 @@ export class Screen {
     return answer;
   }
 
-  /** Windows cannot freeze a process. A killed one is as silent. */
+  /**
+   * Prints an action and applies it to the node. Windows cannot freeze a process, so there `pause` kills the
+   * node and `resume` starts it again. To the other nodes, a killed node is just as silent.
+   */
   async control(action: Action, node: Node): Promise<void> {
     this.row(`! ${node.name}`, DONE[action], 'magenta');
     if (action === 'stop') await node.halt();
@@ -129,6 +138,10 @@ export class Screen {
     this.out.write(`${this.styled(style, `  ${label}`.padEnd(INDENT.length))}${rest}\n`);
   }
 
+  /**
+   * Splits the text into lines that fit beside the indent. Each recursive call breaks one long line at a
+   * space.
+   */
   private wrapped(text: string, indent: number): string[] {
     const width = Math.max(40, Math.min(COLUMNS, this.out.columns || COLUMNS) - indent);
     const broken = text.replace(new RegExp(`^(?=.{${width + 1}})(.{1,${width}}) `, 'm'), '$1\n');

@@ -1,4 +1,7 @@
-/** The cluster of one step: acts on it, and checks what its nodes answer, list and log. */
+/**
+ * Provides the operations with which a step of the demo (see steps.ts) acts on its cluster, and checks what
+ * the nodes answer, list and log.
+ */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -12,21 +15,27 @@ import type { Action, Health, HttpResponse, Lists, Request, Screen } from './scr
 export const NODES = ['master', 'secondary-1', 'secondary-2'] as const;
 type Name = (typeof NODES)[number];
 
-/** The longest wait of a step is 5 s. The rest is for a busy machine. */
+/**
+ * The timeout of each request and each wait. A step normally waits 5 s at most; the rest allows for a busy
+ * machine.
+ */
 export const WAIT_MS_MAX = 20_000;
 const LOOK_MS = 50;
 
-/** A log line that must be written: its node, its event and some of its fields. */
+/** A log line that a step expects: the node, the event, and optionally some of the line's fields. */
 export type Expected = readonly [Name, string, Readonly<Record<string, unknown>>?];
 
-/** @throws Error with this text unless the condition holds */
+/** Throws an `Error` with the message `failure` unless the condition holds. */
 export function check(holds: boolean, failure: string): void {
   if (!holds) throw new Error(failure);
 }
 
-/** Every method rejects when what it expects does not happen within `WAIT_MS_MAX`. */
+/**
+ * The cluster of one step. A method that waits for something rejects if it does not happen within
+ * `WAIT_MS_MAX`.
+ */
 export class Stage {
-  /** Earlier log lines belong to the start of the cluster. */
+  /** Log lines from before this time belong to the start of the cluster, and are ignored. */
   private readonly beganAt = new Date().toISOString();
 
   constructor(
@@ -55,7 +64,10 @@ export class Stage {
     return this.send('master', { method: 'POST', path: '/messages', body, isBackground });
   }
 
-  /** Expects an answer that names these nodes, and not sooner than after `delayMs`. */
+  /**
+   * Checks that the append succeeded, that at least these nodes acknowledged it, and that it took at least
+   * `delayMs`.
+   */
   async expectAcks(sent: Promise<HttpResponse>, acks: readonly Name[], delayMs = 0): Promise<void> {
     const { status, body, elapsedMs } = await sent;
     check(status === 201, `the append was answered with ${status}, not 201`);
@@ -64,14 +76,14 @@ export class Stage {
     check(elapsedMs >= delayMs, `the append returned before the delay of ${delayMs} ms had passed`);
   }
 
-  /** Expects these lists now; the other nodes are only shown. */
+  /** Prints the messages of every node, and checks those of the nodes in `expected` without waiting. */
   async expectLists(expected: Lists): Promise<void> {
     const lists = await this.readLists();
     this.screen.lists(lists);
     compare(lists, expected);
   }
 
-  /** Waits for these lists, and does not show them. */
+  /** Waits until the nodes list these messages, without printing them. */
   awaitLists(expected: Lists): Promise<void> {
     return this.until(async () => compare(await this.readLists(), expected));
   }
@@ -84,12 +96,15 @@ export class Stage {
     });
   }
 
-  /** Waits until `/health` gives the master this status, and the secondaries these. */
+  /**
+   * Waits until the master's `/health` reports these statuses for itself and its secondaries, and prints
+   * them.
+   */
   async awaitHealth(status: string, secondaries: readonly string[]): Promise<void> {
     this.screen.health(await this.until(() => this.requireHealth([status, ...secondaries])));
   }
 
-  /** Waits for these log lines, and does not show them. @returns them in the order of their times */
+  /** Waits for these log lines, without printing them. Returns them in chronological order. */
   awaitLogs(...expected: readonly Expected[]): Promise<LogLine[]> {
     return this.until(async () => {
       const lines = (await Promise.all(NODES.map((name) => this.readLog(name)))).flat();
@@ -98,6 +113,7 @@ export class Stage {
     });
   }
 
+  /** Waits for these log lines, and prints them. */
   async expectLogs(...expected: readonly Expected[]): Promise<void> {
     this.screen.logs(await this.awaitLogs(...expected));
   }
@@ -141,7 +157,11 @@ export class Stage {
     return retry(attempt, { boundMs: WAIT_MS_MAX, everyMs: LOOK_MS, signal: this.signal });
   }
 
-  /** Node 20 may collect a signal of `AbortSignal.timeout` that only `AbortSignal.any` refers to. */
+  /**
+   * Returns a signal that aborts with the step, or after `WAIT_MS_MAX`. It does not use
+   * `AbortSignal.timeout`, because Node 20 may garbage-collect such a signal if only `AbortSignal.any` refers
+   * to it.
+   */
   private bounded(): AbortSignal {
     const late = new AbortController();
     setTimeout(() => late.abort(new Error(`no answer within ${WAIT_MS_MAX / 1000} s`)), WAIT_MS_MAX).unref();
@@ -157,7 +177,10 @@ function compare(lists: Lists, expected: Lists): void {
     );
 }
 
-/** Removes the first line that fits. A line about a range of entries fits each seq in it. */
+/**
+ * Removes and returns the first line that matches, and throws if there is none. A line about a range of
+ * entries (`first` to `seq`) matches every seq in that range.
+ */
 function take(lines: LogLine[], [node, event, facts = {}]: Expected): LogLine {
   const has = (line: LogLine, [name, value]: [string, unknown]): boolean =>
     name === 'seq'

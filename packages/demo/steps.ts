@@ -1,25 +1,30 @@
-/** The steps of the exercise that need a cluster. Each begins with an empty log, so MsgN has the seq N. */
+/**
+ * Defines the steps of the demo that need a cluster. Each step begins with an empty log, so MsgN gets the seq
+ * N.
+ */
 import type { LaunchOptions } from '#testing/launch-log';
 import type { Lists } from './screen';
 import { check, NODES, type Stage } from './stage';
 
-/** What a step is about. */
+/** The requirement of the exercise that a step demonstrates. */
 export interface Requirement {
-  /** Selects it on the command line. */
+  /** The name that selects the step on the command line. */
   readonly id: string;
   readonly title: string;
+  /** The iteration of the exercise that introduces the requirement (see docs/tutorial.md). */
   readonly iteration: number;
+  /** The text of the requirement, which is printed before the step runs. */
   readonly asks: string;
 }
 
 export interface Step extends Requirement, Pick<LaunchOptions, 'env' | 'absent'> {
-  /** Rejects when the cluster does not do what is asked. */
+  /** Runs the step, and rejects if the cluster does not meet the requirement. */
   play(stage: Stage): Promise<void>;
 }
 
 const [MASTER, S1, S2] = NODES;
 
-/** Msg1 to Msg`count`. */
+/** Returns the first `count` messages: Msg1, Msg2 and so on. */
 const upTo = (count: number): string[] => Array.from({ length: count }, (_, at) => `Msg${at + 1}`);
 const everywhere = (count: number): Lists => Object.fromEntries(NODES.map((name) => [name, upTo(count)]));
 

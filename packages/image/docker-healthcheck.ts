@@ -1,11 +1,14 @@
 /**
- * The container's health check: exit code 0 when the node would do its work now (`/readyz`), else 1
- * with the reason, which `docker inspect` shows. There is no curl in the image.
+ * Implements the container's health check, because the image has no curl. It exits with 0 if the node is
+ * ready (`/readyz`), and otherwise with 1. It prints the response or the error, which `docker inspect` shows.
  *
- *   node docker-healthcheck.js [path]     another probe, such as /livez for a standby, which is never ready but well
+ *   node docker-healthcheck.js [path]
  *
- * A health check does not see what the service's process made of its environment, only the
- * container's: without HTTP_PORT there the roles' defaults are tried.
+ * `path` selects another probe. For example, a standby master needs `/livez`, because it is healthy but never
+ * ready.
+ *
+ * A health check sees only the container's environment, and not the HTTP_PORT that the entrypoint exports. If
+ * the container does not set that variable, the default ports of both roles are tried.
  */
 import { readFileSync } from 'node:fs';
 import * as http from 'node:http';
@@ -19,7 +22,10 @@ const [cert, key] = HTTP_TLS_PEER_CERT_FILE
   : [HTTP_TLS_CERT_FILE, HTTP_TLS_KEY_FILE];
 const ports = HTTP_PORT ? [HTTP_PORT] : ['8000', '8001'];
 
-/** The node is asked on loopback, where its certificate proves nothing. It knows its own as a client's. */
+/**
+ * Sends the probe. Over TLS it does not verify the server's certificate, which proves nothing on loopback. In
+ * case the node requires mutual TLS, the probe presents the node's own peer or server certificate.
+ */
 function get(port: string, taken: (response: http.IncomingMessage) => void): http.ClientRequest {
   const at = { host: '127.0.0.1', port, path, signal: AbortSignal.timeout(2500) };
   if (!cert || !key) return http.get(at, taken);

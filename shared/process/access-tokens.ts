@@ -1,6 +1,8 @@
 /**
- * The settings of bearer tokens: one for each role that a client may have, in a variable or in a
- * file, and those of named callers in GRANTS_FILE.
+ * Defines the settings for the bearer tokens with which clients authenticate.
+ *
+ * Each right has one token, which is given either in a variable or in a file. Named callers have tokens of
+ * their own in GRANTS_FILE (see grants/file.ts).
  */
 import { hash } from 'node:crypto';
 import { decodeText } from './credential-file';
@@ -9,20 +11,20 @@ import { GrantsFile, sharedToken } from './grants/file';
 import { tokenField, tokenIn } from './setting-fields';
 import { type ReadText, type SettingFields, type SettingRelation, type SettingValues, settingField } from './settings';
 
-/** What a token permits, each including the ones before it. */
+/** The rights that a token can give, in ascending order. Each right includes the ones before it. */
 export const RIGHTS = ['read', 'append', 'operate'] as const;
-/** One of `RIGHTS`. */
 export type Right = (typeof RIGHTS)[number];
 
 /** A token that requests may carry. */
 export interface AccessToken {
   readonly right: Right;
   readonly token: string;
-  /** The file that it stands in, to be read again when that changes; null: a variable. */
+  /**
+   * The file that holds the token and is reloaded when it changes, or null if the token came from a variable.
+   */
   readonly file: string | null;
 }
 
-/** The variables. */
 export function tokenFields() {
   return {
     READ_TOKEN: tokenField(),
@@ -37,14 +39,16 @@ export function tokenFields() {
 
 type TokenFields = ReturnType<typeof tokenFields>;
 
-/** Each has a sibling that ends in `_FILE`. */
+/**
+ * The variable that holds the token for each right. The same name with the suffix `_FILE` names a token file.
+ */
 export const TOKEN_VARIABLES = {
   read: 'READ_TOKEN',
   append: 'APPEND_TOKEN',
   operate: 'API_TOKEN',
 } as const satisfies Record<Right, string>;
 
-/** A token stands in one place. */
+/** The rules that a token may be given in a variable or in a file, but not in both. */
 const ONE_PLACE: readonly SettingRelation<TokenFields>[] = Object.values(TOKEN_VARIABLES).map((variable) => ({
   variable: `${variable}_FILE`,
   needs: [variable],
@@ -63,6 +67,7 @@ export const TOKEN_RELATIONS: readonly SettingRelation<TokenFields>[] = [
   },
 ];
 
+/** Checks that no grant reuses the token of a right, and that API_TOKEN is set together with GRANTS_FILE. */
 function grantsFault(values: SettingValues<TokenFields>): string | null {
   if (values.GRANTS_FILE === null) return null;
   const tokens = accessTokens(values);
@@ -82,7 +87,7 @@ function openGrants(file: string): ReadText<GrantsFile> {
   }
 }
 
-/** The tokens that are set. */
+/** Returns the tokens that are set, in the order of `RIGHTS`. */
 export function accessTokens(values: SettingValues<TokenFields>): readonly AccessToken[] {
   const tokens = RIGHTS.map((right): AccessToken | null => {
     const variable = TOKEN_VARIABLES[right];
@@ -94,7 +99,7 @@ export function accessTokens(values: SettingValues<TokenFields>): readonly Acces
   return Object.freeze(tokens.filter((token) => token !== null));
 }
 
-/** Reads a token from its file. Throws an `Error` that says what is wrong, and not the token. */
+/** Reads a token from its file. Throws an `Error` that says what is wrong, without quoting the token. */
 export function readTokenFile(file: string): string {
   const read = tokenIn(decodeText(readNamedFile(file)));
   if ('value' in read) return read.value;

@@ -1,7 +1,9 @@
 /**
- * Reads the certificates and keys that settings name. Each function throws an `Error` that names
- * the file and says what is wrong with it: Node itself would take a file without a certificate for
- * an empty list of authorities, and find a wrong key when the first client connects.
+ * Defines the TLS settings, and reads and validates the certificate and key files that they name.
+ *
+ * The functions that read a file throw an `Error` that names the file and says what is wrong with it. Without
+ * these checks, Node would treat a file without a certificate as an empty list of certificate authorities
+ * (CAs), and a wrong key would be noticed only when the first client connects.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -12,17 +14,22 @@ import { readNamedFile } from './file-error';
 import { pathField } from './setting-fields';
 import type { SettingFields, SettingRelation, SettingValues } from './settings';
 
-/** The files of a server that speaks TLS. */
+/** The paths of the files that a TLS server needs. */
 export interface ServerCertificateFiles {
   readonly cert: string;
   readonly key: string;
-  /** Authorities of the certificates that clients must show; null: they need none. */
+  /**
+   * The CAs that a client's certificate must lead to (mutual TLS), or null if clients need no certificate.
+   */
   readonly clientCa: string | null;
-  /** With mutual TLS: what this node shows to other nodes, and the authorities of theirs. */
+  /**
+   * The client certificate that this node presents when it calls other nodes, and the CAs of their server
+   * certificates. It is absent without mutual TLS.
+   */
   readonly peer?: CredentialFile<ServerCertificate>;
 }
 
-/** What these files hold, as `node:tls` takes it. */
+/** The contents of the certificate files, in the form that `node:tls` accepts. */
 export interface ServerCertificate {
   readonly cert: Buffer;
   readonly key: Buffer;
@@ -31,7 +38,7 @@ export interface ServerCertificate {
 
 const CERTIFICATE = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[^-]+-----END [A-Z0-9 ]+-----/g;
 
-/** Reads one certificate or more (PEM). */
+/** Reads a PEM file, which must hold at least one certificate. */
 export function readCertificates(file: string): Buffer {
   const pem = readPem(file);
   if (checked(file, () => certificatesIn(pem)).length === 0) throw new Error(`${file} has no certificate in PEM form`);
@@ -42,7 +49,7 @@ function certificatesIn(pem: Buffer | undefined): readonly X509Certificate[] {
   return (pem?.toString('latin1').match(CERTIFICATE) ?? []).map((text) => new X509Certificate(text));
 }
 
-/** Reads what a server needs, whose key must be that of its certificate. */
+/** Reads a certificate, its key and the CAs, if any. Throws if the key does not match the certificate. */
 export function readServerCertificate({ cert, key, clientCa }: ServerCertificateFiles): ServerCertificate {
   const pair = { cert: readCertificates(cert), key: readPem(key) };
   checked(`${key}, the key for ${cert},`, () => createSecureContext(pair));
@@ -63,7 +70,6 @@ function checked<Result>(what: string, check: () => Result): Result {
   }
 }
 
-/** The variables. */
 export function certificateFields() {
   return {
     HTTP_TLS_CERT_FILE: pathField(),
@@ -78,12 +84,12 @@ export function certificateFields() {
 
 type Values = SettingValues<ReturnType<typeof certificateFields>>;
 
-/** The variables of the HTTP server and of its calls to other nodes. */
+/** The TLS variables of the HTTP server and of its calls to other nodes. */
 export const HTTP_TLS_VARIABLES = (Object.keys(certificateFields()) as (keyof Values)[]).filter((name) =>
   name.startsWith('HTTP_'),
 );
 
-/** The files must hold what they are for. */
+/** The rules that related files are set together, and that each file holds a usable certificate or key. */
 export const CERTIFICATE_RELATIONS: readonly SettingRelation<ReturnType<typeof certificateFields>>[] = [
   {
     variable: 'HTTP_TLS_CERT_FILE',
@@ -113,7 +119,10 @@ export const CERTIFICATE_RELATIONS: readonly SettingRelation<ReturnType<typeof c
   },
 ];
 
-/** The files of the HTTP server; null: it speaks plain HTTP. */
+/**
+ * Returns the TLS files of the HTTP server, or null if it speaks plain HTTP. With mutual TLS this also reads
+ * the peer files, and throws if they are unusable.
+ */
 export function serverCertificateFiles(values: Values): ServerCertificateFiles | null {
   const { HTTP_TLS_CERT_FILE: cert, HTTP_TLS_KEY_FILE: key, HTTP_TLS_CLIENT_CA_FILE: clientCa } = values;
   if (cert === null || key === null) return null;
@@ -123,12 +132,17 @@ export function serverCertificateFiles(values: Values): ServerCertificateFiles |
     key: values.HTTP_TLS_PEER_KEY_FILE ?? key,
     clientCa: values.HTTP_TLS_PEER_CA_FILE ?? clientCa,
   };
-  // During a renewal, certificate and key briefly do not match.
+  // During a renewal, the certificate and the key briefly do not match. `CredentialFile` then keeps the last
+  // valid pair.
   const peer = new CredentialFile(files.cert, () => readServerCertificate(files));
   return Object.freeze({ cert, key, clientCa, peer });
 }
 
-/** Why this node could not call a node with the same settings; null: it could, or a file is unusable. */
+/**
+ * Returns the reason why mutual TLS would fail between this node and another node with the same settings.
+ * Returns null if no failure is expected, or if the TLS settings break `CERTIFICATE_RELATIONS`, which reports
+ * that itself.
+ */
 export function peerFault(values: Values): string | null {
   if (CERTIFICATE_RELATIONS.some(({ fault }) => fault(values) !== null)) return null;
   const files = serverCertificateFiles(values);

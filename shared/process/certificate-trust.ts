@@ -4,20 +4,27 @@
  */
 import type { X509Certificate } from 'node:crypto';
 
-/** The OIDs of RFC 5280, section 4.2.1.12. */
+/** The OIDs of the extended key usages, from RFC 5280, section 4.2.1.12. */
 const PURPOSES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
 
-/** @param chain a certificate, followed by its intermediates */
+/**
+ * Returns whether a peer that trusts `authorities` might accept the certificate for `purpose`.
+ *
+ * @param chain a certificate, followed by its intermediates
+ */
 export function mayBeAccepted(
   chain: readonly X509Certificate[],
   { authorities, purpose }: { authorities: readonly X509Certificate[]; purpose: keyof typeof PURPOSES },
 ): boolean {
-  // Self-signed nodes may list only each other, so a list with a host's certificate proves nothing.
+  // Nodes with self-signed certificates may each list only the certificates of the other nodes. So if the
+  // list holds any host certificate, a self-signed certificate passes even though this node's list lacks it.
   const listsHosts = authorities.some(({ subjectAltName }) => subjectAltName !== undefined);
   const leadsToRoot = (certificate: X509Certificate, issuers: readonly X509Certificate[]): boolean => {
-    // Despite its name this is the extended key usage, and undefined for an unrestricted certificate.
+    // Despite its name, `keyUsage` is the extended key usage. It is undefined for an unrestricted
+    // certificate.
     const usages = certificate.keyUsage as readonly string[] | undefined;
     if (usages?.includes(PURPOSES[purpose]) === false) return false;
+    // A self-signed certificate is the end of the chain.
     if (certificate.verify(certificate.publicKey))
       return (listsHosts && certificate === chain[0]) || authorities.some(({ raw }) => raw.equals(certificate.raw));
     const others = issuers.filter((each) => each !== certificate);

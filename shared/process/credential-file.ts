@@ -6,15 +6,24 @@ export function decodeText(bytes: Uint8Array): string {
   return new TextDecoder(encodingOf(bytes)).decode(bytes);
 }
 
-/** Without a byte order mark, UTF-16 is recognised by the NUL in its first character. */
+/**
+ * Detects the encoding from the first two bytes. Without a byte order mark, UTF-16 is recognised by the NUL
+ * byte in its first character.
+ */
 export function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
   return (first === 0xfe && second === 0xff) || first === 0 ? 'utf-16be' : 'utf-8';
 }
 
-/** A credential that is read at each use. While its file is unusable, the last valid one applies. */
+/**
+ * A credential that is read from its file at each use. While the file is unusable, the last valid value
+ * applies.
+ */
 export class CredentialFile<Value> {
   #value: Value;
+  /**
+   * The reason that was last passed to `onUnusable`, or null if none was reported since the last good read.
+   */
   #trouble: string | null = null;
 
   /** @param read throws if the file is unusable; the constructor passes that error on */
@@ -25,7 +34,11 @@ export class CredentialFile<Value> {
     this.#value = read(file);
   }
 
-  /** @param onUnusable called when the file becomes unusable, or the reason changes */
+  /**
+   * Reads the file again, and returns the newest valid value.
+   *
+   * @param onUnusable is called when the file becomes unusable, and again when the reason changes
+   */
   current(onUnusable?: (facts: { files: readonly string[]; reason: string }) => void): Value {
     try {
       // A pipe, as in `<(vault read …)`, can be read only once.

@@ -1,21 +1,23 @@
 /**
- * Counts observed numbers in buckets (Prometheus: histogram). An observation is some comparisons and
- * additions and allocates nothing, so it may be made for every request and every group of records.
+ * Counts observed numbers in buckets, like a Prometheus histogram. An observation allocates nothing and costs
+ * only a few comparisons and additions, so it can be made for every request and every group of records.
  *
- * prom-client's Histogram has no weighted observation, which the lines of a bulk append need, and
- * would tie the store to a registry. prom-client only renders these counts.
+ * prom-client only renders these counts. Its own Histogram has no weighted observation, which the lines of a
+ * bulk append need, and it would tie the store to a registry.
  */
 
-/** Bounds for durations in seconds, from a sync of a fast disk to a client that waits for a node. */
+/**
+ * The bucket bounds for durations, in seconds. They range from the sync of a fast disk to a client's wait for
+ * a node.
+ */
 export const DURATIONS_S: readonly number[] = [
   0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60,
 ];
 
-/** The observations since the process started. */
+/** A histogram of all observations since the process started. */
 export class Distribution {
-  /** Number of observations. */
+  /** The number of observations, including those above the highest bound. */
   count = 0;
-  /** Sum of the observed numbers. */
   sum = 0;
   private readonly counts: number[];
 
@@ -36,7 +38,7 @@ export class Distribution {
     }
   }
 
-  /** For each bound the number of observations up to it, the buckets before it included. */
+  /** For each bound, the number of observations that are less than or equal to it. */
   get cumulative(): readonly number[] {
     let sum = 0;
     return this.counts.map((count) => {

@@ -1,19 +1,23 @@
 /**
- * Drives a pure state machine: passes it one event at a time and performs each effect in order.
- * Events that an effect causes at once wait until the current step is done. An exception is a
- * broken invariant and ends the process.
+ * Drives a pure state machine: passes it one event at a time, and performs the effects of each step in order.
+ *
+ * An effect may dispatch a new event synchronously. That event is queued until all effects of the current
+ * step have been performed, so the machine is never re-entered. services/node/driver.ts runs a node's core in
+ * this way.
  */
 
 import { type Stepped, stepped } from './steps';
 
-/** The queue of events in front of a machine. `step` throws only for a broken invariant. */
 export class MachineDriver<Event, Effect> {
   private readonly queue: Event[] = [];
   private isStepping = false;
 
   constructor(
     private readonly options: {
-      /** `now`: milliseconds of the monotonic clock. */
+      /**
+       * Computes the effects of an event, and throws only if an invariant is broken. `now` is in milliseconds
+       * of the monotonic clock.
+       */
       readonly step: (now: number, event: Event) => readonly Effect[];
       readonly perform: (effect: Effect) => void;
       readonly fail: (error: unknown) => void;
@@ -21,8 +25,8 @@ export class MachineDriver<Event, Effect> {
   ) {}
 
   /**
-   * Runs a step for the event now, or queues it when a step is running. Never throws: an exception
-   * of `step` or `perform` goes to `fail`.
+   * Runs a step for the event now, or queues the event if a step is running. An exception from `step` or
+   * `perform` is passed to `fail`, not to the caller.
    */
   dispatch(event: Event): void {
     this.queue.push(event);

@@ -1,9 +1,6 @@
-/**
- * Names the exit codes of the processes, after sysexits.h where it has one. docs/reference/configuration.md
- * lists them.
- */
+/** The exit codes of the services, which follow sysexits.h. docs/reference/configuration.md lists them. */
 export const EXIT = {
-  /** Stopped in order, or nothing was left to do. */
+  /** The process shut down gracefully, or had nothing left to do. */
   ok: 0,
   /** EX_UNAVAILABLE. */
   unavailable: 69,
@@ -15,7 +12,7 @@ export const EXIT = {
   config: 78,
 } as const;
 
-/** What each code tells an operator and a supervisor. */
+/** The manual's text for each exit code: when it occurs, and what an operator should do. */
 export const EXIT_TEXTS: Readonly<Record<keyof typeof EXIT, { readonly when: string; readonly advice: string }>> = {
   ok: { when: 'Graceful shutdown (SIGTERM, SIGINT), or an option such as `--print-config`.', advice: 'None.' },
   unavailable: {

@@ -1,4 +1,4 @@
-/** Says in words why a file or folder cannot be used, where the operating system has only a code. */
+/** Turns the error codes of file operations, such as `ENOENT`, into messages that an operator can read. */
 import { readFileSync } from 'node:fs';
 import { systemErrorCode } from './system-error';
 
@@ -14,7 +14,10 @@ const FILE_REASONS: Readonly<Record<string, string>> = {
   EDQUOT: 'the disk quota is exceeded',
 };
 
-/** Why an operation on a file failed, in words; the message of an error that is not listed. */
+/**
+ * Returns the reason why a file operation failed. For a code that is not listed, it is the error's own
+ * message.
+ */
 export function fileReason(error: unknown): string {
   return FILE_REASONS[systemErrorCode(error) ?? ''] ?? (error instanceof Error ? error.message : String(error));
 }
@@ -26,14 +29,14 @@ export class FileError extends Error {
   }
 }
 
-/** A `FileError` for an error of the operating system; any other error as it is. */
+/** Wraps the error of a system call in a `FileError`. Returns any other error unchanged. */
 export function asFileError(path: string, error: unknown): unknown {
   return systemErrorCode(error) !== undefined && Object(error).syscall !== undefined
     ? new FileError(path, error)
     : error;
 }
 
-/** The content of a file that a setting names. Throws an `Error` with its path and the reason. */
+/** Reads a file that a setting names. Throws an `Error` with the path and the reason if that fails. */
 export function readNamedFile(path: string): Buffer {
   try {
     return readFileSync(path);

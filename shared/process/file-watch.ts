@@ -1,11 +1,9 @@
 /**
- * Reads the files that settings name again whenever they change: tokens and certificates are
- * replaced while a node runs. A change that cannot be used is logged, and what was read before
- * stays in force.
+ * Reloads token, grant and certificate files when they change, so that they can be replaced while a node
+ * runs. If the new content is unusable, a warning is logged and the previous content stays in force.
  *
- * The contents are compared once a second; the files are small. Orchestrators replace a secret by
- * pointing a link to another folder, which notifications of the file system (`fs.watch`) do not
- * report.
+ * The files are small, so the watch polls them and compares their contents. `fs.watch` would not do:
+ * orchestrators replace a secret by pointing a symbolic link to another folder, which it does not report.
  */
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -14,24 +12,25 @@ import { logEvent } from './logger';
 
 const LOOK_EVERY_MS = 1_000;
 
-/** One for each active watch. */
+/** The reload function of each active watch. */
 const reloads = new Set<() => void>();
 
-/** Reads all watched files now, changed or not. A node does this on SIGHUP. */
+/** Reloads all watched files now, whether or not they have changed. A node does this on SIGHUP. */
 export function reloadFiles(): void {
   for (const reload of reloads) reload();
 }
 
 interface FileWatch {
   readonly logger: Logger;
-  /** Ends the watch. */
+  /** The watch ends when this signal aborts. */
   readonly until: AbortSignal;
 }
 
 /**
- * Calls `read` now, since the files may have changed after the settings were read, and after each
- * change of one of them. It throws where what it reads cannot be used; the message is logged. The
- * watch does not keep the process alive.
+ * Calls `read` whenever one of the files changes. It also calls `read` at once, because the files may have
+ * changed since the settings were read. The watch does not keep the process alive.
+ *
+ * @param read throws if the files are unusable; its error message is then logged
  */
 export function readOnChange(files: readonly string[], read: () => void, { logger, until }: FileWatch): void {
   if (until.aborted) return;
@@ -66,7 +65,7 @@ export function readOnChange(files: readonly string[], read: () => void, { logge
   use();
 }
 
-/** Null: it cannot be read. */
+/** Returns the result of `read`, or null if the file cannot be read. */
 function contentOf(read: () => string): string | null {
   try {
     return read();

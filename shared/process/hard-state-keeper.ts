@@ -1,7 +1,8 @@
 /**
- * Saves a node's newest hard state (Raft's persistent state) and retries until it is durable. Without it the
- * node can neither vote nor follow, so it never gives up. A newer hard state replaces one that is being
- * retried.
+ * Saves a node's newest hard state (Raft's persistent state), and retries with backoff until it is durable.
+ *
+ * A node can neither vote nor follow a master until its hard state is saved, so the retries end only if the
+ * store is closed or fails fatally. A newer hard state replaces one that is still being retried.
  */
 
 import type { Logger } from 'pino';
@@ -12,8 +13,11 @@ import { logEvent } from './logger';
 
 const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5_000 };
 
-/** One for each node; `save` may be called at any moment. */
+/**
+ * Runs one save at a time for a node's store. `save` may be called at any moment, even during another save.
+ */
 export class HardStateKeeper {
+  /** The newest hard state that is not yet durable, or null if there is none. */
   private newest: HardState | null = null;
   private isSaving = false;
 
@@ -21,14 +25,19 @@ export class HardStateKeeper {
     private readonly options: {
       readonly store: LogStore;
       readonly logger: Logger;
-      /** Called with each hard state that has become durable; a replaced one may be skipped. */
+      /**
+       * Is called with each hard state that has become durable. A state that a newer one replaced may be
+       * skipped.
+       */
       readonly saved: (hardState: HardState) => void;
-      /** Called when the store has failed for good; no hard state is saved after that. */
+      /**
+       * Is called after a fatal store error or an unexpected exception. No hard state is saved after that.
+       */
       readonly fail: (error: unknown) => void;
     },
   ) {}
 
-  /** Starts to save the hard state; returns at once. */
+  /** Starts to save the hard state, and returns without waiting. */
   save(hardState: HardState): void {
     this.newest = hardState;
     if (this.isSaving) return;
@@ -42,7 +51,8 @@ export class HardStateKeeper {
       try {
         await this.options.store.saveHardState(hardState);
       } catch (err) {
-        // This node is stopping, and no peer was told of a hard state that is not durable.
+        // The node is stopping. Dropping the hard state is safe, because no peer is told of it before it is
+        // durable.
         if (err instanceof StorageError && err.code === 'closed') return;
         if (!(err instanceof StorageError) || err.fatal) throw err;
         if (attempt === 1) logEvent(this.options.logger, 'error', 'promise.failed', { err });
@@ -53,8 +63,8 @@ export class HardStateKeeper {
       if (this.newest === hardState) this.newest = null;
       this.options.saved(hardState);
     }
-    // Cleared in the same turn in which the queue is found empty, so that a hard state passed in a moment
-    // later starts a new loop.
+    // The flag must be cleared in the same turn in which `newest` is found to be null. Otherwise a `save` in
+    // between would start no new loop, and its hard state would not be saved.
     this.isSaving = false;
   }
 }

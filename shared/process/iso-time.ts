@@ -1,9 +1,12 @@
 /**
- * Parses the times that users give to the API, to `rlog` and to the console. `Date.parse` would guess a
- * missing zone, and take 30 February for a day in March.
+ * Parses the ISO 8601 times that users give to the API, to `rlog` and to the console. `Date.parse` alone
+ * would guess a missing zone, and would accept 30 February as a day in March.
  */
 
-/** With the variants of RFC 3339, `date` and PostgreSQL: a space for the T, and a zone without colon or minutes. */
+/**
+ * Matches ISO 8601 and the variants that RFC 3339, `date` and PostgreSQL use: a space instead of the T, and a
+ * zone without a colon or without minutes.
+ */
 const TIME =
   /^(\d{4}|[+-]\d{6})-?(\d\d)-?(\d\d)(?:[T ](\d\d):?(\d\d)(?::?(\d\d)(?:[.,](\d+))?)?(?:(Z)|([+ -])(\d\d)(?::?(\d\d))?)?)?$/i;
 
@@ -11,8 +14,8 @@ export const TIME_EXAMPLE = '2027-01-31T09:00:00Z';
 
 export interface TimeRules {
   /**
-   * A fraction of a millisecond is dropped. By default it is rounded up, so that a start includes nothing
-   * earlier.
+   * Drops a fraction of a millisecond. By default the time is rounded up, so that a range that starts at this
+   * time includes nothing earlier.
    */
   readonly roundsDown?: boolean;
   /** Midnight may be written as a bare date, which is in UTC, or as 24:00 of the day before. */
@@ -22,8 +25,8 @@ export interface TimeRules {
 }
 
 /**
- * Returns the milliseconds since 1970, or the fault, worded to follow the name of the field. Null means that
- * the text is not in ISO 8601.
+ * Returns the time in milliseconds since 1970, or a fault that is worded to follow the name of the field.
+ * Returns null if the text does not have the form of an ISO 8601 time.
  */
 export function isoTimeOf(
   text: string,
@@ -52,7 +55,7 @@ export function isoTimeOf(
   return { ms: wholeSecondMs + Number(fraction.slice(0, 3).padEnd(3, '0')) + roundingMs };
 }
 
-/** Whether the calendar has this day, and the clock this time. */
+/** Returns whether the date and the time of day exist. For example, 30 February and 25:00 do not. */
 function exists(date: string, timeOfDay: string): boolean {
   const text = `${date}T${timeOfDay}.000Z`;
   // The year is left out of the comparison, because ISO 8601 may write it with four digits or with six.

@@ -1,12 +1,15 @@
 /**
- * Runs a process from start to end; the only place that exits it.
+ * Runs a service from its start to the exit of its process, and handles signals and uncaught errors. A
+ * service never calls `process.exit` itself. The process ends in one of these ways:
  *
- * States: *starting* → *running* → *stopping* → exited. The first SIGTERM or SIGINT stops the
- * service in order and exits with 0, within 10 s even if something hangs: everything acknowledged
- * is already durable, so a stop that is cut short loses nothing. A second signal exits at once. An
- * uncaught error exits with 70 at once, because the state after it cannot be trusted. An error at
- * the start that carries an exit code (`ConfigError` 78, `ListenError` 69) is for the operator to
- * correct, so it is reported without a stack.
+ * - The first SIGTERM or SIGINT shuts the service down gracefully. The process exits with 0 within 10 s, even
+ *   if something hangs. A shutdown that is cut short loses nothing, because all acknowledged data is already
+ *   durable.
+ * - A signal during a shutdown exits at once.
+ * - A store that cannot be used any more causes a graceful shutdown with exit code 74 (see `restart`).
+ * - An uncaught error exits at once with 70, because the state of the process can no longer be trusted.
+ * - A startup error with an `exitCode`, such as a `ConfigError` (78) or a `ListenError` (69), exits with that
+ *   code. The operator has to correct such an error, so it is reported without a stack trace.
  */
 
 import { constants } from 'node:os';
@@ -15,27 +18,27 @@ import type { LogEvent } from '#protocol/log-events';
 import { EXIT } from './exit-codes';
 import { logEvent } from './logger';
 
-/** Half a second less than the 10 s that are promised. */
+/** The time limit of a graceful shutdown. It is half a second less than the 10 s that are promised. */
 const STOP_MS_MAX = 9_500;
 
 /** A service that has started. */
 export interface RunningService {
-  /** Stops everything that was started, in order. A rejection exits with 70. */
+  /** Shuts down everything that was started. If the promise rejects, the process exits with 70. */
   stop(): Promise<void>;
 }
 
 /** The operations that a service has on its process. */
 export interface ProcessHandle {
-  /** From now on ends are logged; before, they are written to stderr. */
+  /** Sets the logger for shutdowns and fatal errors. Until it is set, fatal errors are written to stderr. */
   useLogger(logger: Logger): void;
   /**
-   * Ends the process for a broken invariant or an unrecoverable loss: logged at fatal, exit code
-   * 70.
+   * Logs the error at level fatal and exits at once with 70. Use it for a broken invariant or an
+   * unrecoverable loss.
    */
   fail(error: unknown): void;
   /**
-   * Shuts down gracefully because this process cannot close, reopen or repair its store.
-   * Logged at fatal, exit code 74.
+   * Logs the error at level fatal, shuts down gracefully and exits with 74. Use it when this process cannot
+   * close, reopen or repair its store. The restart itself is left to the supervisor of the process.
    */
   restart(error: unknown): void;
 }
@@ -57,8 +60,9 @@ const nodeHost: ProcessHost = {
 };
 
 /**
- * Runs a service until a signal or a failure ends it. When `start` resolves with null there is no
- * service, and the process ends by itself when nothing is left to do. Never rejects.
+ * Runs a service until a signal or a failure ends it. If `start` resolves with null, as after
+ * `--print-config`, there is no service and the process ends when its event loop is empty. The returned
+ * promise never rejects.
  */
 export async function runProcess(
   start: (handle: ProcessHandle) => Promise<RunningService | null>,
@@ -71,7 +75,7 @@ class Lifecycle implements ProcessHandle {
   private logger: Logger | null = null;
   private started: Promise<RunningService | null> | null = null;
   private isStopping = false;
-  /** Exit code of an orderly end. */
+  /** The exit code with which a graceful shutdown ends. */
   private exitCode: number = EXIT.ok;
 
   constructor(private readonly host: ProcessHost) {}
@@ -131,8 +135,8 @@ class Lifecycle implements ProcessHandle {
   }
 
   /**
-   * Ends in order even when the start is still running or the service hangs: both have until the
-   * time limit.
+   * Shuts down gracefully and exits. If the service is still starting, this first waits for the start. The
+   * time limit covers both the start and the shutdown, so the process exits even if one of them hangs.
    */
   private async stop(): Promise<void> {
     setTimeout(() => {
@@ -146,14 +150,15 @@ class Lifecycle implements ProcessHandle {
     this.host.exit(this.exitCode);
   }
 
-  /**
-   * Log lines are written asynchronously; an exit during a write would put the next line before it.
-   */
-  /** Without a logger, before the settings are read, nothing is logged. */
+  /** Logs an event. Until the settings have been read there is no logger, and the event is dropped. */
   private log(level: 'info' | 'warn' | 'error' | 'fatal', event: LogEvent, facts: object = {}): void {
     if (this.logger !== null) logEvent(this.logger, level, event, facts);
   }
 
+  /**
+   * Waits until the pending log lines are written. Lines are written asynchronously, and an exit during a
+   * write would put the following lines before the one that is being written.
+   */
   private async flushLog(): Promise<void> {
     const { logger } = this;
     if (logger !== null) await new Promise<void>((resolve) => logger.flush(() => resolve()));

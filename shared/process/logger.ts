@@ -1,35 +1,36 @@
 /**
- * Creates the logger of a process: JSON lines on stdout, or readable lines when stdout is a
- * terminal. Every line has the node and its role.
+ * Creates the logger of a process. It writes JSON lines to stdout, or readable lines if stdout is a terminal.
+ * Each JSON line names the node and its role.
  *
- * Lines are written asynchronously, because a stalled reader of stdout must not stall a master;
- * pino writes the rest at exit. Beyond a bound lines are dropped, because a process must not run
- * out of memory through its own log.
+ * JSON lines are written asynchronously, because a stalled reader of stdout must not stall a master. pino
+ * writes the remaining lines at exit. The buffer is bounded, so that a process cannot run out of memory
+ * through its own log.
  */
 import pino, { type DestinationStream, type Logger } from 'pino';
 import { LOG_EVENTS, type LogEvent } from '#protocol/log-events';
 import type { LogLevel } from './node-settings';
 
-/** Unwritten bytes beyond which lines are dropped. */
+/** New lines are dropped while this many bytes are waiting to be written. */
 const BUFFERED_BYTES_MAX = 16 * 2 ** 20;
 /**
- * 1, so that each line is written at once. With pino's default of 0, `flush` would not wait for a
- * write in progress.
+ * A minimum of one byte still writes each line at once. With pino's default of 0, `flush` would not wait for
+ * a write in progress.
  */
 const WRITTEN_BYTES_MIN = 1;
 
 interface LoggerOptions {
   readonly level: LogLevel;
   readonly node: string;
-  /** Left out: each line gets it from a child logger. */
+  /** If the role is absent, the caller adds it to each line through a child logger. */
   readonly role?: string;
-  /** Default stdout; a command whose stdout is its result logs to stderr. */
+  /** The default is stdout. A command that prints its result to stdout logs to stderr instead. */
   readonly to?: 'stdout' | 'stderr';
 }
 
 /**
- * Logs an event: its name as the field `event`, its sentence as the message.
- * @param facts fields of the line, never a client's text at info or above
+ * Logs an event. Its name becomes the field `event`, and its sentence in `LOG_EVENTS` becomes the message.
+ *
+ * @param facts further fields of the line. At level info and above, they must not contain a client's text.
  */
 export function logEvent(
   logger: Logger,
@@ -40,7 +41,7 @@ export function logEvent(
   logger[level]({ event, ...facts }, LOG_EVENTS[event]);
 }
 
-/** A pino logger with ISO 8601 timestamps. */
+/** Creates a pino logger with ISO 8601 timestamps. */
 export function createLogger({ level, node, role, to = 'stdout' }: LoggerOptions): Logger {
   const options = {
     level,
@@ -55,7 +56,10 @@ export function createLogger({ level, node, role, to = 'stdout' }: LoggerOptions
   );
 }
 
-/** Loads pino-pretty's 30 files only at a terminal: a twentieth of the start of a process. */
+/**
+ * Returns a stream that formats lines for a terminal. pino-pretty is loaded only here, because its 30 files
+ * take a twentieth of the startup time of a process.
+ */
 function prettyTo(fd: number): DestinationStream {
   const pretty = require('pino-pretty') as typeof import('pino-pretty');
   return pretty({ destination: fd, sync: true, ignore: 'node,role', singleLine: true });

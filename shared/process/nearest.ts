@@ -1,16 +1,16 @@
 /**
- * The known name that a mistyped one was probably meant to be. The measure is the number of
- * insertions, deletions and replacements of one character (Levenshtein).
+ * Finds the known name that a user probably meant, for "did you mean …?" hints. Names are compared by their
+ * Levenshtein distance: the number of characters that must be inserted, deleted or replaced.
  */
 
-/** One typing error for every so many characters is still taken for the same name. */
+/** One typing error is tolerated for every this many characters typed, and at least one in any name. */
 const CHARACTERS_PER_ERROR = 3;
-/** More errors than these are another name, however long it is. */
+/** No more errors than this are tolerated, however long the name is. */
 const ERRORS_MAX = 3;
 
 /**
- * Null: no name is near enough to be worth suggesting. A beginning of a name counts as near, and
- * upper and lower case do not differ.
+ * Returns the name that is nearest to `typed`, or null if none is near enough to suggest. The distance
+ * ignores case. An exact prefix of a name counts as one error if it has at least four characters.
  */
 export function nearestName(typed: string, names: readonly string[]): string | null {
   const byDistance = names

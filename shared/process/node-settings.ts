@@ -42,46 +42,56 @@ import {
 
 /** The values of LOG_LEVEL: pino's levels. */
 export const LOG_LEVELS = ['fatal', 'error', 'warn', 'info', 'debug', 'trace', 'silent'] as const;
-/** One of `LOG_LEVELS`. */
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
 /**
- * Largest duration in a setting: one day. No interval of this log is meant to be longer, and Node's
- * timers end at 24 days.
+ * The upper bound of most timeout and interval settings: one day. None of them is meant to be longer, and
+ * Node's timers overflow after 24 days.
  */
 export const DURATION_MS_MAX = 86_400_000;
 const GIBIBYTE = 2 ** 30;
-/** Interval of the driver's ticks, the smallest heartbeat interval: a machine acts at ticks. */
+/**
+ * The interval at which the driver sends a tick to a node's core. The core checks its timers at ticks, so
+ * this is also the shortest heartbeat interval.
+ */
 export const TICK_MS = 20;
 /**
- * Default of HEARTBEAT_INTERVAL_MS. What depends on it is derived from it: SUSPECT_AFTER_MS and
- * UNHEALTHY_AFTER_MS (services/master/config.ts), and what `missedHeartbeatsMs` returns.
+ * The default of HEARTBEAT_INTERVAL_MS. Other timers are derived from that setting, among them
+ * `missedHeartbeatsMs` and the defaults of SUSPECT_AFTER_MS and UNHEALTHY_AFTER_MS
+ * (services/master/config.ts).
  */
 const HEARTBEAT_MS = 500;
-/** The master announces itself at least eight times in a timeout, and only at a tick. */
+/**
+ * The shortest election timeout. It must span enough ticks, because the master announces itself at least
+ * eight times per timeout, and only at a tick.
+ */
 const ELECTION_MS_MIN = 10 * TICK_MS;
 
-/** Limits on what clients may hold of a node. */
+/** Limits on the resources of a node that clients can occupy. */
 export interface ClientLimits {
   /**
-   * Clients at once, of each kind: readers that follow the log, reads that are being sent, requests
-   * that wait for something other than their own append.
+   * The maximum number of concurrent clients. Each kind is counted separately: tails that follow the log,
+   * reads that are being sent, and requests that wait for something other than their own append.
    */
   readonly readersMax: number;
-  /** New reads are refused while so many bytes were read for readers and not taken by them. */
+  /** New reads are refused while this many bytes are buffered for readers that have not yet received them. */
   readonly readBytesMax: number;
-  /** Longest wait for a seq, or for the replication of an entry that is in the log. */
+  /**
+   * The longest time that a request may wait for a seq, or for the replication of an entry that is in the
+   * log.
+   */
   readonly waitMsMax: number;
-  /** A client that takes nothing of its response, or sends nothing of its body, for so long is cut off. */
+  /** A client is disconnected if it reads none of its response, or sends none of its body, for this long. */
   readonly stalledMs: number;
   /**
-   * How long a bare seq above the head of the log is believed. What a secondary knows of the
-   * master's head may be old, and the client may since have read the entry at the master.
+   * The time that a tail waits before it resets a client that resumes from a plain seq (not a resume token)
+   * beyond the end of the log. A secondary's knowledge of the master's head may be stale, and the client may
+   * have read that entry from the master.
    */
   readonly seqGraceMs: number;
 }
 
-/** The limits unless settings say otherwise. */
+/** The default limits, which settings can override. */
 export const CLIENT_LIMITS: ClientLimits = Object.freeze({
   readersMax: 1_000,
   readBytesMax: 64 * 2 ** 20,
@@ -93,85 +103,96 @@ export const CLIENT_LIMITS: ClientLimits = Object.freeze({
 /** A consumer whose lag is measured. */
 export interface WatchedConsumer {
   readonly name: string;
-  /** Its input stream; null: as its last position entry says. */
+  /** The consumer's input stream. If it is null, the consumer's last position entry determines the input. */
   readonly stream: string | null;
 }
 
-/** The settings of a node. Durations are in milliseconds, `S` in seconds. */
+/**
+ * The settings of a node. A name that ends in `Ms` is in milliseconds, and one that ends in `S` is in
+ * seconds.
+ */
 export interface NodeSettings {
   readonly nodeId: string;
   readonly logLevel: LogLevel;
-  /** Each step of replication is logged. */
+  /** Whether each step of replication is logged. */
   readonly logsReplication: boolean;
   readonly http: {
     readonly host: string;
-    /** 0 for any free port. */
+    /** The port to listen on, or 0 for any free port. */
     readonly port: number;
-    /** The URL that other nodes are told; null to derive it from the address of the server. */
+    /**
+     * The URL that this node advertises to other nodes, or null to derive it from the address of the server.
+     */
     readonly publicUrl: string | null;
     readonly bodyBytesMax: number;
-    /** Bearer tokens, of which requests must carry one; empty: they need none. */
+    /** The bearer tokens that the node accepts. If the list is empty, requests need no token. */
     readonly tokens: readonly AccessToken[];
-    /** Left out: GRANTS_FILE is not set. */
+    /** The named callers. The field is absent if GRANTS_FILE is not set. */
     readonly grants?: GrantsFile;
-    /** Origins whose pages may call this node; `*` for any. */
+    /** The origins whose web pages may call this node. `*` allows any origin. */
     readonly corsOrigins: readonly string[];
-    /** The certificate of the server; null: it speaks plain HTTP. */
+    /** The TLS files of the server, or null if it speaks plain HTTP. */
     readonly certificate: ServerCertificateFiles | null;
     readonly limits: ClientLimits;
-    /** Requests that only the master serves are passed to it, and not redirected. */
+    /** Whether requests that only the master can serve are forwarded to it instead of being redirected. */
     readonly forwardsToMaster: boolean;
   };
   readonly broker: {
-    /** AMQP URLs, tried in turn; never empty. */
+    /** The AMQP URLs, which are tried in turn. There is at least one. */
     readonly urls: readonly string[];
-    /** The file that `urls` came from, to be read again for each connection; null: a variable. */
+    /**
+     * The file that `urls` came from, or null if they came from a variable. It is reread for each connection.
+     */
     readonly urlsFile: CredentialFile<readonly string[]> | null;
     readonly heartbeatS: number;
-    /** AMQP connections of this node. */
+    /** The number of AMQP connections that this node opens. */
     readonly connections: 1 | 2;
     readonly managementUrl: string | null;
-    /** The management UI as browsers reach it; null: at `managementUrl`. */
+    /** The URL at which browsers reach the management UI, or null if they can use `managementUrl`. */
     readonly managementPublicUrl: string | null;
-    /** Authorities of the broker's certificate; null: those that Node knows. */
+    /** The file with the CAs of the broker's certificate, or null to use Node's default CAs. */
     readonly caFile: string | null;
   };
   /**
-   * Where the launcher of this node's cluster stops and starts nodes, with its token as the password;
-   * null: nothing does.
+   * The URL of the launcher's API, which stops and starts the nodes of this cluster. Its password is the
+   * launcher's token. Null means that there is no such API.
    */
   readonly controlUrl: string | null;
-  /** Where this node reaches others over HTTP, by their ids; the rest it reaches where they say. */
+  /**
+   * The URLs at which this node calls other nodes, by node id. Unlisted nodes are called at their advertised
+   * URL.
+   */
   readonly peerUrls: Readonly<Record<string, string>>;
-  /** Prefix of the names of all exchanges and queues. */
+  /** The prefix of the names of all exchanges and queues. */
   readonly logName: string;
   /**
-   * The log that this node follows: an id, or `auto` or `new` for any. The two differ only in what
-   * a master does when there is no log.
+   * The id of the log that this node follows, or `auto` or `new` to accept any log. Those two differ only in
+   * when a master may bootstrap a log.
    */
   readonly logId: string;
-  /** This node may become the master, and a secondary again. */
+  /** Whether this node can change its role between secondary and master. */
   readonly promotable: boolean;
-  /** `directory` is the folder of a store that has one. */
+  /** The store's kind and folder. A memory store does not keep its log in `directory`. */
   readonly store: { readonly kind: StoreKind; readonly directory: string };
-  /** Free bytes of the log's disk below which no entry is taken; 0 for no such bound. */
+  /** New entries are rejected while the log's disk has fewer free bytes than this. 0 disables the check. */
   readonly diskFreeBytesMin: number;
-  /** 0: no scrub. */
+  /** The rate at which the scrub reads the store. 0 disables the scrub. */
   readonly scrubBytesPerSecond: number;
   readonly scrubIntervalMs: number;
   readonly heartbeatIntervalMs: number;
-  /** Left out: it follows from the heartbeats. */
+  /** If this setting is absent, the timeout is derived from the heartbeat interval. */
   readonly electionTimeoutMs?: number | undefined;
   readonly gapTimeoutMs: number;
   readonly watchedConsumers: readonly WatchedConsumer[];
-  /** Variables that are no settings, but were probably meant to be. */
+  /** The environment variables that are probably misspelt names of settings. */
   readonly misspelt: readonly SettingFault[];
-  /** Settings whose values are probably unintended. */
+  /** The settings whose values are probably unintended. */
   readonly warnings: readonly SettingFault[];
 }
 
 /**
- * The environment variables of `NodeSettings`. Without a fallback `nodeId`, NODE_ID must be set.
+ * Returns the fields that read the variables of `NodeSettings`. Without `fallback.nodeId`, NODE_ID must be
+ * set.
  */
 export function nodeFields(fallback: { readonly nodeId?: string; readonly httpPort: number }) {
   return {
@@ -223,7 +244,7 @@ export function nodeFields(fallback: { readonly nodeId?: string; readonly httpPo
   } satisfies SettingFields;
 }
 
-/** What must hold between these variables. */
+/** The rules that involve several variables of `nodeFields`. */
 export const NODE_RELATIONS: readonly SettingRelation<ReturnType<typeof nodeFields>>[] = [
   ...TOKEN_RELATIONS,
   ...CERTIFICATE_RELATIONS,
@@ -247,7 +268,7 @@ export const NODE_RELATIONS: readonly SettingRelation<ReturnType<typeof nodeFiel
 
 type NodeValues = SettingValues<ReturnType<typeof nodeFields>>;
 
-/** The values with the default of DATA_DIR, `./data/<NODE_ID>`, and the URLs of AMQP_URL_FILE. */
+/** Fills in the default of DATA_DIR, and replaces AMQP_URL with the URLs in AMQP_URL_FILE if that is set. */
 export function withNodeDefaults<Values extends NodeValues>(values: Values): Values & { readonly DATA_DIR: string } {
   return {
     ...values,
@@ -259,7 +280,8 @@ export function withNodeDefaults<Values extends NodeValues>(values: Values): Val
 /**
  * Converts the values of the variables to settings.
  *
- * @param from where the values were read, and all fields of this role
+ * @param from the environment and all fields of the node's role, which are needed to find misspelt variables
+ * and suspicious values
  */
 export function nodeSettings(
   values: NodeValues & { readonly DATA_DIR: string },
@@ -319,12 +341,15 @@ function watchedConsumer(text: string): WatchedConsumer {
   return { name, stream };
 }
 
-/** The log id in LOG_ID; null for any log. */
+/** Returns the log id that LOG_ID pins, or null if the node accepts any log. */
 export function namedLogId({ logId }: Pick<NodeSettings, 'logId'>): string | null {
   return logId === 'auto' || logId === 'new' ? null : logId;
 }
 
-/** Time in which a node that is up is heard, although one message is late and one is lost. */
+/**
+ * Returns the time within which a running node is heard from, even if one heartbeat is lost and the next is
+ * late.
+ */
 export function missedHeartbeatsMs({ heartbeatIntervalMs }: Pick<NodeSettings, 'heartbeatIntervalMs'>): number {
   return 3 * heartbeatIntervalMs;
 }

@@ -1,6 +1,11 @@
 /**
- * Defines the kinds of setting that services have. The fault of a field says what the value must be
- * and what it was, unless the text may hold a password.
+ * Defines the kinds of field (number, flag, URL and so on) from which settings and command-line options are
+ * built.
+ *
+ * A field parses the text of one variable (see settings.ts). If the text is invalid, the field returns a
+ * fault: a message that says what the value must be. The fault also quotes the text, except in the fields for
+ * secrets and for most URLs, which may hold a password. A `fallback` is the value of a variable that is not
+ * set.
  */
 
 import type { z } from 'zod';
@@ -18,12 +23,12 @@ const NAME_RULE = '1 to 64 letters, digits, "-" or "_"';
 const LOG_ID_PATTERN = new RegExp(`^[0-9a-f]{${REIGN_LENGTH}}$`);
 const HOST_PATTERN = /^[A-Za-z0-9._:%-]+$/;
 
-/** A whole number from `min` to `max`, both included. Without a fallback it must be set. */
+/** A whole number from `min` to `max`, inclusive. Without a fallback, the variable must be set. */
 export function wholeNumberField<Fallback extends number | null = number>(range: {
   min: number;
   max: number;
   fallback?: Fallback;
-  /** Also accepts multiples of this unit, as in `10GB` or `5s`. */
+  /** The unit of a bare number. If it is given, the text may also carry a unit, as in `10GB` or `5s`. */
   unit?: BaseUnit | undefined;
 }): Field<number | Fallback> {
   return settingField<number | Fallback>((text) => {
@@ -51,7 +56,7 @@ export function rateField(fallback: number): Field<number> {
   }, fallback);
 }
 
-/** `true` or `false`, in any case. */
+/** The word `true` or `false`, in upper or lower case. */
 export function flagField(fallback: boolean): Field<boolean> {
   return settingField((text) => {
     const value = isWord(text, 'true');
@@ -64,7 +69,7 @@ export function isWord(text: string | undefined, word: string): boolean {
   return text?.trim().toLowerCase() === word.toLowerCase();
 }
 
-/** One of a few words. */
+/** One of the given words, in upper or lower case. */
 export function wordField<Word extends string, Fallback extends Word | null>(
   words: readonly Word[],
   fallback: Fallback,
@@ -75,7 +80,7 @@ export function wordField<Word extends string, Fallback extends Word | null>(
   }, fallback);
 }
 
-/** Several of a few words, comma-separated; none when left out. */
+/** A comma-separated list of the given words, which is case-sensitive. The default is an empty list. */
 export function wordsField<Word extends string>(words: readonly Word[]): Field<readonly Word[]> {
   return settingField<readonly Word[]>((text) => {
     const given = text.split(',').filter((word) => word !== '');
@@ -84,7 +89,7 @@ export function wordsField<Word extends string>(words: readonly Word[]): Field<r
   }, []);
 }
 
-/** A node id or a log's name (`NAME_PATTERN`). Without a fallback it must be set. */
+/** A node id or a log's name (`NAME_PATTERN`). Without a fallback, the variable must be set. */
 export function nameField<Fallback extends string | null = string>(fallback?: Fallback): Field<string | Fallback> {
   return settingField<string | Fallback>(
     (text) => (NAME_PATTERN.test(text) ? { value: text } : wrong(text, `must be ${NAME_RULE}`)),
@@ -103,7 +108,7 @@ export function logIdField(): Field<string> {
   );
 }
 
-/** Distinct names, comma-separated; an empty list when not set. */
+/** A comma-separated list of distinct names. The default is an empty list. */
 export function namesField(): Field<readonly string[]> {
   return settingField<readonly string[]>((text) => {
     const names = text.split(',').map((name) => name.trim());
@@ -123,7 +128,7 @@ export function hostField(fallback: string): Field<string> {
   );
 }
 
-/** An http or https URL, returned without trailing slashes; null when not set. */
+/** An http or https URL, which is returned without trailing slashes. The default is null. */
 export function webUrlField(): Field<string | null> {
   return settingField<string | null>(
     (text) =>
@@ -135,8 +140,8 @@ export function webUrlField(): Field<string | null> {
 }
 
 /**
- * Origins of web pages (`https://host:port`), comma-separated, or `*` for any; an empty list when not
- * set.
+ * A comma-separated list of web origins (`https://host:port`), or `*` for any origin. The default is an empty
+ * list.
  */
 export function originsField(): Field<readonly string[]> {
   return settingField<readonly string[]>((text) => {
@@ -154,7 +159,7 @@ function originIn(text: string): string | null {
   return /^https?:$/.test(protocol) && href === `${origin}/` ? origin : null;
 }
 
-/** Consumers as `name` or `name=stream`, comma-separated; none when not set. */
+/** A comma-separated list of consumers, each as `name` or `name=stream`. The default is an empty list. */
 export function consumersField(): Field<readonly string[]> {
   return settingField<readonly string[]>((text) => {
     const items = text.split(',').map((item) => item.trim().split('='));
@@ -165,7 +170,10 @@ export function consumersField(): Field<readonly string[]> {
   }, []);
 }
 
-/** URLs of nodes by their ids, `node=http://host:port`, comma-separated; none when not set. */
+/**
+ * A comma-separated list of `node=http://host:port`, which is returned as URLs by node id. The default is
+ * empty.
+ */
 export function nodeUrlsField(): Field<Readonly<Record<string, string>>> {
   return settingField<Readonly<Record<string, string>>>((text) => {
     const pairs = text.split(',').map((pair) => /^\s*([^=]*)=(.*)$/.exec(pair)?.slice(1) ?? ['', '']);
@@ -178,14 +186,14 @@ export function nodeUrlsField(): Field<Readonly<Record<string, string>>> {
 }
 
 /**
- * AMQP URLs, comma-separated, in the order in which to try them. They contain passwords, so a fault
- * does not show them.
+ * A comma-separated list of AMQP URLs, in the order in which to try them. They contain passwords, so a fault
+ * does not quote them.
  */
 export function brokerUrlsField(fallback: string): Field<readonly string[]> {
   return settingField(brokerUrlsIn, [fallback]);
 }
 
-/** A file of AMQP URLs, comma-separated or one per line; null when not set. */
+/** A file of AMQP URLs, which are comma-separated or one per line. The default is null. */
 export function brokerUrlsFileField(): Field<CredentialFile<readonly string[]> | null> {
   return settingField<CredentialFile<readonly string[]> | null>((file) => {
     try {
@@ -218,7 +226,7 @@ export function textField(fallback: string | null): Field<string | null> {
   return settingField<string | null>((value) => ({ value }), fallback);
 }
 
-/** A path of the file system; null when not set. White space at an end is a slip, not a name. */
+/** A file system path. White space at either end is rejected as a probable mistake. The default is null. */
 export function pathField(): Field<string | null> {
   return settingField<string | null>(
     (text) => (text === text.trim() ? { value: text } : wrong(text, 'must not begin or end with white space')),
@@ -227,8 +235,8 @@ export function pathField(): Field<string | null> {
 }
 
 /**
- * A secret that a header carries; null when not set. White space at its ends is dropped: files and
- * shells add a line end. A fault does not show it.
+ * A secret that is sent in an HTTP header. Surrounding white space is dropped, because files and shells add a
+ * newline. A fault does not quote the secret. The default is null.
  */
 export function tokenField(): Field<string | null> {
   return settingField<string | null>(tokenIn, null);
@@ -244,7 +252,10 @@ export function tokenIn(text: string): ReadText<string> {
     : { fault: 'must be of ASCII characters that a header can carry' };
 }
 
-/** A fault that shows the text, cut to 80 characters to keep the report readable. */
+/**
+ * Returns a fault that states the rule `must` and quotes the text. A long text is cut to keep the report
+ * readable.
+ */
 export function wrong(text: string, must: string): ReadText<never> {
   const shown = text.length > 80 ? `${text.slice(0, 80)}…` : text;
   return { fault: `${must}, not "${shown.replaceAll('\r', '\\r')}"` };
@@ -256,7 +267,7 @@ function isUrl(text: string, protocols: readonly string[]): boolean {
   return protocols.includes(protocol) && hostname !== '' && [username, password, pathname].every(isPercentEncoded);
 }
 
-/** Percent-encoded UTF-8, or without a percent sign. */
+/** Returns whether every percent sign in the text belongs to a valid escape of UTF-8. */
 function isPercentEncoded(text: string): boolean {
   try {
     decodeURIComponent(text);

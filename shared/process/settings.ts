@@ -1,28 +1,33 @@
 /**
- * Reads settings from environment variables, and reports the faults of all variables at once, so
- * that the operator can correct them in one go. This file does not read `process.env`; a service's
- * config.ts passes it in.
+ * Reads settings from environment variables. It reports the problems of all variables at once, so that the
+ * operator can correct them in one go. The caller, usually a service's config.ts, passes the environment in.
  *
- * A variable that is set to the empty string counts as unset, because compose files and shells have
- * no other way to unset one. Unknown variables are ignored, because the environment is shared with
- * other programs; one whose name is nearly that of a setting is reported (`misspelt`). Relations
- * between variables (this one above that one) are checked only when the variables that they need
- * are valid, so one wrong number is not reported twice.
+ * A *field* parses one variable (see setting-fields.ts), and a *relation* checks a rule between several
+ * variables. A *fault* is the message with which either rejects a value.
+ *
+ * - An empty variable counts as unset, because that is often the only way to unset one in a Compose file or a
+ *   shell.
+ * - Unknown variables are ignored, because other programs share the environment. `misspelt` finds those whose
+ *   names are close to the name of a setting.
+ * - A relation is checked only if all its variables are valid, so that one wrong value is not reported twice.
  */
 import { z } from 'zod';
 import { EXIT } from './exit-codes';
 import { nearestName } from './nearest';
 
-/** Usually `process.env`. */
+/** Environment variables by name, usually `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** A variable with a fault, and what its value must be. */
+/** A problem with one variable. `message` is worded to follow the name of the variable. */
 export interface SettingFault {
   readonly variable: string;
   readonly message: string;
 }
 
-/** Settings that the process cannot run with. `message` lists all faults, for a terminal. */
+/**
+ * The error for settings with which the process cannot run. Its `message` lists all faults, formatted for a
+ * terminal.
+ */
 export class ConfigError extends Error {
   readonly exitCode = EXIT.config;
 
@@ -32,7 +37,9 @@ export class ConfigError extends Error {
   }
 }
 
-/** A reader for each variable: from its text, or from undefined when it is not set. */
+/**
+ * The field of each variable. A field receives the variable's text, or undefined if the variable is not set.
+ */
 export type SettingFields = Readonly<Record<string, z.ZodType<unknown, string | undefined>>>;
 
 /** The values that `readSettings` returns for these fields, by variable. */
@@ -42,11 +49,11 @@ export type SettingValues<Fields extends SettingFields> = {
 
 /** A rule about several variables. */
 export interface SettingRelation<Fields extends SettingFields> {
-  /** The variable that is reported. */
+  /** The variable under whose name a fault is reported. */
   readonly variable: keyof Fields & string;
-  /** The other variables that `fault` reads; it is called only when all of them are valid. */
+  /** The other variables that `fault` reads. `fault` is called only if they and `variable` are valid. */
   readonly needs: readonly (keyof Fields & string)[];
-  /** Returns the fault, to follow the variable's name, or null. */
+  /** Returns a message that is worded to follow the name of `variable`, or null if the rule holds. */
   readonly fault: (values: SettingValues<Fields>) => string | null;
 }
 
@@ -78,7 +85,8 @@ export function readSettings<Fields extends SettingFields>(
 }
 
 /**
- * What each of the functions reads. Throws a `ConfigError` that names every fault of any of them once.
+ * Calls all the functions and returns their results. If any of them throws a `ConfigError`, this throws a
+ * single `ConfigError` with the faults of all of them, without duplicates.
  */
 export function readTogether<Read extends readonly unknown[]>(
   ...reads: { readonly [At in keyof Read]: () => Read[At] }
@@ -97,10 +105,12 @@ export function readTogether<Read extends readonly unknown[]>(
   return values as unknown as Read;
 }
 
-/** Variables of shells, Windows, npm, proxies and orchestrators that are near to settings. */
+/**
+ * Variables of shells, Windows, npm, proxies and orchestrators. They resemble settings, but are not misspelt.
+ */
 const OF_OTHERS = new Set(['LOGNAME', 'NODE', 'NODE_ENV', 'NODE_IP', 'NODE_NAME', 'POD_NAME', 'HTTP_PROXY', 'PUBLIC']);
 
-/** The variables that are set and are no settings, but were probably meant to be. */
+/** Returns a hint for each unknown variable whose name is close to the name of a setting. */
 export function misspelt(environment: Environment, fields: SettingFields): readonly SettingFault[] {
   const known = Object.keys(fields);
   return Object.entries(environment).flatMap(([variable, text]) => {
@@ -110,12 +120,12 @@ export function misspelt(environment: Environment, fields: SettingFields): reado
   });
 }
 
-/** The result of reading one text. */
+/** The result of parsing a text: its value, or a fault that is worded to follow the name of the variable. */
 export type ReadText<Value> = { readonly value: Value } | { readonly fault: string };
 
 /**
- * A field that is read with `read`. When the variable is not set the value is `fallback`; without a
- * fallback it must be set.
+ * Creates a field that parses its text with `read`. An unset variable has the value `fallback`. Without a
+ * fallback, the variable must be set.
  */
 export function settingField<Value>(
   read: (text: string) => ReadText<Value>,

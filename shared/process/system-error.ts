@@ -1,15 +1,15 @@
-/**
- * Reads the code that Node gives a system error (`ECONNRESET`, `EADDRINUSE` …) from a value of any
- * type.
- */
+/** Reads the code of a Node system error, such as `ECONNRESET`, from a caught value of any type. */
 
-/** The error's code; undefined when it has none. */
+/** Returns the error's `code`, or undefined if it has none that is a string. */
 export function systemErrorCode(error: unknown): string | undefined {
   const { code } = (typeof error === 'object' && error !== null ? error : {}) as { code?: unknown };
   return typeof code === 'string' ? code : undefined;
 }
 
-/** For `catch` of a file operation: null if the file does not exist. Rethrows any other error. */
+/**
+ * Returns null if the error says that a file does not exist, and rethrows any other error. Pass it to
+ * `catch`.
+ */
 export function nullIfMissing(error: unknown): null {
   if (systemErrorCode(error) === 'ENOENT') return null;
   throw error;

@@ -1,8 +1,11 @@
-/** Knows where this program's package lies, and its version. */
+/** Finds the folder and the version of this program's package. */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** The version in package.json. That of compiled files has none, so it is searched for above. */
+/**
+ * The version in the nearest package.json that has one. The file in `dist` has none, so the search continues
+ * in the folders above it.
+ */
 export const VERSION = versionAbove(__dirname);
 
 function versionAbove(folder: string): string {
@@ -12,9 +15,10 @@ function versionAbove(folder: string): string {
 }
 
 /**
- * The nearest folder with a package.json, `folder` or one above it: dist for compiled files, whether
- * they are bundled or not, else the checkout.
- * @throws Error when there is none
+ * Returns the nearest folder at or above `folder` that has a package.json. For compiled files, bundled or
+ * not, this is `dist`. For source files it is the checkout.
+ *
+ * @throws Error if there is no such folder
  */
 export function packageFolderOf(folder: string): string {
   if (existsSync(join(folder, 'package.json'))) return folder;

@@ -1,9 +1,10 @@
 /**
- * Declares what a program of the command line takes, and reads its arguments. One table of options
- * is the source of both the usage text and the parser, so that neither can miss an option.
+ * Declares the options of a command-line program, and parses its arguments. Both the usage text and the
+ * parser are derived from one table of options, so they cannot disagree.
  *
- * Every fault of every argument is found before anything is said, as with settings. `--help` and
- * `-h` win over all faults. Nothing here writes or exits: that is run-program.ts.
+ * Option values are parsed by the same fields as settings (see ../settings.ts), and all faults are likewise
+ * reported together. `--help` and `-h` take precedence over any fault. An *operand* is a positional argument.
+ * This file neither prints nor exits; run-program.ts does that.
  */
 import { parseArgs } from 'node:util';
 import type { z } from 'zod';
@@ -14,41 +15,48 @@ import { ConfigError, type Environment, readSettings, type SettingFault, type Se
 type Field<Value> = z.ZodType<Value, string | undefined>;
 
 interface Option<Value> {
-  /** What the usage shows for the value, as in `--port N`; null: the option is a flag. */
+  /**
+   * The placeholder for the value in the usage text, such as `N` in `--port N`, or null if the option is a
+   * flag.
+   */
   readonly shows: string | null;
-  /** May have several lines. */
+  /** The description in the usage text. It may have several lines. */
   readonly help: string;
   readonly field: Field<Value>;
   /** A single letter, as in `-t`. */
   readonly short?: string;
-  /** Given several times, the values are joined by commas; otherwise the last one counts. */
+  /** Whether the values of a repeated option are joined by commas. By default the last value wins. */
   readonly isList?: boolean;
-  /** Replaces the comma, for a list whose values may contain commas. */
+  /** The separator that joins the values instead of a comma, for a list whose values may contain commas. */
   readonly separator?: string;
-  /** Two different values are a fault; see `selector`. */
+  /** Whether repeating the option with a different value is a fault. See `selector`. */
   readonly isSelector?: boolean;
-  /** The variable that is read when the option is not given. */
+  /** The environment variable that is read if the option is not given. */
   readonly variable?: string;
 }
 
+/** The part of a `Program` that does not depend on the types of its values. */
 interface Outline {
   /** The first sentence of the usage. */
   readonly does: string;
   /** The command, one line for each way to call it. */
   readonly synopsis: readonly string[];
-  /** Keys are written as on the command line: `--port`. */
+  /** The options, by their names as written on the command line, such as `--port`. */
   readonly options: Readonly<Record<string, Option<unknown>>>;
-  /** Arguments that are no options. Left out: there are none. */
+  /** The rules for positional arguments. If this is absent, the program accepts none. */
   readonly operands?: Operands;
-  /** Follows a word that is no option, if there are no operands. Left out: advice for npm scripts. */
+  /**
+   * The text that is appended to the fault for a positional argument, if the program accepts none. The
+   * default is `NPM_ADVICE`.
+   */
   readonly strayAdvice?: string;
-  /** What the usage says below the options. */
+  /** The text below the options in the usage. */
   readonly notes?: string;
-  /** Exit code for wrong use; 2 when left out. */
+  /** The exit code for invalid arguments. The default is `EXIT_USAGE`. */
   readonly exitUsage?: number;
 }
 
-/** `Values` has a key for each option, with what its text is read as. */
+/** The declaration of a program. `Values` maps the name of each option to the type of its parsed value. */
 export interface Program<Values> extends Outline {
   readonly options: { readonly [Name in keyof Values]: Option<Values[Name]> };
   readonly relations?: readonly Relation<Values>[];
@@ -56,9 +64,9 @@ export interface Program<Values> extends Outline {
 
 /** A rule about several options. */
 interface Relation<Values> {
-  /** The one to blame. */
+  /** The option under whose name a fault is reported. */
   readonly variable: keyof Values & string;
-  /** What else `fault` looks at; it is asked only when all of them are right. */
+  /** The other options that `fault` reads. `fault` is called only if they and `variable` are valid. */
   readonly needs: readonly (keyof Values & string)[];
   readonly fault: (values: Values) => string | null;
 }
@@ -66,21 +74,21 @@ interface Relation<Values> {
 interface Operands {
   readonly min: number;
   readonly max: number;
-  /** The fault when there are fewer or more, a whole sentence. */
+  /** The message for too few or too many operands, as a whole sentence. */
   readonly rule: string;
-  /** What follows a `--` is not counted, and is returned apart. */
+  /** Whether the arguments after `--` are returned in `rest`. They then do not count as operands. */
   readonly hasRest?: boolean;
 }
 
-/** What a command line gave: the options' values and the other words. */
+/** A parsed command line: the values of the options, and the positional arguments. */
 export interface Arguments<Values> {
   readonly values: Values;
   readonly operands: readonly string[];
-  /** What follows a `--`, when the program has a use for it. */
+  /** The arguments after `--` if the program declares `hasRest`, and otherwise an empty list. */
   readonly rest: readonly string[];
 }
 
-/** What the options of a program are read as. */
+/** The type of the parsed option values of a program. */
 export type ValuesOf<Declared> = Declared extends Program<infer Values> ? Values : never;
 
 const EXIT_USAGE = 2;
@@ -88,10 +96,10 @@ const HELP = { name: '--help', short: 'h', help: 'this text' };
 
 export const NPM_ADVICE = '; with npm, options come after a "--"';
 
-/** The whole usage would push the faults off the screen. */
+/** The last line of a `UsageError`. Printing the whole usage instead would push the faults off the screen. */
 const SEE_HELP = '--help shows how it is used.';
 
-/** Arguments that cannot be used; the message is every fault, then where the usage is. */
+/** The error for invalid arguments. Its message lists every fault, and then points to `--help`. */
 export class UsageError extends Error {
   constructor(
     readonly faults: readonly SettingFault[],
@@ -102,7 +110,7 @@ export class UsageError extends Error {
   }
 }
 
-/** Gives the table its type; the usage and the parser take the result. */
+/** Returns its argument unchanged. It exists so that TypeScript infers `Values` from the table of options. */
 export function defineProgram<Values>(program: Program<Values>): Program<Values> {
   return program;
 }
@@ -118,8 +126,8 @@ export function option<Value>(
 }
 
 /**
- * An option that selects what is read or written. It refuses two different values: the user may have
- * meant both, and taking the last would omit data in silence.
+ * An option that selects which data is read or written. It rejects two different values: the user may have
+ * meant both, and taking only the last would silently omit data.
  */
 export function selector<Value>(shows: string, help: string, field: Field<Value>): Option<Value> {
   return { shows, help, field, isSelector: true };
@@ -130,7 +138,7 @@ export function flag(help: string): Option<boolean> {
   return { shows: null, help, field: flagField(false) };
 }
 
-/** The text of `--help`, for a terminal of 80 columns or more. */
+/** Returns the text of `--help`, for a terminal of 80 columns or more. */
 export function usageOf({ does, synopsis, options, notes }: Outline): string {
   const rows = Object.entries(options).map(([name, { shows, short, help }]) => ({
     left: `${short === undefined ? '' : `-${short}, `}${name}${shows === null ? '' : ` ${shows}`}`,
@@ -145,7 +153,11 @@ export function usageOf({ does, synopsis, options, notes }: Outline): string {
   return parts.filter((part) => part !== undefined).join('\n\n');
 }
 
-/** Null: help is wanted. @throws UsageError with every fault. */
+/**
+ * Parses a command line. Returns null if the user asked for help.
+ *
+ * @throws UsageError that lists every fault
+ */
 export function readArguments<Values>(
   program: Program<Values>,
   args: readonly string[],
@@ -164,6 +176,10 @@ export function readArguments<Values>(
   throw new UsageError(faults, program.exitUsage ?? EXIT_USAGE);
 }
 
+/**
+ * Returns the result of `read`. If `read` throws a `ConfigError`, this adds its faults to `faults` and
+ * returns null.
+ */
 function collect<Values>(faults: SettingFault[], read: () => Values): Values | null {
   try {
     return read();
@@ -178,11 +194,15 @@ function optionOf({ options }: Outline, name: string): Option<unknown> | undefin
   return Object.hasOwn(options, name) ? options[name] : undefined;
 }
 
-/** Not strict: parseArgs would stop at the first fault, and here all are wanted. */
+/**
+ * Splits the arguments into the texts of the options (`given`), the operands and the rest, and collects the
+ * faults of syntax. The values of the options are not parsed yet.
+ */
 function sort(program: Outline, args: readonly string[]) {
   const { tokens } = parseArgs({
     args: [...args],
     options: parserOptions(program.options),
+    // In strict mode, parseArgs would throw at the first fault and hide the others.
     strict: false,
     allowPositionals: true,
     tokens: true,
@@ -191,7 +211,8 @@ function sort(program: Outline, args: readonly string[]) {
   const [operands, rest]: [string[], string[]] = [[], []];
   const faults: SettingFault[] = [];
   const end = tokens.find(({ kind }) => kind === 'option-terminator')?.index ?? args.length;
-  // parseArgs splits "-100" or "-hello" into letters, one of which may even be -h.
+  // parseArgs splits "-100" or "-hello" into single-letter options, one of which may even be -h. An argument
+  // with an unknown letter is therefore reported once as a whole, and its letters are skipped below.
   const dashed = new Set(
     tokens
       .filter((token) => token.kind === 'option' && isUnknownLetter(program, token.rawName))
@@ -212,6 +233,8 @@ function sort(program: Outline, args: readonly string[]) {
     if (fault !== null) faults.push({ variable: token.rawName, message: fault });
     else given.set(name, before === undefined ? value : `${before}${separator}${value}`);
   }
+  // The value of an unknown option looks like an operand. If the program takes no operands, that value would
+  // be reported as a second fault.
   if (program.operands !== undefined || !faults.some(({ message }) => message.startsWith(UNKNOWN)))
     faults.push(...operandFaults(program, operands));
   return { given, operands, rest, faults, isHelp };
@@ -225,7 +248,9 @@ function parserOptions(options: Outline['options']) {
   return Object.fromEntries([...entries, [HELP.name.slice(2), { type: 'boolean' as const, short: HELP.short }]]);
 }
 
-/** parseArgs takes `--no-x` for an `x`; the name as it was typed does not. */
+/**
+ * Returns the long name, such as `--help`, for a known short option. Returns any other name as it was typed.
+ */
 function fullNameOf(options: Outline['options'], rawName: string): string {
   if (rawName === `-${HELP.short}`) return HELP.name;
   const byShort = Object.entries(options).find(([, { short }]) => short !== undefined && rawName === `-${short}`);
@@ -238,7 +263,7 @@ interface OptionToken {
   readonly inlineValue?: boolean | undefined;
 }
 
-/** Its value, if it was meant to have one, looks like an operand, which is no fault of its own. */
+/** The start of the fault for an unknown option. Such faults are recognised by this prefix. */
 const UNKNOWN = 'unknown option';
 
 function faultOf(program: Outline, name: string, { rawName, value, inlineValue }: OptionToken): string | null {
@@ -253,6 +278,7 @@ function faultOf(program: Outline, name: string, { rawName, value, inlineValue }
   return isMissing ? 'needs a value' : null;
 }
 
+/** Returns a fault if a selector is repeated with a different value, and null otherwise. */
 function conflictOf(
   known: Option<unknown> | undefined,
   before: string | undefined,
@@ -266,6 +292,7 @@ function isUnknownLetter({ options }: Outline, rawName: string): boolean {
   return !fullNameOf(options, rawName).startsWith('--');
 }
 
+/** Returns the fault for an argument such as `-x` or `-100`, which has one dash and an unknown letter. */
 function dashedFault(program: Outline, word: string): SettingFault {
   const isOperandLike = program.operands !== undefined && /^-(?:\d|..)/s.test(word);
   const fault = faultOf(program, word, { rawName: word }) ?? UNKNOWN;
@@ -280,7 +307,10 @@ function operandFaults({ operands, strayAdvice = NPM_ADVICE }: Outline, given: r
   return isRight ? [] : [{ variable: '', message: operands.rule }];
 }
 
-/** "unknown option --minuts; did you mean --minutes?", "--port needs a value". */
+/**
+ * Formats a fault as a line, such as "unknown option --minuts; did you mean --minutes?" or "--port needs a
+ * value".
+ */
 function sentenceOf({ variable, message }: SettingFault): string {
   if (message.startsWith(UNKNOWN)) return message.replace(UNKNOWN, `${UNKNOWN} ${variable}`);
   return variable === '' ? message : `${variable} ${message}`;

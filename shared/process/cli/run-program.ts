@@ -1,17 +1,25 @@
 /**
- * Runs a program of the command line: prints its usage or its faults, or calls it with its
- * arguments; sets the exit code. A program whose reader has gone, as in `… | head`, ends quietly.
+ * Runs a command-line program that is declared with program.ts. It prints the usage or the faults, or calls
+ * the program with its parsed arguments, and then sets the exit code. If the reader of the output closes the
+ * pipe, as in `… | head`, the program ends without an error message.
  */
 import { type Arguments, type Program, readArguments, UsageError, usageOf } from './program';
 
 const EXIT_FAILED = 1;
 
 interface RunOptions {
-  /** What is done when the reader has gone, once; left out: the process exits with 0. */
+  /**
+   * Is called once, when a write to stdout or stderr fails with EPIPE. By default the process exits with 0.
+   */
   readonly onReaderGone?: () => void;
 }
 
-/** Settles when `main` has; never rejects. @param main returns the exit code */
+/**
+ * Runs `main` with the arguments of this process, and resolves when it has finished. An error is printed to
+ * stderr instead of rejecting the promise.
+ *
+ * @param main returns the exit code
+ */
 export async function runProgram<Values>(
   program: Program<Values>,
   main: (given: Arguments<Values>) => Promise<number> | number,
@@ -41,7 +49,10 @@ function endQuietlyWithReader(end: () => void): void {
   }
 }
 
-/** For a program with processes of its own to stop, which SIGTERM makes it do. */
+/**
+ * Sends SIGTERM to this process. A program passes this as `onReaderGone` if its signal handler has to stop
+ * child processes before the exit.
+ */
 export function terminate(): void {
   process.kill(process.pid, 'SIGTERM');
 }

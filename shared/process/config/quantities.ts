@@ -1,6 +1,9 @@
 /** Parses sizes, durations and ages with units, as in `10GB`, `1.5s` and `7d`. */
 
-/** A bare `G` is left out: it is decimal to Kubernetes and binary to Docker. */
+/**
+ * The number of bytes in each unit. A bare `G` is not accepted, because it is decimal in Kubernetes and
+ * binary in Docker.
+ */
 const BYTES = Object.fromEntries(
   ['k', 'm', 'g', 't'].flatMap((prefix, at) => [
     [`${prefix}b`, 1000 ** (at + 1)],
@@ -9,7 +12,7 @@ const BYTES = Object.fromEntries(
   ]),
 );
 
-/** What a number without a unit counts. */
+/** The unit of a number that is written without one. */
 export type BaseUnit = 'bytes' | 'ms' | 's';
 
 const FACTORS: Readonly<Record<BaseUnit, Readonly<Record<string, number>>>> = {
@@ -18,14 +21,18 @@ const FACTORS: Readonly<Record<BaseUnit, Readonly<Record<string, number>>>> = {
   s: { s: 1, m: 60, min: 60, h: 3600, d: 86_400 },
 };
 
-/** Follows a range in an error message. */
+/** The text that follows the allowed range in an error message. */
 export const UNIT_HINTS: Readonly<Record<BaseUnit, string>> = {
   bytes: ' (bytes, or with a unit such as MB or MiB)',
   ms: ' (milliseconds, or with a unit such as s or min)',
   s: ' (seconds, or with a unit such as min)',
 };
 
-/** A whole number of `base` units, or NaN. Three decimals could be thousands, and are rejected. */
+/**
+ * Returns the quantity as a whole number of `base` units, or NaN if the text is invalid. Without `base`, only
+ * a bare whole number is valid. At most two decimals are accepted, because the dot in `1.000` could be a
+ * thousands separator.
+ */
 export function quantityOf(text: string, base?: BaseUnit): number {
   if (/^-?[0-9]{1,16}$/.test(text.trim())) return Number(text);
   const [, count, unit = ''] = /^([0-9]{1,16}(?:\.[0-9]{1,2})?) ?([a-z]{1,3})$/.exec(text.trim().toLowerCase()) ?? [];
@@ -36,7 +43,10 @@ export function quantityOf(text: string, base?: BaseUnit): number {
   return Number.isInteger(value) ? value : Number.NaN;
 }
 
-/** RabbitMQ's units of an age. Only `M` (months) and `m` (minutes) are case-sensitive. */
+/**
+ * RabbitMQ's units of an age, with their other accepted spellings. Case matters only for `M` (months) and `m`
+ * (minutes).
+ */
 const AGE_UNITS = [
   { symbol: 'Y', seconds: 31_536_000, spelling: /^(?:y|years?)$/i },
   { symbol: 'M', seconds: 2_592_000, spelling: /^(?:mo|months?)$/i },
@@ -46,7 +56,7 @@ const AGE_UNITS = [
   { symbol: 's', seconds: 1, spelling: /^(?:s|secs?|seconds?)$/i },
 ] as const;
 
-/** An age in RabbitMQ's notation and in milliseconds; null if the text is not an age. */
+/** Returns an age both in RabbitMQ's notation and in milliseconds, or null if the text is not an age. */
 export function ageOf(text: string): { readonly text: string; readonly ms: number } | null {
   const [, count, word = ''] = /^([1-9][0-9]{0,8}) ?([A-Za-z]+)$/.exec(text.trim()) ?? [];
   if (/^(?:w|weeks?)$/i.test(word)) return ageOf(`${7 * Number(count)}D`);

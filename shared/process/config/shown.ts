@@ -1,21 +1,22 @@
 /**
- * Prints the settings of a node as `--print-config` does: by variable, as they apply, and without
- * secrets. It is the only argument of a node's process; another one is refused.
+ * Implements `--print-config`, which prints the effective settings of a node by variable, with secrets
+ * masked. It is the only argument that a node's process accepts.
  */
 
 import { ConfigError, type Environment } from '../settings';
 import { settingWarnings } from './warnings';
 
-/** The argument that asks for them. */
 const PRINT = '--print-config';
 const MASK = '***';
-/** A path to a secret (`…_FILE`) is none. */
+/** Matches the variables that hold a secret. A `…_FILE` variable holds only a path, so it does not match. */
 const SECRET = /(?:TOKEN|PASSWORD|SECRET)$/;
 
 /**
- * Prints the settings if the process was asked for them; it has nothing else to do then. Throws a
- * `ConfigError` for any other argument: a node that ignored `--help` would start.
- * @param values by variable; throws a `ConfigError` when they are wrong
+ * Prints the settings and returns true if the arguments ask for that. The caller must then not start the
+ * node. Throws a `ConfigError` for any other argument, because a node would otherwise start in response to
+ * `--help`.
+ *
+ * @param values returns the settings by variable, and throws a `ConfigError` if they are invalid
  * @param given the arguments of the process
  */
 export function printsConfig(
@@ -37,8 +38,8 @@ export function printsConfig(
 }
 
 /**
- * JSON of the values by variable, with a line feed. A secret that is set is shown as `***`, and so is
- * the password in a URL; a list is shown as it is given, comma-separated.
+ * Returns the values as JSON, followed by a newline. A secret that is set is shown as `***`, and so is the
+ * password in a URL. A list is shown comma-separated, as in its variable.
  */
 export function shownSettings(values: Readonly<Record<string, unknown>>): string {
   const shown = Object.entries(values).map(([variable, value]) => [variable, shownValue(variable, value)]);
@@ -47,7 +48,7 @@ export function shownSettings(values: Readonly<Record<string, unknown>>): string
 
 function shownValue(variable: string, value: unknown): unknown {
   if (value !== null && SECRET.test(variable)) return MASK;
-  // The value of a credential file includes the secret.
+  // The parsed value of a credential file includes the secret, so only its path is shown.
   if (typeof value === 'object' && value !== null && variable.endsWith('_FILE') && 'file' in value) return value.file;
   if (Array.isArray(value)) return value.map((each) => shownValue(variable, each)).join(',');
   return typeof value === 'string' ? withoutPassword(value) : value;

@@ -1,23 +1,23 @@
 /**
- * Says what each setting does, for docs/reference/configuration.md. A table needs a text for every variable of
- * its fields, so a new variable does not compile without one.
+ * Holds the description of each setting, from which docs/reference/configuration.md is generated.
+ * `SettingTexts` requires a text for every field, so a new variable does not compile without one.
  */
 import type { nodeFields } from '../node-settings';
 import type { SettingFields } from '../settings';
 
-/** What an operator is told of a variable. */
+/** The description of one variable in the manual. */
 export interface SettingText {
   /** One or two sentences in Markdown. */
   readonly does: string;
   readonly unit?: 'ms' | 's' | 'bytes';
-  /** Says what applies when the variable is not set and its default depends on something else. */
+  /** The text that is shown as the default, if the default depends on something else. */
   readonly unset?: string;
 }
 
 /** A text for every variable of `Fields`. */
 export type SettingTexts<Fields extends SettingFields> = { readonly [Variable in keyof Fields]: SettingText };
 
-/** The variables that both roles have. */
+/** The descriptions of the variables that both roles have. */
 export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   NODE_ID: { does: 'Unique name of this node: letters, digits, `-`, `_`.' },
   LOG_LEVEL: { does: '`fatal`, `error`, `warn`, `info`, `debug`, `trace` or `silent`.' },

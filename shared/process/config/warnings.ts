@@ -2,12 +2,15 @@
 import { isPlaceholder, PLACEHOLDER_FAULT } from '../placeholder';
 import type { Environment, SettingFault } from '../settings';
 
-/** Logging libraries also read LOG_FORMAT, with values such as `json`. */
+/**
+ * Returns whether a value of LOG_FORMAT is meant for a logging library. Such libraries read the same
+ * variable, with values such as `json`, whereas the formats of the replicated log are numbers.
+ */
 export function isLoggerFormat(text: string): boolean {
   return !/^[0-9]+$/.test(text.trim());
 }
 
-/** Warnings about those of `variables` that are set. */
+/** Returns a warning for each of `variables` that is set to a suspicious value. */
 export function settingWarnings(environment: Environment, variables: readonly string[]): readonly SettingFault[] {
   return variables.flatMap((variable) => {
     const text = environment[variable]?.trim();

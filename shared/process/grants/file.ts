@@ -1,4 +1,8 @@
-/** Holds the last valid content of GRANTS_FILE, for every role and adapter of a process. */
+/**
+ * Holds the last valid content of GRANTS_FILE, which lists the named callers with their tokens and rights
+ * (docs/sharing.md). The HTTP and AMQP code of a process look callers up here. shared/http/bearer-token.ts
+ * watches the file and triggers the reloads.
+ */
 import { hash } from 'node:crypto';
 import { decodeText } from '../credential-file';
 import { readNamedFile } from '../file-error';
@@ -7,28 +11,36 @@ import { covers, type Grant, RELOAD_FAILED } from './grant';
 import { type Grants, parseGrants } from './parse';
 
 export class GrantsFile {
-  /** Why the last reload has failed; null: it has not. */
+  /** The reason why the last reload failed, or null if it succeeded. */
   failure: string | null = null;
-  /** Equal for files that enforce the same. Whoever knows it can test guessed tokens, so it is never shown. */
+  /**
+   * A hash that is equal for all files that enforce the same tokens and rights. Anyone who knows it can test
+   * guessed tokens, so `/health` shows only a keyed hash of it (shared/http/grants/fingerprint.ts).
+   */
   contentDigest = '';
+  /** The line numbers of the tokens that look like the placeholder of a template. */
   #placeholders: readonly number[] = [];
-  /** By digest, so that the time of a lookup reveals nothing about a token. */
+  /**
+   * The grants by the SHA-256 of their tokens, so that the timing of a lookup reveals nothing about a token.
+   */
   #byDigest: ReadonlyMap<string, Grant> = new Map();
   #byUser: Grants['byUser'] = new Map();
 
-  /** Throws like `reload`. */
+  /** Reads the file, and throws an `Error` if it is unusable. */
   constructor(readonly file: string) {
     this.reload();
   }
 
-  /** For `/health`, which every grant can read. */
+  /** The warnings for `/health`. Every named caller can read them, so they must not contain a token. */
   get warnings(): readonly string[] {
     const { failure } = this;
     const failed = failure === null ? [] : [`${RELOAD_FAILED}, so the previous grants apply: ${failure}`];
     return [...failed, ...this.suspicions.map((suspicion) => `GRANTS_FILE ${suspicion}`)];
   }
 
-  /** What is probably unintended in the grants that apply, to follow the name of the file. */
+  /**
+   * Messages about probable mistakes in the current grants. Each is worded to follow the name of the file.
+   */
   get suspicions(): readonly string[] {
     const lines = this.#placeholders;
     return lines.length === 0 ? [] : [`has a token in line ${lines.join(', ')} that ${PLACEHOLDER_FAULT}`];
@@ -45,8 +57,10 @@ export class GrantsFile {
   }
 
   /**
-   * Throws an `Error` that quotes no token, and keeps the previous grants then.
-   * @param reserved the variables of the other tokens, by digest
+   * Reads the file again. If it is unusable, this keeps the previous grants and throws an `Error` that quotes
+   * no token.
+   *
+   * @param reserved maps the digest of each token that no grant may use to its variable, such as API_TOKEN
    */
   reload(reserved: ReadonlyMap<string, string> = new Map()): void {
     try {
@@ -57,7 +71,8 @@ export class GrantsFile {
       [this.#byDigest, this.#byUser, this.#placeholders, this.failure] = [byDigest, byUser, placeholders, null];
       this.contentDigest = contentDigestOf(byDigest, byUser);
     } catch (error) {
-      // Every grant can read the warning, so a misplaced token that is still valid must not be in it.
+      // The message appears in `/health`, which every named caller can read. If the file has a valid token in
+      // the wrong place, the message may quote it, so such quotes are masked.
       const reason = (error as Error).message.replace(/"([^"]*)"/g, (quote, text: string) =>
         [this.#byDigest, reserved].some((tokens) => tokens.has(hash('sha256', text))) ? '"…"' : quote,
       );
@@ -75,14 +90,19 @@ function contentDigestOf(byDigest: ReadonlyMap<string, Grant>, byUser: Grants['b
   return hash('sha256', [...rights, ...tokens].sort().join('\n'));
 }
 
-/** Sorted, and without the prefixes that another one covers. */
+/**
+ * Returns the prefixes in sorted order, without those that a shorter prefix or a duplicate already covers.
+ */
 function shortestOf(prefixes: readonly string[]): readonly string[] {
   const kept: string[] = [];
   for (const prefix of prefixes.toSorted()) if (!covers(kept.slice(-1), prefix)) kept.push(prefix);
   return kept;
 }
 
-/** Such a token would have two sets of rights. */
+/**
+ * Returns the fault for a grant that has the same token as `variable`. That token would have two sets of
+ * rights.
+ */
 export function sharedToken({ name }: Grant, variable: string): string {
   return `grant "${name}": shares a token with ${variable}`;
 }

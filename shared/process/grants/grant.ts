@@ -1,25 +1,40 @@
-/** Defines what a named caller may do. Rights are lists of stream name prefixes. */
+/**
+ * Defines a grant: the streams that a named caller may append to and read, as lists of stream name prefixes.
+ */
 
 export interface Grant {
-  /** Stored in `rlog-writer`. Null only for `UNNAMED`. */
+  /**
+   * The caller's name, which the master stores in the `rlog-writer` header of its entries. Only `UNNAMED` has
+   * null.
+   */
   readonly name: string | null;
   readonly append: readonly string[];
-  /** Includes `append`. */
+  /** The readable prefixes, which also cover all of `append`. */
   readonly read: readonly string[];
 }
 
-/** The empty prefix covers every stream, and entries without one. */
+/** The empty prefix covers every stream, and also the entries that have no stream. */
 export const WHOLE_LOG: readonly string[] = [''];
 
-/** APPEND_TOKEN beside a grants file: it may append anywhere, but under nobody's name. */
+/**
+ * The grant of a request with READ_TOKEN or APPEND_TOKEN while GRANTS_FILE is set. It covers all streams, so
+ * only the token's right limits the request. Its appends carry no writer's name.
+ */
 export const UNNAMED: Grant = { name: null, append: WHOLE_LOG, read: WHOLE_LOG };
 
-/** @param name of a stream, or a prefix. Left out: no stream, or the whole log. */
+/**
+ * Returns whether `name` begins with one of the prefixes.
+ *
+ * @param name a stream name or a prefix. Omit it for an entry without a stream, or for the whole log.
+ */
 export function covers(prefixes: readonly string[], name = ''): boolean {
   return prefixes.some((prefix) => name.startsWith(prefix));
 }
 
-/** Whether a request that `former` has authorised may continue under `grant`. */
+/**
+ * Returns whether `grant` has the name and all the rights of `former`. A request that was authorised under
+ * `former` may then continue after a reload.
+ */
 export function includes(grant: Grant, former: Grant): boolean {
   return (
     grant.name === former.name &&
@@ -28,5 +43,5 @@ export function includes(grant: Grant, former: Grant): boolean {
   );
 }
 
-/** How `/health` warns of a failed reload; `rlog doctor` looks for it. */
+/** The start of the warning in `/health` after a failed reload. `rlog doctor` searches for this text. */
 export const RELOAD_FAILED = 'GRANTS_FILE cannot be reloaded';

@@ -1,6 +1,8 @@
 /**
- * Parses the text of GRANTS_FILE. `JSON.parse` would keep only the last of two members with one name, and
- * its errors quote the text. These quote no value, and no key that might be a token.
+ * Parses the text of GRANTS_FILE. The errors of this parser avoid quoting anything that might be a token.
+ *
+ * `JSON.parse` is unsuitable, because its errors quote the text, and because it silently keeps only the last
+ * of two members with the same name.
  */
 import { findNodeAtLocation, type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
 import { STREAM_NAME } from '#protocol/stream';
@@ -11,14 +13,20 @@ import { type Grant, WHOLE_LOG } from './grant';
 
 export interface Grants {
   readonly byToken: ReadonlyMap<string, Grant>;
-  /** By the `user_id` of an AMQP message; at `undefined`, the grant for messages without one. */
+  /**
+   * The grants by name, which is matched against the `user_id` of an AMQP message. The key `undefined` holds
+   * the grant for messages without a `user_id`.
+   */
   readonly byUser: ReadonlyMap<string | undefined, Grant>;
-  /** The lines of the tokens that look like a template's placeholder. */
+  /** The line numbers of the tokens that look like the placeholder of a template. */
   readonly placeholders: readonly number[];
 }
 
 const MEMBERS = ['tokens', 'append', 'read', 'amqpDefault'];
-/** Generated tokens are longer, and some people key their file by token. */
+/**
+ * An error does not quote a longer key, because some people mistakenly use tokens as the keys of the file.
+ * Generated tokens exceed this length.
+ */
 const QUOTED_LENGTH_MAX = 15;
 const CHARACTERS = 'a letter or digit, then A-Z a-z 0-9 . _ : @ -';
 
@@ -36,6 +44,7 @@ export function parseGrants(text: string): Grants {
   const byUser = new Map<string | undefined, Grant>();
   for (const [name, node] of membersOf(treeOf(text, refuse), refuse)) {
     if (!isWriterName(name)) refuse(node, `a grant's name has 1 to ${WRITER_LENGTH_MAX} characters: ${CHARACTERS}`);
+    // If the grant has no `tokens` member, its key may be a token instead of a name.
     const shown = findNodeAtLocation(node, ['tokens']) === undefined ? quoted(name) : `"${name}"`;
     const refuseGrant: Refuse = (at, cause) => refuse(at, `grant ${shown}: ${cause}`);
     const { grant, tokens, isAmqpDefault } = grantIn(node, name, refuseGrant);
