@@ -18,7 +18,7 @@ import { type Requirement, STEPS } from './steps';
  * The variables that the demo passes from its environment to the nodes. A user can set them to see a step
  * fail.
  */
-const PASSED = ['DEFAULT_W', 'QUORUM_APPEND', 'DELAY_MS', 'FAIL_RATE'];
+const PASSED_VARIABLES = ['DEFAULT_W', 'QUORUM_APPEND', 'DELAY_MS', 'FAIL_RATE'];
 const ALL: readonly Requirement[] = [ECHO, ...STEPS];
 const IDS = ALL.map(({ id }) => id);
 
@@ -31,7 +31,7 @@ const PROGRAM = defineProgram({
   notes: `The steps are ${IDS.join(', ')}. Each has a new log, on free ports and in a temporary folder.
 
 AMQP_URL names a RabbitMQ to use instead of one of our own. To see a step fail, break the nodes with one of
-${PASSED.join(', ')}.
+${PASSED_VARIABLES.join(', ')}.
 
 Exit codes: 0 every step passed; 1 one failed; 2 wrong use.
 
@@ -73,7 +73,7 @@ async function main({ values, operands }: Arguments<ValuesOf<typeof PROGRAM>>): 
  */
 async function playAll(chosen: readonly Requirement[], keys: AsyncIterator<string> | null): Promise<void> {
   const startedAt = performance.now();
-  const settings = PASSED.flatMap((name) => (process.env[name] ? [[name, process.env[name]] as const] : []));
+  const settings = PASSED_VARIABLES.flatMap((name) => (process.env[name] ? [[name, process.env[name]] as const] : []));
   screen.say('The replicated log exercise: a master and two secondaries, replicated through RabbitMQ', 'bold');
   const log = (line: string): void => screen.say(line, 'dim', '  ');
   for (const [name, value] of settings) log(`${name}=${value} is set for all nodes`);

@@ -23,11 +23,11 @@ export interface Venue extends Pick<LaunchOptions, 'amqpUrl' | 'env'> {
 export async function play(step: Step, { screen, ...venue }: Venue): Promise<void> {
   const { absent = [] } = step;
   const cleanup = new Cleanup();
-  const over = new AbortController();
-  const signal = AbortSignal.any([venue.signal, over.signal]);
-  const trouble: string[] = [];
+  const stepEnd = new AbortController();
+  const signal = AbortSignal.any([venue.signal, stepEnd.signal]);
+  const errorLines: string[] = [];
   const say = (text: string): void => {
-    if (/ERROR|FATAL|killed by|exit code [1-9]/.test(text)) trouble.push(text);
+    if (/ERROR|FATAL|killed by|exit code [1-9]/.test(text)) errorLines.push(text);
   };
   try {
     const env = { ...venue.env, ...SETTINGS, ...step.env };
@@ -38,9 +38,9 @@ export async function play(step: Step, { screen, ...venue }: Venue): Promise<voi
     }
     await step.play(new Stage(log, screen, signal));
   } catch (cause) {
-    throw new Error([messageOf(cause), ...trouble].join('\n'), { cause });
+    throw new Error([messageOf(cause), ...errorLines].join('\n'), { cause });
   } finally {
-    over.abort();
+    stepEnd.abort();
     await cleanup.run();
   }
 }

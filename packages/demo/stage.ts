@@ -20,7 +20,7 @@ type Name = (typeof NODES)[number];
  * machine.
  */
 export const WAIT_MS_MAX = 20_000;
-const LOOK_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 /** A log line that a step expects: the node, the event, and optionally some of the line's fields. */
 export type Expected = readonly [Name, string, Readonly<Record<string, unknown>>?];
@@ -120,7 +120,7 @@ export class Stage {
 
   private send(name: Name, request: Omit<Request, 'node'>): Promise<HttpResponse> {
     const node = this.log.launcher.node(name);
-    return this.screen.send({ node, ...request }, this.bounded()).catch((cause: unknown) => {
+    return this.screen.send({ node, ...request }, this.signalWithTimeout()).catch((cause: unknown) => {
       throw new Error(`${name} did not answer ${request.method} ${request.path}: ${messageOf(cause)}`, { cause });
     });
   }
@@ -148,13 +148,13 @@ export class Stage {
   }
 
   private async get<Body>(name: Name, path: string): Promise<Body> {
-    const response = await fetch(this.log.launcher.node(name).url + path, { signal: this.bounded() });
+    const response = await fetch(this.log.launcher.node(name).url + path, { signal: this.signalWithTimeout() });
     check(response.ok, `${name} answered GET ${path} with ${response.status}`);
     return (await response.json()) as Body;
   }
 
   private until<T>(attempt: () => Promise<T>): Promise<T> {
-    return retry(attempt, { boundMs: WAIT_MS_MAX, everyMs: LOOK_MS, signal: this.signal });
+    return retry(attempt, { boundMs: WAIT_MS_MAX, everyMs: POLL_INTERVAL_MS, signal: this.signal });
   }
 
   /**
@@ -162,10 +162,10 @@ export class Stage {
    * `AbortSignal.timeout`, because Node 20 may garbage-collect such a signal if only `AbortSignal.any` refers
    * to it.
    */
-  private bounded(): AbortSignal {
-    const late = new AbortController();
-    setTimeout(() => late.abort(new Error(`no answer within ${WAIT_MS_MAX / 1000} s`)), WAIT_MS_MAX).unref();
-    return AbortSignal.any([this.signal, late.signal]);
+  private signalWithTimeout(): AbortSignal {
+    const timeout = new AbortController();
+    setTimeout(() => timeout.abort(new Error(`no answer within ${WAIT_MS_MAX / 1000} s`)), WAIT_MS_MAX).unref();
+    return AbortSignal.any([this.signal, timeout.signal]);
   }
 }
 

@@ -1,7 +1,9 @@
 #!/bin/sh
-# The image's commands: `master` and `secondary` are the services; anything else is run as it is, for a look inside. It becomes
-# what it starts, so that signals and exit codes are the service's own. The container's port is the role's default, and the
-# health check must know it.
+# The image's entrypoint. The commands `master` and `secondary` start a service. Any other command, such as a
+# shell, is run unchanged. The script uses `exec`, so that the service receives the container's signals and
+# determines its exit code.
+#
+# HTTP_PORT defaults to the role's port. docker-healthcheck.ts must know these defaults too.
 set -eu
 case "${1:-}" in
   master) export HTTP_PORT="${HTTP_PORT:-8000}" ;;

@@ -26,28 +26,28 @@ const ports = HTTP_PORT ? [HTTP_PORT] : ['8000', '8001'];
  * Sends the probe. Over TLS it does not verify the server's certificate, which proves nothing on loopback. In
  * case the node requires mutual TLS, the probe presents the node's own peer or server certificate.
  */
-function get(port: string, taken: (response: http.IncomingMessage) => void): http.ClientRequest {
+function get(port: string, onResponse: (response: http.IncomingMessage) => void): http.ClientRequest {
   const at = { host: '127.0.0.1', port, path, signal: AbortSignal.timeout(2500) };
-  if (!cert || !key) return http.get(at, taken);
-  return https.get({ ...at, rejectUnauthorized: false, cert: readFileSync(cert), key: readFileSync(key) }, taken);
+  if (!cert || !key) return http.get(at, onResponse);
+  return https.get({ ...at, rejectUnauthorized: false, cert: readFileSync(cert), key: readFileSync(key) }, onResponse);
 }
 
-function probe(port: string): Promise<{ readonly ok: boolean; readonly said: string }> {
+function probe(port: string): Promise<{ readonly ok: boolean; readonly report: string }> {
   return new Promise((resolve) => {
-    const fail = ({ message }: Error) => resolve({ ok: false, said: `nobody answers on port ${port}: ${message}` });
+    const fail = ({ message }: Error) => resolve({ ok: false, report: `nobody answers on port ${port}: ${message}` });
     const request = get(port, (response) => {
       let text = '';
       response.setEncoding('utf8').on('data', (chunk: string) => {
         text += chunk;
       });
       response.on('error', fail);
-      response.on('end', () => resolve({ ok: response.statusCode === 200, said: `${response.statusCode} ${text}` }));
+      response.on('end', () => resolve({ ok: response.statusCode === 200, report: `${response.statusCode} ${text}` }));
     });
     request.on('error', fail);
   });
 }
 
 void Promise.all(ports.map(probe)).then((answers) => {
-  process.stdout.write(`${answers.map(({ said }) => said).join('\n')}\n`);
+  process.stdout.write(`${answers.map(({ report }) => report).join('\n')}\n`);
   process.exitCode = answers.some(({ ok }) => ok) ? 0 : 1;
 });

@@ -49,7 +49,7 @@ export const TOKEN_VARIABLES = {
 } as const satisfies Record<Right, string>;
 
 /** The rules that a token may be given in a variable or in a file, but not in both. */
-const ONE_PLACE: readonly SettingRelation<TokenFields>[] = Object.values(TOKEN_VARIABLES).map((variable) => ({
+const VARIABLE_OR_FILE: readonly SettingRelation<TokenFields>[] = Object.values(TOKEN_VARIABLES).map((variable) => ({
   variable: `${variable}_FILE`,
   needs: [variable],
   fault: (of) =>
@@ -59,10 +59,10 @@ const ONE_PLACE: readonly SettingRelation<TokenFields>[] = Object.values(TOKEN_V
 }));
 
 export const TOKEN_RELATIONS: readonly SettingRelation<TokenFields>[] = [
-  ...ONE_PLACE,
+  ...VARIABLE_OR_FILE,
   {
     variable: 'GRANTS_FILE',
-    needs: ONE_PLACE.flatMap(({ variable, needs }) => [variable, ...needs]),
+    needs: VARIABLE_OR_FILE.flatMap(({ variable, needs }) => [variable, ...needs]),
     fault: grantsFault,
   },
 ];

@@ -147,7 +147,8 @@ export function peerFault(values: Values): string | null {
   if (CERTIFICATE_RELATIONS.some(({ fault }) => fault(values) !== null)) return null;
   const files = serverCertificateFiles(values);
   if (files?.peer === undefined) return null;
-  const [server, client] = [readServerCertificate(files), files.peer.current()];
+  const server = readServerCertificate(files);
+  const client = files.peer.current();
   if (!mayBeAccepted(certificatesIn(client.cert), { authorities: certificatesIn(server.ca), purpose: 'clientAuth' }))
     return `needs a client certificate, but ${files.peer.file} does not allow clientAuth or has no chain to a root CA in ${files.clientCa}: set HTTP_TLS_PEER_CERT_FILE and HTTP_TLS_PEER_KEY_FILE to one that the master accepts`;
   if (!mayBeAccepted(certificatesIn(server.cert), { authorities: certificatesIn(client.ca), purpose: 'serverAuth' }))

@@ -24,7 +24,7 @@ export class CredentialFile<Value> {
   /**
    * The reason that was last passed to `onUnusable`, or null if none was reported since the last good read.
    */
-  #trouble: string | null = null;
+  #reportedReason: string | null = null;
 
   /** @param read throws if the file is unusable; the constructor passes that error on */
   constructor(
@@ -43,11 +43,11 @@ export class CredentialFile<Value> {
     try {
       // A pipe, as in `<(vault read …)`, can be read only once.
       if (statSync(this.file).isFile()) this.#value = this.read(this.file);
-      this.#trouble = null;
+      this.#reportedReason = null;
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      if (onUnusable !== undefined && reason !== this.#trouble) {
-        this.#trouble = reason;
+      if (onUnusable !== undefined && reason !== this.#reportedReason) {
+        this.#reportedReason = reason;
         onUnusable({ files: [this.file], reason });
       }
     }

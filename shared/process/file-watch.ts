@@ -10,7 +10,7 @@ import { readFile } from 'node:fs/promises';
 import type { Logger } from 'pino';
 import { logEvent } from './logger';
 
-const LOOK_EVERY_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 /** The reload function of each active watch. */
 const reloads = new Set<() => void>();
@@ -35,7 +35,7 @@ interface FileWatch {
 export function readOnChange(files: readonly string[], read: () => void, { logger, until }: FileWatch): void {
   if (until.aborted) return;
   let seen = files.map((file) => contentOf(() => readFileSync(file, 'latin1')));
-  const use = () => {
+  const tryRead = () => {
     try {
       read();
       return true;
@@ -46,23 +46,23 @@ export function readOnChange(files: readonly string[], read: () => void, { logge
     }
   };
   const reload = (): void => {
-    if (use()) logEvent(logger, 'info', 'settings.file-read', { files });
+    if (tryRead()) logEvent(logger, 'info', 'settings.file-read', { files });
   };
-  const look = async () => {
-    const now = await Promise.all(files.map((file) => readFile(file, 'latin1').catch(() => null)));
+  const poll = async () => {
+    const contents = await Promise.all(files.map((file) => readFile(file, 'latin1').catch(() => null)));
     if (until.aborted) return;
-    const isSame = now.every((content, at) => content === seen[at]);
-    seen = now;
+    const isSame = contents.every((content, at) => content === seen[at]);
+    seen = contents;
     if (!isSame) reload();
     timer.refresh();
   };
-  const timer = setTimeout(() => void look(), LOOK_EVERY_MS).unref();
+  const timer = setTimeout(() => void poll(), POLL_INTERVAL_MS).unref();
   reloads.add(reload);
   until.addEventListener('abort', () => {
     clearTimeout(timer);
     reloads.delete(reload);
   });
-  use();
+  tryRead();
 }
 
 /** Returns the result of `read`, or null if the file cannot be read. */

@@ -108,13 +108,22 @@ export function readTogether<Read extends readonly unknown[]>(
 /**
  * Variables of shells, Windows, npm, proxies and orchestrators. They resemble settings, but are not misspelt.
  */
-const OF_OTHERS = new Set(['LOGNAME', 'NODE', 'NODE_ENV', 'NODE_IP', 'NODE_NAME', 'POD_NAME', 'HTTP_PROXY', 'PUBLIC']);
+const UNRELATED_VARIABLES = new Set([
+  'LOGNAME',
+  'NODE',
+  'NODE_ENV',
+  'NODE_IP',
+  'NODE_NAME',
+  'POD_NAME',
+  'HTTP_PROXY',
+  'PUBLIC',
+]);
 
 /** Returns a hint for each unknown variable whose name is close to the name of a setting. */
 export function misspelt(environment: Environment, fields: SettingFields): readonly SettingFault[] {
   const known = Object.keys(fields);
   return Object.entries(environment).flatMap(([variable, text]) => {
-    if (text === '' || variable in fields || OF_OTHERS.has(variable.toUpperCase())) return [];
+    if (text === '' || variable in fields || UNRELATED_VARIABLES.has(variable.toUpperCase())) return [];
     const near = nearestName(variable, known);
     return near === null ? [] : [{ variable, message: `is not a setting; did you mean ${near}?` }];
   });

@@ -36,7 +36,7 @@ interface Option<Value> {
 }
 
 /** The part of a `Program` that does not depend on the types of its values. */
-interface Outline {
+interface UntypedProgram {
   /** The first sentence of the usage. */
   readonly does: string;
   /** The command, one line for each way to call it. */
@@ -57,7 +57,7 @@ interface Outline {
 }
 
 /** The declaration of a program. `Values` maps the name of each option to the type of its parsed value. */
-export interface Program<Values> extends Outline {
+export interface Program<Values> extends UntypedProgram {
   readonly options: { readonly [Name in keyof Values]: Option<Values[Name]> };
   readonly relations?: readonly Relation<Values>[];
 }
@@ -139,7 +139,7 @@ export function flag(help: string): Option<boolean> {
 }
 
 /** Returns the text of `--help`, for a terminal of 80 columns or more. */
-export function usageOf({ does, synopsis, options, notes }: Outline): string {
+export function usageOf({ does, synopsis, options, notes }: UntypedProgram): string {
   const rows = Object.entries(options).map(([name, { shows, short, help }]) => ({
     left: `${short === undefined ? '' : `-${short}, `}${name}${shows === null ? '' : ` ${shows}`}`,
     help,
@@ -163,7 +163,7 @@ export function readArguments<Values>(
   args: readonly string[],
   environment: Environment = {},
 ): Arguments<Values> | null {
-  const { given, operands, rest, faults, isHelp } = sort(program, args);
+  const { given, operands, rest, faults, isHelp } = splitArguments(program, args);
   if (isHelp) return null;
   const options: readonly [string, Option<unknown>][] = Object.entries(program.options);
   const fields = Object.fromEntries(options.map(([name, { field }]) => [name, field]));
@@ -190,7 +190,7 @@ function collect<Values>(faults: SettingFault[], read: () => Values): Values | n
   }
 }
 
-function optionOf({ options }: Outline, name: string): Option<unknown> | undefined {
+function optionOf({ options }: UntypedProgram, name: string): Option<unknown> | undefined {
   return Object.hasOwn(options, name) ? options[name] : undefined;
 }
 
@@ -198,7 +198,7 @@ function optionOf({ options }: Outline, name: string): Option<unknown> | undefin
  * Splits the arguments into the texts of the options (`given`), the operands and the rest, and collects the
  * faults of syntax. The values of the options are not parsed yet.
  */
-function sort(program: Outline, args: readonly string[]) {
+function splitArguments(program: UntypedProgram, args: readonly string[]) {
   const { tokens } = parseArgs({
     args: [...args],
     options: parserOptions(program.options),
@@ -208,9 +208,10 @@ function sort(program: Outline, args: readonly string[]) {
     tokens: true,
   });
   const given = new Map<string, string>();
-  const [operands, rest]: [string[], string[]] = [[], []];
+  const operands: string[] = [];
+  const rest: string[] = [];
   const faults: SettingFault[] = [];
-  const end = tokens.find(({ kind }) => kind === 'option-terminator')?.index ?? args.length;
+  const terminatorIndex = tokens.find(({ kind }) => kind === 'option-terminator')?.index ?? args.length;
   // parseArgs splits "-100" or "-hello" into single-letter options, one of which may even be -h. An argument
   // with an unknown letter is therefore reported once as a whole, and its letters are skipped below.
   const dashed = new Set(
@@ -221,8 +222,10 @@ function sort(program: Outline, args: readonly string[]) {
   for (const index of dashed) faults.push(dashedFault(program, args[index] ?? ''));
   let isHelp = false;
   for (const token of tokens) {
-    if (token.kind === 'positional')
-      (program.operands?.hasRest && token.index > end ? rest : operands).push(token.value);
+    if (token.kind === 'positional') {
+      const isRest = program.operands?.hasRest && token.index > terminatorIndex;
+      (isRest ? rest : operands).push(token.value);
+    }
     if (token.kind !== 'option' || dashed.has(token.index)) continue;
     const name = fullNameOf(program.options, token.rawName);
     if (name === HELP.name && token.value === undefined) isHelp = true;
@@ -240,7 +243,7 @@ function sort(program: Outline, args: readonly string[]) {
   return { given, operands, rest, faults, isHelp };
 }
 
-function parserOptions(options: Outline['options']) {
+function parserOptions(options: UntypedProgram['options']) {
   const entries = Object.entries(options).map(([name, { shows, short }]) => {
     const type: 'string' | 'boolean' = shows === null ? 'boolean' : 'string';
     return [name.slice(2), { type, ...(short !== undefined && { short }) }] as const;
@@ -251,7 +254,7 @@ function parserOptions(options: Outline['options']) {
 /**
  * Returns the long name, such as `--help`, for a known short option. Returns any other name as it was typed.
  */
-function fullNameOf(options: Outline['options'], rawName: string): string {
+function fullNameOf(options: UntypedProgram['options'], rawName: string): string {
   if (rawName === `-${HELP.short}`) return HELP.name;
   const byShort = Object.entries(options).find(([, { short }]) => short !== undefined && rawName === `-${short}`);
   return byShort?.[0] ?? rawName;
@@ -266,7 +269,7 @@ interface OptionToken {
 /** The start of the fault for an unknown option. Such faults are recognised by this prefix. */
 const UNKNOWN = 'unknown option';
 
-function faultOf(program: Outline, name: string, { rawName, value, inlineValue }: OptionToken): string | null {
+function faultOf(program: UntypedProgram, name: string, { rawName, value, inlineValue }: OptionToken): string | null {
   if (name === HELP.name) return value === undefined ? null : 'takes no value';
   const known = optionOf(program, name);
   if (known === undefined) {
@@ -288,19 +291,22 @@ function conflictOf(
   return `takes one value, but was given ${JSON.stringify(before)} and ${JSON.stringify(value)}`;
 }
 
-function isUnknownLetter({ options }: Outline, rawName: string): boolean {
+function isUnknownLetter({ options }: UntypedProgram, rawName: string): boolean {
   return !fullNameOf(options, rawName).startsWith('--');
 }
 
 /** Returns the fault for an argument such as `-x` or `-100`, which has one dash and an unknown letter. */
-function dashedFault(program: Outline, word: string): SettingFault {
+function dashedFault(program: UntypedProgram, word: string): SettingFault {
   const isOperandLike = program.operands !== undefined && /^-(?:\d|..)/s.test(word);
   const fault = faultOf(program, word, { rawName: word }) ?? UNKNOWN;
   const advice = ' (if it is not an option, move it to the end and put -- before it)';
   return { variable: word, message: isOperandLike ? fault + advice : fault };
 }
 
-function operandFaults({ operands, strayAdvice = NPM_ADVICE }: Outline, given: readonly string[]): SettingFault[] {
+function operandFaults(
+  { operands, strayAdvice = NPM_ADVICE }: UntypedProgram,
+  given: readonly string[],
+): SettingFault[] {
   if (operands === undefined)
     return given.map((text) => ({ variable: text, message: `is not an option${strayAdvice}` }));
   const isRight = given.length >= operands.min && given.length <= operands.max;

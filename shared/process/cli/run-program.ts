@@ -25,25 +25,28 @@ export async function runProgram<Values>(
   main: (given: Arguments<Values>) => Promise<number> | number,
   { onReaderGone = () => process.exit(0) }: RunOptions = {},
 ): Promise<void> {
-  endQuietlyWithReader(onReaderGone);
+  onBrokenPipe(onReaderGone);
   try {
     const given = readArguments(program, process.argv.slice(2), process.env);
     if (given === null) process.stdout.write(`${usageOf(program)}\n`);
     else process.exitCode = await main(given);
   } catch (error) {
-    const isUsage = error instanceof UsageError;
-    const text = isUsage || !(error instanceof Error) ? String(isUsage ? error.message : error) : error.stack;
-    process.stderr.write(`${text}\n`);
-    process.exitCode = isUsage ? error.exitCode : EXIT_FAILED;
+    if (error instanceof UsageError) {
+      process.stderr.write(`${error.message}\n`);
+      process.exitCode = error.exitCode;
+    } else {
+      process.stderr.write(`${error instanceof Error ? error.stack : String(error)}\n`);
+      process.exitCode = EXIT_FAILED;
+    }
   }
 }
 
-function endQuietlyWithReader(end: () => void): void {
+function onBrokenPipe(listener: () => void): void {
   let isGone = false;
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code !== 'EPIPE') throw error;
-      if (!isGone) end();
+      if (!isGone) listener();
       isGone = true;
     });
   }

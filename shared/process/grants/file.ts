@@ -68,7 +68,10 @@ export class GrantsFile {
       const byDigest = new Map([...byToken].map(([token, grant]) => [hash('sha256', token), grant]));
       for (const [digest, variable] of reserved)
         if (byDigest.has(digest)) throw new Error(sharedToken(byDigest.get(digest) as Grant, variable));
-      [this.#byDigest, this.#byUser, this.#placeholders, this.failure] = [byDigest, byUser, placeholders, null];
+      this.#byDigest = byDigest;
+      this.#byUser = byUser;
+      this.#placeholders = placeholders;
+      this.failure = null;
       this.contentDigest = contentDigestOf(byDigest, byUser);
     } catch (error) {
       // The message appears in `/health`, which every named caller can read. If the file has a valid token in
