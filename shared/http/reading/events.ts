@@ -1,6 +1,7 @@
 /**
- * Formats entries as server-sent events, and the other events of a tail. The id of an event is a
- * resume token (#protocol/resume-token).
+ * Formats the server-sent events of a tail: entries, resets, progress reports and errors. The id of an event
+ * is a resume token (#protocol/resume-token), which the client sends back as `Last-Event-ID` when it
+ * reconnects.
  */
 import { isBookkeeping, trimmedRange } from '#protocol/bookkeeping';
 import type { LogRecord } from '#protocol/record';
@@ -14,27 +15,29 @@ import type { LogReader, ReaderPosition } from './log-reader';
 import { type EntryScan, joinLines, readScan } from './scan';
 import type { Staleness } from './staleness';
 
-/** A comment line: keeps a silent connection open (HTML standard, server-sent events). */
+/** An empty comment line, which keeps a silent connection open (HTML standard, server-sent events). */
 export const COMMENT = ':\n\n';
 const LINE_FEED = 0x0a;
 
-/** Entries as events. */
+/** Entries that are formatted as events, ready to be written to a response. */
 export interface EventChunk {
   readonly bytes: Buffer;
   /** Number of entries in `bytes`. */
   readonly count: number;
-  /** Seq of the last one; 0 for none. */
+  /** The seq of the last entry in `bytes`, or 0 if there is none. */
   readonly last: number;
-  /** With a filter: how far it has looked. Left out: to `last`. */
+  /**
+   * The extent of the scan, which includes omitted entries. If it is absent, the scan has ended at `last`.
+   */
   readonly scanned?: Progress;
 }
 
 export const NOTHING: EventChunk = { bytes: Buffer.alloc(0), count: 0, last: 0 };
 
 /**
- * Reads a chunk of events for entries `from`…`to` (seqs), at least the first one and at most about
- * `maxBytes`. If the log is truncated during the read the result is meaningless, and the caller
- * must drop it. Rejects like `LogReader.read`.
+ * Reads about `maxBytes` of the entries with the seqs `from` to `to`, and formats them as events. The chunk
+ * is empty if the first entry is gone. If the log is truncated during the read, the caller must drop the
+ * result, because its ids may belong to other entries. Rejects with a `StorageError`.
  */
 export async function readEvents(
   reader: LogReader,
@@ -56,12 +59,12 @@ export async function readEvents(
   return { bytes: interleaved(heads, lines), count, last: count === 0 ? 0 : from + count - 1 };
 }
 
-/** Like `readEvents`, for an ascending scan of one stream. */
+/** Reads the first entries of an ascending scan of one stream as events. The rules of `readEvents` apply. */
 export async function readStreamEvents(reader: LogReader, scan: EntryScan, maxBytes: number): Promise<EventChunk> {
   return eventsOf(reader, await readScan(reader, scan, maxBytes));
 }
 
-/** The events for the first `limit` matches in an ascending slice. */
+/** Returns the events for the first `limit` matches in an ascending slice. */
 export function matchingEvents(
   reader: LogReader,
   { bytes, entries }: Slice,
@@ -81,6 +84,7 @@ export function matchingEvents(
   return events === NOTHING ? NOTHING : { ...events, scanned };
 }
 
+/** Formats the records as events. Returns `NOTHING` if the log no longer has one of their seqs. */
 function eventsOf(reader: LogReader, records: readonly Pick<LogRecord, 'seq' | 'bytes'>[]): EventChunk {
   const position = reader.position();
   const heads: string[] = [];
@@ -98,7 +102,10 @@ function eventsOf(reader: LogReader, records: readonly Pick<LogRecord, 'seq' | '
   return { bytes, count: records.length, last: records.at(-1)?.seq ?? 0 };
 }
 
-/** Each head with its line behind it, and an empty line. */
+/**
+ * Builds one event from each head (`id: …\ndata: `) and the next line of `lines`, and ends it with an empty
+ * line.
+ */
 function interleaved(heads: readonly string[], lines: Buffer): Buffer {
   const size = heads.reduce((sum, { length }) => sum + length + 1, lines.length);
   const events = Buffer.allocUnsafe(size);
@@ -113,19 +120,21 @@ function interleaved(heads: readonly string[], lines: Buffer): Buffer {
   return escapeLineBreaks(events);
 }
 
-/** A reset of a reader: it drops what it has from seq `from` on. */
+/** An instruction to the client to drop its entries from the seq `from` on. The tail continues at `from`. */
 export interface Reset {
   readonly reason: ResetReason;
   readonly from: number;
 }
 
 /**
- * The event that tells a reader to drop every entry from seq `from` on.
+ * Returns the event that tells a client to drop every entry from the seq `from` on.
  *
- * Its id is the token of what the reader keeps, so that a reader that loses the connection now
- * resumes at `from` on any node. With `from` 1 it is a token with seq 0, which, unlike an empty id,
- * also takes precedence over the `from` of the query. When the reader keeps an entry that this node
- * lacks, which can only follow a bare seq, the id is that seq.
+ * The event's id is the token of the last entry that the client keeps. If the connection breaks now, the
+ * client therefore resumes at `from` on any node. If `from` is 1, the id is a token with seq 0. Unlike an
+ * empty id, that token takes precedence over the `from` of the query.
+ *
+ * A client that has resumed with a bare seq may keep an entry that this node lacks. The id is then only the
+ * seq of that entry.
  */
 export function resetEvent({ reason, from }: Reset, reader: LogReader): string {
   const position = reader.position();
@@ -136,22 +145,25 @@ export function resetEvent({ reason, from }: Reset, reader: LogReader): string {
   return `event: reset\nid: ${id}\ndata: ${JSON.stringify({ reason, from, head, lastInput })}\n\n`;
 }
 
-/** Tells a filtered tail how far the log was scanned. Its id resumes there. */
+/**
+ * Returns the event that tells a client how far a filtered tail has scanned. Its id resumes after that seq.
+ */
 export function progressEvent(progress: Progress, reader: LogReader): string {
   const token = tokenAt(progress.seq, reader.position(), reader.outline);
   return `event: progress\nid: ${token === null ? progress.seq : tokenText(token)}\ndata: ${JSON.stringify(progress)}\n\n`;
 }
 
-/** Tells a reader that new entries do not reach this node. A comment, which other clients ignore. */
+/** Returns the notice that this node is stale. It is a comment line, which generic SSE clients ignore. */
 export function staleComment(stale: Staleness): string {
   return `: stale ${stale}\n\n`;
 }
 
-/** The last event of a tail that is cut off, with a problem as its data. */
+/** Returns the last event of a tail that is cut off. Its data is the problem. */
 export function errorEvent(problem: Problem): string {
   return `event: error\ndata: ${problemBody(problem)}\n\n`;
 }
 
+/** Returns the part of an event's id after the seq, which is the same for all entries of the run. */
 function restOf({ epoch, reign }: ReignRun, { commit, log }: ReaderPosition): string {
   return tokenRest({ epoch, reign, commit, log: log ?? '' });
 }

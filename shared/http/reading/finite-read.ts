@@ -1,4 +1,11 @@
-/** Answers a finite read of `GET /messages`: selects its entries in one history, and sends them whole or fails. */
+/**
+ * Answers a finite read of `GET /messages`, that is, any read but a tail. routes.ts first takes a `View` of
+ * the log with `viewOf`, and then calls `sendPage`.
+ *
+ * The entries are counted before the response begins, and all come from one history of the log. If a
+ * truncation or a trim interferes before the headers are sent, the read starts again. After that point, the
+ * response is aborted (stream.ts).
+ */
 import type { Readable } from 'node:stream';
 import type { Context } from 'koa';
 import { type ResumeToken, tokenAt, tokenText } from '#protocol/resume-token';
@@ -21,7 +28,10 @@ import { staleNode } from './staleness';
 import { checkedStart, pastBookkeeping, type ReadRequest, withStart } from './start';
 import { type EntryFormat, entriesBody } from './stream';
 
-/** Retention can overtake a long scan again and again. */
+/**
+ * A filtered read gives up with 410 after this many attempts, because trims can overtake a long scan every
+ * time.
+ */
 const SCAN_ATTEMPTS_MAX = 3;
 
 interface PageParts {
@@ -33,8 +43,9 @@ interface PageParts {
 }
 
 /**
- * Whether the query names no stream, and has at most one candidate: that of an id or a seq. A grant is then
- * checked against that entry. Clients read from the highest seq to get only the headers.
+ * Whether the query names no stream or prefix, and can return at most one entry, selected by id or seq. The
+ * caller's grant is then checked against that entry instead of the whole log. This includes a read from
+ * `Number.MAX_SAFE_INTEGER`, which clients send to get only the headers.
  */
 export function isLookup(query: ReadingQuery): boolean {
   const { stream, prefix, id, from, limit, order } = query;
@@ -43,7 +54,10 @@ export function isLookup(query: ReadingQuery): boolean {
   return from !== null && limit === 1 && filterOf(query) === null;
 }
 
-/** Resolves with false when the log has changed since the view, so that the read must start again. */
+/**
+ * Selects the entries of the view, and begins to send them. Resolves with false, and sends nothing, if the
+ * log has changed since the view was taken. The caller must then start the read again.
+ */
 export async function sendPage(ctx: Context, view: View, format: EntryFormat, reading: PageParts): Promise<boolean> {
   const { reader, reads } = reading;
   const { query, window, filter, isIntact } = view;
@@ -61,7 +75,7 @@ export async function sendPage(ctx: Context, view: View, format: EntryFormat, re
   if (!isIntact()) return false;
   if (selected === null || body === null) {
     const position = reader.position();
-    // A snapshot is replacing the store's log.
+    // The entries are gone although no trim has reached them, so a snapshot is replacing the store's log.
     if (page.from >= position.first) throw new ProblemError(staleNode('catching-up'));
     if (filter !== null && view.attempt >= SCAN_ATTEMPTS_MAX) throw trimmed(page.from, position);
     return false;
@@ -87,21 +101,24 @@ async function permitLookup(ctx: Context, seq: number, isIntact: Pin, lookups: E
   return true;
 }
 
-/** The log at the moment at which a finite read begins. */
+/** The state of the log at the moment at which a finite read begins. */
 interface View {
-  /** With the `from` at which the read begins. */
+  /** The query, in which `fromVersion` and `fromTime` have been resolved to a `from`. */
   readonly query: ReadingQuery;
   readonly filter: EntryFilter | null;
   readonly position: ReaderPosition;
   readonly window: ReadWindow;
-  /** These two are null without a stream. */
+  /** The entries of the query's stream before any filter is applied, or null if the query names no stream. */
   readonly page: Page | null;
+  /** The newest entry of the query's stream, or null if the query names no stream. */
   readonly streamHead: { readonly version: number; readonly seq: number } | null;
   readonly isIntact: Pin;
   readonly attempt: number;
 }
 
-/** Throws a `ProblemError` (410) if the read begins with a trimmed entry. */
+/**
+ * Takes the view for a request. Throws a `ProblemError` (410) if the read would begin with a trimmed entry.
+ */
 export function viewOf(request: ReadRequest, position: ReaderPosition, reader: LogReader): View {
   const window = windowOf(position, request.query);
   const started = withStart(request.query, position, reader);
@@ -125,7 +142,10 @@ interface Selection {
   readonly scan: EntryScan;
 }
 
-/** The matches among the candidates. Null when the scan lost its entries or its history. */
+/**
+ * Selects the candidates that match the filter. Returns null if their entries were dropped or truncated
+ * during the scan.
+ */
 async function filtered(
   ctx: Context,
   candidates: Selection,
@@ -139,6 +159,8 @@ async function filtered(
   if (found === null && stopping.aborted) throw new ProblemError(STOPPING);
   if (found === null) return null;
   const { page, scan } = matchesOf(candidates.scan, found, search);
+  // The candidates have a `next` only in a descending read of a stream whose older entries were trimmed. If
+  // the scan has reached that point and the page is not full, the client needs a trimmed entry.
   const { next: trimmedFrom } = candidates.page;
   if (page.next !== null || trimmedFrom === null || query.stream === null) return { page, scan };
   if (page.count < limit)
@@ -151,7 +173,7 @@ const STOPPING: Problem = {
   detail: 'this node is shutting down; read at another node',
 };
 
-/** Null when the entries are gone. */
+/** Returns the body of the response, or null if the scan's entries are gone. */
 async function bodyOf(
   scan: EntryScan,
   format: EntryFormat,
@@ -171,11 +193,16 @@ function pageHeaders(ctx: Context, page: Page, view: View, reader: LogReader): s
   if (streamHead !== null) headers.push('Rlog-Version', String(streamHead.version));
   if (view.filter !== null) headers.push('Rlog-Next', String(page.next ?? 0));
   if (page.next === null) return headers;
+  // The next page must come from a log that holds the entries seen so far, and the positions that this
+  // request has required.
   const anchor = tokenAt(Math.max(seen ?? 0, highestSeq(query.holds)), position, reader.outline);
   return [...headers, 'Link', nextLink(ctx, page.next, anchor)];
 }
 
-/** The highest seq on which a response depends; null for none. */
+/**
+ * Returns the highest seq on which the response depends, or null if there is none. A filtered response also
+ * depends on the entries that were scanned and omitted.
+ */
 function newestSeen({ count, to, next }: Page, { query, filter, position, window, streamHead }: View): number | null {
   if (filter !== null && query.order === 'desc') return Math.min(query.from ?? window.end, window.end);
   if (filter !== null) return next === null ? window.end : next - 1;
@@ -190,7 +217,10 @@ function sendBody(ctx: Context, headers: readonly string[], body: Buffer | Reada
   ctx.body = body;
 }
 
-/** The Link header (RFC 8288) to the rest: the same query from the next seq, in the history of `anchor`. */
+/**
+ * Returns the Link header (RFC 8288) for the next page. It repeats the query with a new `from`, and with
+ * `holds=anchor`, so that the next page comes from the same history.
+ */
 function nextLink(ctx: Context, from: number, anchor: ResumeToken | null): string {
   const query = new URLSearchParams(ctx.querystring);
   if (anchor !== null) query.set('holds', tokenText(anchor));

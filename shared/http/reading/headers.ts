@@ -3,7 +3,7 @@ import type { Context } from 'koa';
 import type { Query } from '../query';
 import type { ReaderPosition } from './log-reader';
 
-/** Names and values in turn. */
+/** Returns the headers as a flat list, in which names and values alternate. */
 export function positionHeaders({ first, head, commit, epoch, log }: ReaderPosition): string[] {
   const headers = [
     'Rlog-First',
@@ -24,8 +24,9 @@ export function setHeaders(ctx: Context, headers: readonly string[]): void {
 }
 
 /**
- * Lets a client notice a gateway that keeps only one value of a repeated parameter. A single prefix is not
- * counted, because clients up to 0.7.0 compare the count with their types and headers.
+ * Sets `Rlog-Filters` to the number of filter values that have arrived. A client can thus notice a gateway
+ * that keeps only one value of a repeated parameter. A single prefix is not counted, because clients up to
+ * 0.7.0 compare the count with the number of their types and headers.
  */
 export function setFilterCount(ctx: Context, { prefix = [], type = [], header = [] }: Query): void {
   const prefixes = [prefix].flat().length;

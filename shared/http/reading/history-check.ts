@@ -1,6 +1,8 @@
 /**
  * Keeps a response within one history of the log. The log can be truncated and refilled during any `await`,
- * so a handler pins the history first and checks the pin before it sends what it has read.
+ * so that the same seqs name other entries. A handler therefore *pins* the history first: it remembers the
+ * identity of the newest entry that it may read. Before it sends what it has read, it checks that the log
+ * still has that entry.
  */
 import { type Position, presenceOf } from '#protocol/position';
 import { entryOf } from '#protocol/record';
@@ -8,7 +10,10 @@ import { type Presence, tokenAt } from '#protocol/resume-token';
 import { PROBLEM_KINDS, type Problem } from '../problem';
 import type { EntryLookups, ReaderPosition } from './log-reader';
 
-/** Whether the log still has the entries that it had when the pin was made. */
+/**
+ * Returns whether the log still has the entries that it had when the pin was made. A trim does not break a
+ * pin.
+ */
 export type Pin = () => boolean;
 
 /** Pins the visible entries up to `seq`. */
@@ -18,12 +23,15 @@ export function pinHistory(reader: EntryLookups, seq: number): Pin {
   return () => token === null || presenceOf(token, reader.position(), reader.outline, null) === 'held';
 }
 
-/** The result of `checkPositions`. `seq` is that of a position which is not held. */
+/** The result of `checkPositions`. If a position is not held, `seq` is the seq of that position. */
 type PositionCheck =
   | { readonly presence: 'held'; readonly isStillHeld: Pin }
   | { readonly presence: Exclude<Presence, 'held'>; readonly seq: number };
 
-/** Checks that the log holds all positions. Rejects with a `StorageError`. */
+/**
+ * Checks whether the log holds all positions. A lost position takes precedence over a pending one. The check
+ * starts again if the history changes meanwhile. Rejects with a `StorageError`.
+ */
 export async function checkPositions(reader: EntryLookups, positions: readonly Position[]): Promise<PositionCheck> {
   const here = reader.position();
   const isStillHeld = pinHistory(reader, highestSeq(positions));
@@ -39,25 +47,29 @@ export async function checkPositions(reader: EntryLookups, positions: readonly P
   return check;
 }
 
-/** The id to compare with that of the position; null: none is needed or known. */
+/**
+ * Returns the id of this node's entry at the position's seq. Returns null if the position has no id to
+ * compare it with, or if the id is not known.
+ */
 async function idAt(
   { seq, id }: Position,
   { first, head }: ReaderPosition,
   reader: EntryLookups,
 ): Promise<string | null> {
   if (id === undefined || seq > head) return null;
-  // The epoch identifies a trimmed entry, unless an erasure has changed it.
+  // A trimmed entry cannot be read. Its epoch identifies it, unless an erasure (`rlog restore --erase`) has
+  // changed the epochs. In that case the id index is asked.
   if (seq < first) return reader.outline.formerLogs.length > 0 && (await reader.findId(id)) === seq ? id : null;
   const [entry] = await reader.read({ from: seq, to: seq, maxBytes: 1 });
   return entry === undefined ? null : entryOf(entry).id;
 }
 
-/** 0 for no position. */
+/** Returns 0 if there are no positions. */
 export function highestSeq(positions: readonly Position[]): number {
   return Math.max(0, ...positions.map(({ seq }) => seq));
 }
 
-/** The problem (409) for a position that is lost. */
+/** Returns the problem (409) for a position that the log has lost. */
 export function otherHistory(seq: number): Problem {
   const detail = `the entry that had seq ${seq} is not in this log: a failover or a restore dropped it, or it belongs to another log`;
   return { kind: PROBLEM_KINDS.otherHistory, detail, members: { seq } };

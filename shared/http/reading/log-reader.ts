@@ -1,6 +1,7 @@
 /**
- * Defines the port through which the HTTP adapter of a node reads its log: visible entries, in order, as the
- * bytes that are sent. The node's state machine decides which entries are visible.
+ * Defines `LogReader`, the port through which a node's HTTP routes, metrics and retention read its log. It
+ * returns entries in order, as the bytes that are sent to clients. The node's state machine decides which
+ * entries are *visible*: those from `first` to `head`. store-reader.ts has the implementation.
  */
 
 import type { Identity } from '#protocol/identity';
@@ -13,25 +14,31 @@ import type { Staleness } from './staleness';
 
 /** The positions of a log at one moment. */
 export interface ReaderPosition {
-  /** First seq that readers see, 1 or more: those below it were trimmed. Above `head` for none. */
+  /**
+   * The first seq that readers see, at least 1. Lower seqs were trimmed. It is above `head` if no entry is
+   * retained.
+   */
   readonly first: number;
-  /** Highest seq below `first` that may have been input, and not bookkeeping; 0: none. */
+  /**
+   * The highest trimmed seq that may have been a consumer's input rather than bookkeeping, or 0 if there is
+   * none.
+   */
   readonly lastInput: number;
-  /** Highest seq visible on this node; 0: none. */
+  /** The highest seq that is visible on this node, or 0 if there is none. */
   readonly head: number;
-  /** Highest seq known to be committed, never above `head`. */
+  /** The highest seq that is known to be committed. It is never above `head`. */
   readonly commit: number;
   readonly epoch: number;
   /** The log's identity; null for a blank node. */
   readonly log: Identity | null;
   /**
-   * Head of the master's log: the master's own head while it leads; on a secondary the head as last
-   * announced, never below `head`; null while it is not known.
+   * The head of the master's log, or null if this node does not know it. A master reports its own head while
+   * it leads. A secondary reports the last announced head, but at least its own `head`.
    */
   readonly logHead: number | null;
 }
 
-/** The seqs that a reader sees at this position. */
+/** Returns the range of seqs that a reader sees at this position. */
 export function windowOf(
   { first, head, commit }: ReaderPosition,
   { committed }: { readonly committed: boolean },
@@ -39,16 +46,19 @@ export function windowOf(
   return { first, end: committed ? commit : head };
 }
 
-/** Whether a trim has passed the commit of an earlier position. The index then has no versions for that commit. */
+/**
+ * Whether a trim has passed the commit of an earlier position. The stream index can then no longer tell which
+ * versions the streams had at that commit.
+ */
 export function isOvertaken({ commit }: ReaderPosition, reader: Pick<LogReader, 'position'>): boolean {
   return commit < reader.position().first - 1;
 }
 
-/** The log of a node whose master has another log. */
+/** The log of a foreign node, that is, of a node whose master has another log. */
 export interface ForeignLog {
   /** The log's id: the first part of its identity. */
   readonly log: string;
-  /** Seq of its last entry; 0 for none. */
+  /** The seq of the log's last entry, or 0 if it has none. */
   readonly lastSeq: number;
 }
 
@@ -62,55 +72,68 @@ export interface ReadRange extends Pick<ReadLimits, 'allocate'> {
 export interface LogReader {
   position(): ReaderPosition;
 
-  /** Which reign wrote which entry. It may include entries that are not visible yet. */
+  /** The outline says which reign wrote which entry. It may include entries that are not visible yet. */
   readonly outline: LogShape & { readonly format: number | null };
 
   /**
-   * This node's log, when it is another one than its master's and a client should not read it
-   * without naming it; null otherwise. Watchers are called when it changes.
+   * Describes this node's log if it differs from its master's log, and returns null otherwise. A client must
+   * name a foreign log with `?log=` to read it. The callbacks of `watch` are called when the result changes.
    */
   foreign(): ForeignLog | null;
 
-  /** Why this node may lack committed entries; null when it knows no reason. Watchers are not called. */
+  /**
+   * Returns why this node may lack committed entries, or null if it knows no reason. A change of the result
+   * does not call the callbacks of `watch`, so callers must poll.
+   */
   staleness(): Staleness | null;
 
   /**
-   * The JSON bytes of visible entries `from`…`to`, inclusive, in order: at least the first, and at
-   * most up to the entry that passes `maxBytes`. Empty when `from` is not visible, or was dropped. Rejects with a
-   * `StorageError`.
+   * Reads the JSON bytes of the entries `from` to `to`, inclusive and in order. The read stops at the head,
+   * and at the latest after the entry that exceeds `maxBytes`. The result is empty only if `from` is above
+   * the head or the store has dropped that entry. Rejects with a `StorageError`.
    */
   read(range: ReadRange): Promise<readonly Uint8Array[]>;
 
-  /** The same entries in one piece, with the byte `separator` behind each. */
+  /** Reads like `read`, but returns one buffer in which the byte `separator` follows each entry. */
   readJoined(range: ReadRange & { readonly separator: number }): Promise<EntryBytes>;
 
   /**
-   * The entries with these seqs, which ascend or descend: a prefix of about `maxBytes`, at least one.
-   * Empty when one is not visible, or was dropped. Rejects with a `StorageError`.
+   * Reads the entries with these seqs, which must ascend or descend. The read stops after about `maxBytes`,
+   * but includes at least one entry. The result is empty if a seq is above the head, or if the store has
+   * dropped an entry. Rejects with a `StorageError`.
    */
   readAt(seqs: readonly number[], maxBytes: number): Promise<readonly LogRecord[]>;
 
-  /** The same entries in one piece, with the byte `separator` behind each. */
+  /** Reads like `readAt`, but returns one buffer in which the byte `separator` follows each entry. */
   readJoinedAt(seqs: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes>;
 
-  /** Lookups throw a `StorageError`, or a `ProblemError` (503) while a snapshot replaces the log. */
+  /**
+   * The stream index. Its lookups throw a `StorageError`, or a `ProblemError` (503) while a snapshot replaces
+   * the log.
+   */
   readonly streams: StreamLookup;
 
-  /** Rises while the disk completes reads. See `LogStore.readCount`. */
+  /** A counter that rises with each read that the disk completes. See `LogStore.readCount`. */
   readonly readCount: number;
 
-  /** The names that may be those of consumers. */
+  /** The names of the log's consumers. Some may be outdated, so callers check each name against `streams`. */
   readonly consumers: ConsumerNames;
 
-  /** Runs lookups of `streams` so that the event loop does not wait for the disk. See `LogStore.lookUp`. */
+  /**
+   * Runs the lookups of `streams` in `find` without blocking the event loop on the disk. `find` may run
+   * several times, and each run sees the current log. See `LogStore.lookUp`.
+   */
   lookUp<T>(find: () => T): Promise<T>;
 
-  /** Seq of the visible entry with this id, or null. Rejects with a `StorageError`. */
+  /**
+   * Returns the seq of the entry with this id, or null if there is none. The seq is below `first` if the
+   * entry was trimmed and its id is still known. Rejects with a `StorageError`.
+   */
   findId(id: string): Promise<number | null>;
 
   /**
-   * Resolves with true once `seq` is visible, or with `committed` known to be committed; with false
-   * after `timeoutMs` milliseconds (null for no limit but the client's) or when aborted.
+   * Resolves with true once `seq` is visible or, with `committed`, known to be committed. Resolves with false
+   * when `signal` aborts or `timeoutMs` has passed. A `timeoutMs` of null means no timeout.
    */
   whenVisible(
     seq: number,
@@ -118,17 +141,20 @@ export interface LogReader {
   ): Promise<boolean>;
 
   /**
-   * Calls `moved` whenever a position or `foreign` may have changed; it must not throw. After a
-   * truncation it is called in the same turn, before any other entry becomes visible. A watcher is
-   * never removed.
+   * Calls `moved` whenever a position or the result of `foreign` may have changed. After a truncation,
+   * `moved` is called in the same turn of the event loop, before any other entry becomes visible. The
+   * callback must not throw, and cannot be removed.
    */
   watch(moved: () => void): void;
 }
 
-/** The part of a reader that looks at single entries. */
+/** The part of a `LogReader` that is needed to look up single entries. */
 export type EntryLookups = Pick<LogReader, 'position' | 'outline' | 'read' | 'findId'>;
 
-/** The line of a visible entry. Rejects like `read`. */
+/**
+ * Returns the JSON bytes of an entry, or undefined if the entry is not visible. Rejects with a
+ * `StorageError`.
+ */
 export async function entryAt(reader: EntryLookups, seq: number): Promise<Uint8Array | undefined> {
   const { first, head } = reader.position();
   return seq < first || seq > head ? undefined : (await reader.read({ from: seq, to: seq, maxBytes: 1 }))[0];

@@ -1,4 +1,4 @@
-/** Describes the routes that read the log. */
+/** Describes the routes that read the log, for the OpenAPI documents of the master and the secondary. */
 import { z } from 'zod';
 import type { EveryField } from '#protocol/entry';
 import type { StreamSummary } from '#protocol/stream-lookup';

@@ -1,11 +1,17 @@
-/** Selects the entries that answer a finite read of `GET /messages`. */
+/**
+ * Selects the range of seqs (the `Page`) that answers a finite read of `GET /messages`, before any filter is
+ * applied. It also builds the errors (410) for reads that need trimmed entries.
+ */
 import { type TrimmedRange, trimmedRange } from '#protocol/bookkeeping';
 import { EMPTY_PAGE, type Page, type PageRequest, type ReadWindow } from '#protocol/stream-lookup';
 import { PROBLEM_KINDS, ProblemError } from '../problem';
 import type { EntryLookups, LogReader } from './log-reader';
 import type { ReadingQuery } from './query';
 
-/** The page for a query without a stream. Rejects with a `ProblemError` (410) or a `StorageError`. */
+/**
+ * Returns the page for a query without a stream. Rejects with a `ProblemError` (410) if the query's `id`
+ * belongs to a trimmed entry, or with a `StorageError`.
+ */
 export async function pageOf(query: ReadingQuery, window: ReadWindow, reader: EntryLookups): Promise<Page> {
   const { id, order, limit } = query;
   const { first, end } = window;
@@ -26,22 +32,22 @@ function consecutive({ from, to, next }: Pick<Page, 'from' | 'to' | 'next'>): Pa
   return from > to ? EMPTY_PAGE : { kind: 'range', from, to, count: to - from + 1, next };
 }
 
-/** A page of one stream. Throws a `ProblemError` (410) if it would lack a trimmed entry. */
+/** Returns a page of one stream. Throws a `ProblemError` (410) if the page would include a trimmed entry. */
 export function streamPage(stream: string, request: PageRequest, window: ReadWindow, reader: LogReader): Page {
   const page = reader.streams.select(stream, request, window);
   if (page.kind === 'range') return page;
   throw trimmedStream(stream, page.firstVersion, reader.position());
 }
 
-/** The error (410) for a read that needs a trimmed entry of its stream. */
+/** Returns the error (410) for a read that needs a trimmed entry of its stream. */
 export function trimmedStream(stream: string, firstVersion: number, range: TrimmedRange): ProblemError {
   const detail = `stream "${stream}" was trimmed below version ${firstVersion}; read the rest in ascending order, with fromVersion as the only start: set it to the firstVersion of the latest such answer, or in the client to 'oldest'`;
   return new ProblemError({ kind: PROBLEM_KINDS.trimmed, detail, members: { ...trimmedRange(range), firstVersion } });
 }
 
 /**
- * The entries of a stream that a filter has to look at. A descending page has a `next` if older
- * entries were trimmed: the read fails only if it gets that far.
+ * Returns the entries of a stream that a filter has to scan. If older entries were trimmed, a descending page
+ * covers the retained entries and has a `next`. The read then fails only if its scan gets that far.
  */
 export function streamCandidates(
   stream: string,
@@ -56,13 +62,13 @@ export function streamCandidates(
   return streamPage(stream, retained > 0 ? { ...all, limit: retained } : all, window, reader);
 }
 
-/** The error (410) for a seq below the first one that is kept. */
+/** Returns the error (410) for a seq below the first retained one. */
 export function trimmed(seq: number, range: TrimmedRange): ProblemError {
   const detail = `entry ${seq} was trimmed: the log is kept from entry ${range.first} on`;
   return new ProblemError({ kind: PROBLEM_KINDS.trimmed, detail, members: trimmedRange(range) });
 }
 
-/** The error (410) for a time that no retained entry precedes. */
+/** Returns the error (410) for a `fromTime` that may lie among the trimmed entries. */
 export function trimmedTime(range: TrimmedRange): ProblemError {
   const detail = `entries from this time on may have been trimmed: the log is kept from entry ${range.first} on; to read the retained entries, omit the time`;
   return new ProblemError({ kind: PROBLEM_KINDS.trimmed, detail, members: trimmedRange(range) });

@@ -1,7 +1,9 @@
 /**
- * Parses the query of `GET /messages`, as a whole so that all faults are reported at once. A
- * filter is a row of filters/table.ts. Any other parameter is a field of `READING_QUERY`, and a row of
- * `REFUSED_BY_TAILS`.
+ * Defines and parses the queries of the routes that read the log. A query is parsed as a whole, so that the
+ * faults of all its parameters are reported at once.
+ *
+ * To add a filter to `GET /messages`, add a row to filters/table.ts. Any other parameter needs a field in
+ * `READING_QUERY` and a row in `REFUSED_BY_TAILS`.
  */
 import { z } from 'zod';
 import { isoTimeOf, TIME_EXAMPLE } from '#process/iso-time';
@@ -23,7 +25,7 @@ const streamField = once
   })
   .meta({ pattern: STREAM_NAME.source });
 
-/** Each position can cost a read of the store. */
+/** The maximum number of `holds` in a query. Checking each position can cost a read of the store. */
 const POSITIONS_MAX = 32;
 const POSITION_RULE = `must be SEQ:EPOCH:ID of an entry, a resume token or a seq, at most ${POSITIONS_MAX} times`;
 
@@ -45,7 +47,6 @@ const timeField = once
 
 /** The query of `GET /messages`. The descriptions are shown by `GET /docs`. */
 export const READING_QUERY = z.strictObject({
-  /** Null: the default. */
   from: wholeNumber(1)
     .nullable()
     .default(null)
@@ -56,16 +57,15 @@ export const READING_QUERY = z.strictObject({
     .nullable()
     .default(null)
     .describe('With `stream`, in place of `from`: the first version.'),
-  /** In ms since 1970. */
+  /** The parsed value is in milliseconds since 1970. */
   fromTime: timeField
     .nullable()
     .default(null)
     .describe('In place of `from`: begin with the first entry whose `ts` is not earlier. ISO 8601 with a zone.'),
-  /** Null: all. */
+  /** Null means no limit. */
   limit: wholeNumber(1).nullable().default(null).describe('Maximum number of entries.'),
-  /** Null: every entry. */
   id: idField.nullable().default(null).describe('Only the entry with this id, or none.'),
-  /** Null: the whole log. */
+  /** Null means the whole log. */
   stream: streamField.nullable().default(null).describe('Only the entries of this stream.'),
   ...FILTER_FIELDS,
   partial: isTrue
@@ -73,17 +73,17 @@ export const READING_QUERY = z.strictObject({
     .describe('With a filter: answer after a bounded scan, even below `limit`. `Link` continues it.'),
   order: z.enum(['asc', 'desc'], { error: 'must be asc or desc' }).default('asc').describe('`desc`: newest first.'),
   committed: isTrue.default(false).describe('Only entries that are known to be committed.'),
-  /** 0 to not wait. */
+  /** 0 means that the read does not wait. */
   minSeq: wholeNumber(0).default(0).describe('Wait until this seq is visible: read your own writes at any node.'),
   holds: positionsField
     .default([])
     .describe('Answer only from a log that holds this entry: `SEQ:EPOCH:ID` of a receipt, or a resume token.'),
-  /** Null: the limit of the node. */
+  /** Null means the node's `MAX_WAIT_MS`, which also caps any other value. */
   timeoutMs: wholeNumber(0).nullable().default(null).describe('Timeout of that wait in milliseconds.'),
   linearizable: isTrue
     .default(false)
     .describe('At the master: every entry that was acknowledged before the request, and only committed ones.'),
-  /** Null: the log of this node. */
+  /** Null means the log of this node's master, so a foreign node refuses the read. */
   log: logField.nullable().default(null).describe('The log to read, by its id or its whole identity.'),
 });
 
@@ -108,7 +108,7 @@ export const CONSUMERS_QUERY = STREAM_QUERY.extend({
     .describe('Always true: a list describes a commit.'),
 });
 
-/** About 1 MB. */
+/** The maximum number of streams in a page of `GET /streams`. A full page is about 1 MB. */
 export const STREAMS_LIMIT_MAX = 10_000;
 
 /** The query of `GET /streams`. */
@@ -124,7 +124,9 @@ export const STREAMS_QUERY = CONSUMERS_QUERY.extend({
     .describe('From `Link`: the seq from which the log is scanned backwards.'),
 });
 
-/** Each is read at the same time, with a buffer of its own. */
+/**
+ * The maximum number of streams in `GET /stream-pages`. They are read concurrently, each into its own buffer.
+ */
 const STARTS_MAX = 32;
 const STARTS_RULE = `must be given 1 to ${STARTS_MAX} times`;
 
@@ -171,13 +173,12 @@ export const STREAM_PATH = z.strictObject({ name: streamField.describe('The name
 /** The query of a route that reports on one entry. */
 export const HOLDS_QUERY = READING_QUERY.pick({ holds: true });
 
-/** A parsed query. */
 export type ReadingQuery = Readonly<z.output<typeof READING_QUERY>>;
 
-/** The query of a request without one. */
+/** The parsed form of an empty query, in which every parameter has its default. */
 export const EVERYTHING: ReadingQuery = Object.freeze(READING_QUERY.parse({}));
 
-/** Why a reader that follows the log cannot give a parameter; null: it can. */
+/** For each parameter, the reason why a tail refuses it, or null if a tail accepts it. */
 const REFUSED_BY_TAILS = {
   from: null,
   fromVersion: null,
@@ -196,8 +197,8 @@ const REFUSED_BY_TAILS = {
 } satisfies Readonly<Record<Exclude<keyof ReadingQuery, FilterName>, string | null>>;
 
 /**
- * Parses a query that Koa has split: each value a string, or a list when it was given more than
- * once.
+ * Parses the query of `GET /messages` as Koa has split it. Each value is a string, or a list if the parameter
+ * was repeated.
  */
 export function parseReadingQuery(
   query: Readonly<Record<string, unknown>>,
@@ -220,7 +221,7 @@ function combinationFaults({ id, stream, from, fromVersion, fromTime, order }: R
   return faults;
 }
 
-/** The parameters of a query that a reader who follows the log cannot give, with the reason. */
+/** Returns a fault for each parameter that a tail refuses, unless the parameter has its default value. */
 export function refusedByTails(query: ReadingQuery): readonly RequestFault[] {
   const names = Object.keys(REFUSED_BY_TAILS) as (keyof typeof REFUSED_BY_TAILS)[];
   return names.flatMap((path) => {

@@ -1,8 +1,10 @@
 /**
- * Serves the log over HTTP, in the same way on every node: `GET /messages`, `GET /messages/:seq`,
- * `GET /streams/:name` and the lists. A reader gets the log as it was when its request was taken, and the
- * headers (Rlog-Head, Rlog-Commit …) say which state that was. As server-sent events (tail.ts) the response
- * continues from there.
+ * Serves the routes that read the log, in the same way on every node: `GET /messages`, `GET /messages/:seq`,
+ * `GET /streams/:name`, `GET /stream-pages` and the lists (lists/routes.ts).
+ *
+ * A request first waits for what its query requires (`linearizable`, `minSeq` and `holds`). It then reads one
+ * state of the log, which the headers (`Rlog-Head`, `Rlog-Commit` and others) describe. A *finite read* ends
+ * there (finite-read.ts). A *tail* continues with new entries, as server-sent events (tail.ts).
  */
 
 import { createHash } from 'node:crypto';
@@ -45,16 +47,16 @@ import { EntryTails, EVENT_STREAM, foreignLog } from './tail';
 import type { TailQuery } from './tail-connection';
 import { waitUntilShown } from './wait';
 
-/** Limits that are left out are the defaults. */
+/** Each omitted limit takes its default from `CLIENT_LIMITS`. */
 interface ReadingOptions extends Partial<ClientLimits>, Pick<ListParts, 'isActive'> {
   readonly reader: LogReader;
-  /** Aborts when the server stops: waiting clients get a problem. */
+  /** Aborts when the server stops. Waiting clients then get a problem (503). */
   readonly stopping: AbortSignal;
   /** Limits the requests that wait until a seq is visible. If omitted, they get a limit of their own. */
   readonly waits?: ConcurrencyLimit;
-  /** Left out: this node serves no linearizable reads. */
+  /** Without this function, the node refuses linearizable reads. */
   readonly linearize?: Linearize;
-  /** Sent as `Rlog-Role` with finite reads. */
+  /** The value of `Rlog-Role` in finite reads of `GET /messages` and in `GET /stream-pages`. */
   readonly role?: 'master' | 'secondary';
 }
 
@@ -77,7 +79,7 @@ interface Reading extends ClientLimits {
 
 const FORMATS: readonly EntryFormat[] = [JSON_ARRAY, JSON_LINES];
 const CONTENT_TYPES = [...FORMATS.map(({ mediaType }) => mediaType), EVENT_STREAM];
-/** The same without their charset, as most clients ask for them. */
+/** The content types without their charset, which is how most clients ask for them. */
 const MEDIA_TYPES = CONTENT_TYPES.map((type) => type.replace(/;.*/, ''));
 
 /** Adds the routes. Returns the limits of the tails, which backups share. */
@@ -109,7 +111,10 @@ export function addReadingRoutes(router: Router, options: ReadingOptions): Reads
   return following;
 }
 
-/** The state of the log, once it shows what the query requires. Throws a `ProblemError`. */
+/**
+ * Waits until the log shows what the query requires, and returns its position then. The wait starts again if
+ * a required entry has been truncated meanwhile. Throws a `ProblemError`.
+ */
 async function shown(ctx: Context, asked: ReadingQuery, reading: Reading): Promise<ReaderPosition> {
   checkLog(asked.log, reading.reader);
   const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
@@ -117,20 +122,20 @@ async function shown(ctx: Context, asked: ReadingQuery, reading: Reading): Promi
   return isStillHeld() ? positionFor(ctx, query, reading.reader) : shown(ctx, asked, reading);
 }
 
-/** The stream name in a path. Throws a `ProblemError` (400) when it is invalid. */
+/** Parses the stream name in a path. Throws a `ProblemError` (400) if the name is invalid. */
 export function streamParameter(name: string | undefined): string {
   const read = parseQuery(STREAM_PATH, { name });
   if ('faults' in read) throw new ProblemError(invalidRequest(read.faults));
   return read.data.name;
 }
 
-/** The seq in a path. Throws a `ProblemError` (400) when it is not a number. */
+/** Parses the seq in a path. Throws a `ProblemError` (400) if it is not a whole number. */
 export function seqParameter(text: string | undefined): number {
   if (text !== undefined && /^[0-9]+$/.test(text)) return Number(text);
   throw new ProblemError(invalidRequest([{ path: 'seq', message: 'must be a whole number of 1 or more' }]));
 }
 
-/** The error for a seq that has no entry here: 410 when it was trimmed, otherwise 404. */
+/** Returns the error for a seq that has no entry here: 410 if the entry was trimmed, and otherwise 404. */
 export function noSuchEntry(seq: number, position: ReaderPosition): ProblemError {
   const { first, head } = position;
   if (seq >= 1 && seq < first) return trimmed(seq, position);
@@ -138,7 +143,10 @@ export function noSuchEntry(seq: number, position: ReaderPosition): ProblemError
   return new ProblemError({ kind: PROBLEM_KINDS.notFound, detail });
 }
 
-/** As `permitEntry`, for a route that reports on an entry without reading it. */
+/**
+ * Checks that the caller's grant covers the entry `seq`, for a route that reports on an entry without sending
+ * it. For a restricted caller, throws a `ProblemError` if the entry is missing or not covered.
+ */
 export async function permitSeq(ctx: Context, reader: LogReader, seq: number): Promise<void> {
   if (!isRestricted(ctx)) return;
   const entry = await entryAt(reader, seq);
@@ -146,17 +154,20 @@ export async function permitSeq(ctx: Context, reader: LogReader, seq: number): P
   permitEntry(ctx, entry);
 }
 
+/** Serves `GET /messages`, and starts again if the log changes before the response begins. */
 async function sendEntries(ctx: Context, reading: Reading, attempt = 1): Promise<void> {
   const { reader } = reading;
   const format = formatFor(ctx);
   const asked = queryOf(ctx);
   const faults = format === 'events' ? refusedByTails(asked) : [];
   if (faults.length > 0) throw new ProblemError(invalidRequest(faults));
+  // The grant of a finite lookup is checked later, against the entry that it finds.
   if (format === 'events' || !isLookup(asked)) permitRead(ctx, asked);
   checkLog(asked.log, reader);
   const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
   const isStillHeld = await required(ctx, query, reading);
   const waited = { asked, query, isStillHeld, attempt };
+  // A tail that resumes ignores `fromTime`.
   const isTimed = query.fromTime !== null && (format !== 'events' || resumePoint(ctx) === null);
   const request = isTimed
     ? await withTimeStart(waited, format === 'events', queuedLookups(reader, reading.reads.of(ctx)))
@@ -175,7 +186,7 @@ async function sendFinite(ctx: Context, request: ReadRequest, format: EntryForma
   return view !== null && sendPage(ctx, view, format, reading);
 }
 
-/** The state of the log that is read. Throws like `checkLog`. */
+/** Returns the position to read at, and sets `Rlog-Stale` if needed. Throws like `checkLog`. */
 function positionFor(ctx: Context, { log }: ReadingQuery, reader: LogReader): ReaderPosition {
   checkLog(log, reader);
   setStaleness(ctx, reader);
@@ -203,7 +214,10 @@ async function sendStream(ctx: Context, reading: Reading): Promise<void> {
   ctx.body = summary;
 }
 
-/** Waits for `minSeq` and `holds`, if the query has them. Throws a `ProblemError`. */
+/**
+ * Waits for `minSeq` and `holds`, if the query has them. Resolves with a pin of the positions in `holds`, or
+ * throws a `ProblemError`.
+ */
 async function required(ctx: Context, query: ReadingQuery, reading: Reading): Promise<Pin> {
   if (query.minSeq === 0 && query.holds.length === 0) return () => true;
   return reading.waits.within(() => waitUntilShown(ctx, query, reading));
@@ -213,14 +227,17 @@ async function notHere(): Promise<Problem> {
   return { kind: PROBLEM_KINDS.noMaster, detail: 'this node serves no linearizable reads' };
 }
 
-/** The query that shows what a linearizable read has to show. Throws a `ProblemError`. */
+/**
+ * Confirms that this node leads the log. Returns a query that waits until the confirmed head is committed,
+ * and that reads only committed entries. Throws a `ProblemError`.
+ */
 async function linearized(ctx: Context, query: ReadingQuery, { linearize, waits }: Reading): Promise<ReadingQuery> {
   const confirmed = await waits.within(() => linearize(ctx));
   if ('kind' in confirmed) throw new ProblemError(confirmed);
   return { ...query, committed: true, minSeq: Math.max(query.minSeq, confirmed.head) };
 }
 
-/** Returns false when a required entry has been truncated since the wait. */
+/** Starts a tail. Returns false, and sends nothing, if a required entry has been truncated since the wait. */
 function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean {
   const { reader } = reading;
   if (!request.isStillHeld()) return false;
@@ -229,7 +246,8 @@ function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean
   const query = resume === null ? withStart(request.query, position, reader) : request.query;
   const from = query.from ?? (query.stream === null ? position.first : 1);
   if (resume === null) checkedStart({ ...request, query }, position, reader);
-  // A reader without a token gets one, by which it notices another history even if no entry comes.
+  // A client without a token gets the token of the entry before its start, if that entry is committed. When
+  // it resumes with that token, it notices another history even if it has not received any event.
   const seq = resume === null ? Math.min(from - 1, position.commit) : resume.kind === 'seq' ? resume.seq : null;
   const before = seq === null || seq > position.commit ? null : tokenAt(seq, position, reader.outline);
   if (before !== null) ctx.set('Rlog-Position', tokenText(before));
@@ -238,7 +256,10 @@ function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean
   return true;
 }
 
-/** Hands the response over to the tail: Koa would wait for the end of the stream. */
+/**
+ * Sends the headers, and hands the raw response over to the tail. It bypasses Koa, which would wait for the
+ * end of the stream.
+ */
 function follow(
   ctx: Context,
   query: ReadingQuery & Pick<TailQuery, 'from' | 'early'>,
@@ -257,7 +278,10 @@ function follow(
   else tails.follow(ctx.res, { ...query, filter: filterOf(query), resume, onStalled: () => reportStalledReader(ctx) });
 }
 
-/** The position in Last-Event-ID; null when the client does not resume. */
+/**
+ * Parses `Last-Event-ID`. Returns null if the header is absent, and throws a `ProblemError` (400) if it is
+ * invalid.
+ */
 function resumePoint(ctx: Context): ResumePoint | null {
   const text = ctx.get('Last-Event-ID');
   if (text === '') return null;
@@ -267,7 +291,10 @@ function resumePoint(ctx: Context): ResumePoint | null {
   throw new ProblemError(invalidRequest([{ path: 'Last-Event-ID', message }]));
 }
 
-/** Throws a `ProblemError` unless this node has the log that was asked for; null: that of its master. */
+/**
+ * Throws a `ProblemError` unless this node holds the log that `asked` names by id or identity. Null names the
+ * log of this node's master.
+ */
 export function checkLog(asked: string | null, reader: LogReader): void {
   if (asked === null) {
     const foreign = reader.foreign();
@@ -337,7 +364,7 @@ function logOf(ctx: Context): string | null {
   return read.log;
 }
 
-/** Says in the headers which state of the log is read. */
+/** Sets the headers that say which state of the log is read. */
 export function setPosition(ctx: Context, position: ReaderPosition): void {
   setHeaders(ctx, positionHeaders(position));
 }

@@ -1,20 +1,26 @@
-/** Reads the entries of a scan in chunks: those of the log, of one stream or of a filter, in either order. */
+/**
+ * Reads the entries of a *scan* in chunks. A scan is a range of seqs in ascending or descending order, which
+ * may be restricted to one stream or to the matches of a filter.
+ */
 import type { LogRecord } from '#protocol/record';
 import type { StreamRange } from '#protocol/stream-index';
 import type { LogReader, ReadRange } from './log-reader';
 
-/** Entries looked up at a time: about one chunk of small entries. */
+/** The maximum number of seqs that are looked up at a time. So many small entries fill about one chunk. */
 const LOOKUPS_MAX = 1_024;
 
-/** The first `limit` entries in `order`, of those with the seqs `from` to `to`. */
+/** Selects the first `limit` entries, in `order`, among the seqs `from` to `to`. */
 export interface EntryScan extends StreamRange {
-  /** Null: the whole log. */
+  /** The stream to read, or null for the whole log. */
   readonly stream: string | null;
-  /** For a filter: the seqs of the first matches in the rest of the scan. Empty and rejecting like `readScan`. */
+  /**
+   * Returns the seqs of the first matches in `rest`, or an empty list if the entries are gone. Only a
+   * filtered scan has this function (filters/matches.ts).
+   */
   readonly select?: (rest: EntryScan) => Promise<readonly number[]>;
 }
 
-/** The first entries of a scan, and the scan of the others. */
+/** The first entries of a scan, and the scan of the remaining entries. */
 export interface Chunk {
   readonly bytes: Uint8Array;
   readonly rest: EntryScan;
@@ -26,7 +32,10 @@ interface ChunkOptions extends Pick<ReadRange, 'maxBytes' | 'allocate'> {
   readonly selected?: readonly number[] | undefined;
 }
 
-/** About `maxBytes` of entries, each followed by the byte `separator`. Empty and rejecting like `readScan`. */
+/**
+ * Reads about `maxBytes` of the scan's first entries, each followed by the byte `separator`. The chunk is
+ * empty if the entries were dropped or truncated. Rejects with a `StorageError`.
+ */
 export async function readChunk(reader: LogReader, scan: EntryScan, options: ChunkOptions): Promise<Chunk> {
   const { maxBytes, separator, selected, allocate } = options;
   const { stream, from, to, order } = scan;
@@ -40,7 +49,7 @@ export async function readChunk(reader: LogReader, scan: EntryScan, options: Chu
   return { bytes, rest: last === undefined ? scan : scanAfter(scan, { count, last }) };
 }
 
-/** The rest of a scan after `count` entries, of which the last has the seq `last`. */
+/** Returns the rest of a scan after `count` entries, of which the last has the seq `last`. */
 export function scanAfter(
   scan: EntryScan,
   { count, last }: { readonly count: number; readonly last: number },
@@ -50,14 +59,14 @@ export function scanAfter(
 }
 
 /**
- * The first entries of a scan, up to about `maxBytes`. Empty when entries of the scan were dropped or
- * truncated. Rejects with a `StorageError`.
+ * Reads about `maxBytes` of the scan's first entries as records. The result is empty if the entries were
+ * dropped or truncated. Rejects with a `StorageError`.
  */
 export async function readScan(reader: LogReader, scan: EntryScan, maxBytes: number): Promise<readonly LogRecord[]> {
   return reader.readAt(await seqsOf(reader, scan), maxBytes);
 }
 
-/** The seqs of the first entries of a scan. Empty and rejecting like `readScan`. */
+/** Returns the seqs of the scan's first entries. For a stream, the list is empty if the entries are gone. */
 async function seqsOf(reader: LogReader, scan: EntryScan): Promise<readonly number[]> {
   const { stream, from, to, order } = scan;
   const limit = lookupsOf(scan);
@@ -65,12 +74,12 @@ async function seqsOf(reader: LogReader, scan: EntryScan): Promise<readonly numb
   return reader.lookUp(() => reader.streams.seqs(stream, { from, to, limit, order }));
 }
 
-/** The number of entries to look up for one chunk. */
+/** Returns the number of entries to look up for one chunk. */
 export function lookupsOf({ from, to, limit }: EntryScan): number {
   return Math.min(limit, to - from + 1, LOOKUPS_MAX);
 }
 
-/** The lines of the records in one buffer, each followed by the byte `separator`. */
+/** Copies the records' lines into one buffer, each followed by the byte `separator`. */
 export function joinLines(records: readonly Pick<LogRecord, 'bytes'>[], separator: number): Buffer {
   const joined = Buffer.allocUnsafe(records.reduce((size, { bytes }) => size + bytes.length + 1, 0));
   let end = 0;

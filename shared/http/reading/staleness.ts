@@ -13,10 +13,13 @@ const REASONS = {
   'catching-up': 'this node is catching up with the master',
 } as const;
 
-/** Why a node may lack committed entries: the value of `Rlog-Stale`. */
+/** The reason why a node may lack committed entries. It is sent as `Rlog-Stale`. */
 export type Staleness = keyof typeof REASONS;
 
-/** Interval at which waits and tails check for staleness: a master's silence raises no event. */
+/**
+ * The interval at which waits and tails poll for staleness. They must poll, because a master's silence raises
+ * no event.
+ */
 export const STALE_CHECK_MS = 1_000;
 
 /** Whether the node follows no master that could send it new entries, so that a wait there may never end. */
@@ -24,7 +27,7 @@ export function isDetached(stale: Staleness | null): stale is Exclude<Staleness,
   return stale !== null && stale !== 'catching-up' && stale !== 'lagging';
 }
 
-/** The problem (503) for a reader that needs entries which do not reach this node. */
+/** Returns the problem (503) for a reader that needs entries which do not reach this node. */
 export function staleNode(stale: Staleness): Problem {
   return { kind: PROBLEM_KINDS.staleNode, detail: `${REASONS[stale]}; read from another node`, members: { stale } };
 }

@@ -8,20 +8,26 @@ import type { ReadingQuery } from './query';
 import type { TailQuery } from './tail-connection';
 import { startAtTime } from './time-start';
 
-/** A read whose waits are over. */
+/** A request to `GET /messages` that has finished waiting for `linearizable`, `minSeq` and `holds`. */
 export interface ReadRequest extends Pick<TailQuery, 'early'> {
+  /** The query as the client has sent it, except that `withTimeStart` sets its `from`. */
   readonly asked: ReadingQuery;
-  /** With what a linearizable read has to show. */
+  /**
+   * The query to run. For a linearizable read, it has `committed` set and `minSeq` raised to the confirmed
+   * head.
+   */
   readonly query: ReadingQuery;
   readonly isStillHeld: Pin;
-  /** Counts from 1. */
+  /** The number of this attempt, from 1. A read starts again if the log changes under it. */
   readonly attempt: number;
 }
 
 /**
- * The request with the `from` of its `fromTime`. A tail outlives failovers, which can replace uncommitted entries
- * by later ones. It therefore starts at the commit at the latest, and omits the early entries after that.
- * Rejects like a read.
+ * Resolves the request's `fromTime` to a `from`. Rejects if a read of an entry fails.
+ *
+ * A tail outlives failovers, which can replace uncommitted entries by entries with later times. A tail
+ * therefore searches only the committed entries. If they are all too early, it starts after the commit, and
+ * `early` makes it omit the uncommitted entries that are too early as well.
  */
 export async function withTimeStart(request: ReadRequest, isTail: boolean, reader: EntryLookups): Promise<ReadRequest> {
   const { asked, query, isStillHeld } = request;
@@ -37,28 +43,35 @@ export async function withTimeStart(request: ReadRequest, isTail: boolean, reade
   };
 }
 
-/** The query with a `from` in place of its `fromVersion`. */
+/** Returns the query with `from` set to the seq of its `fromVersion`, if it has one. */
 export function withStart(query: ReadingQuery, position: ReaderPosition, reader: LogReader): ReadingQuery {
   const { stream, fromVersion } = query;
   if (stream === null || fromVersion === null) return query;
   return { ...query, from: reader.streams.startOf(stream, fromVersion, windowOf(position, query)) };
 }
 
-/** The query, starting after the trimmed entries if it would omit them all. */
+/**
+ * Moves the start of an ascending query past the trimmed entries, if they are all bookkeeping that the query
+ * omits anyway.
+ */
 export function pastBookkeeping(query: ReadingQuery, position: ReaderPosition): ReadingQuery {
   const { from, order } = query;
   if (from === null || order === 'desc' || !ignoresTrim(from, filterOf(query), position)) return query;
   return { ...query, from: Math.max(from, position.first) };
 }
 
-/** Throws a `ProblemError` (410) if the read begins with a trimmed entry. @returns the page of a stream */
+/**
+ * Throws a `ProblemError` (410) if the read would begin with a trimmed entry. For a stream, the check selects
+ * the page, which is returned. Without a stream, the result is null.
+ */
 export function checkedStart({ asked, query }: ReadRequest, position: ReaderPosition, reader: LogReader): Page | null {
   const filter = filterOf(query);
   if (query.stream !== null) {
     const select = filter === null ? streamPage : streamCandidates;
     return select(query.stream, pastBookkeeping(query, position), windowOf(position, query), reader);
   }
-  // An ascending read that waits for an entry, and has no `from`, wants that entry too.
+  // An ascending read with `minSeq` and without `from` expects the entry `minSeq`, so it fails if that entry
+  // was trimmed.
   const { first } = position;
   const start = asked.from ?? (asked.minSeq === 0 || asked.order === 'desc' ? first : asked.minSeq);
   if (start >= first || ignoresTrim(start, filter, position)) return null;

@@ -1,5 +1,6 @@
 /**
- * Implements `LogReader` over the store, limited to what the node's state machine says is visible.
+ * Implements `LogReader` over the store. It translates seqs to the store's record indexes, and hides the
+ * entries above the head that the node's state machine reports.
  */
 import type { OutlineView } from '#protocol/log/outline';
 import { entryOf, type LogRecord } from '#protocol/record';
@@ -10,22 +11,28 @@ import { ProblemError } from '../problem';
 import type { ForeignLog, LogReader, ReaderPosition, ReadRange } from './log-reader';
 import { type Staleness, staleNode } from './staleness';
 
-/** Records in one read; with small entries this limit is reached before that of the bytes. */
+/**
+ * The maximum number of records in one read. With small entries, a read reaches this limit before `maxBytes`.
+ */
 const RECORDS_MAX = 16_384;
 
 const NO_ENTRIES: EntryBytes = { bytes: new Uint8Array(0), count: 0 };
 
+/** A pending call of `whenVisible`. */
 interface Watcher {
   readonly seq: number;
   readonly committed: boolean;
   readonly wake: () => void;
 }
 
-/** The reader of one node. `look` returns the current positions. */
+/** The reader of one node. `look` returns the current positions from the node's state machine. */
 export class StoreReader implements LogReader {
   readonly streams: StreamLookup;
   private readonly watchers = new Set<Watcher>();
-  /** Lowest seq that a watcher waits for; infinite for none. */
+  /**
+   * The lowest seq that a call of `whenVisible` may still wait for, or infinity. It saves `moved` needless
+   * scans.
+   */
   private lowestWatched = Number.POSITIVE_INFINITY;
   private readonly observers: (() => void)[] = [];
 
@@ -35,7 +42,7 @@ export class StoreReader implements LogReader {
     private readonly look: () => ReaderPosition,
     /** Called for each read that meets a damaged record. */
     private readonly onDamage: (error: StorageError) => void = () => undefined,
-    /** See `LogReader.foreign`; the owner calls `moved` when the answer changes. */
+    /** Implements `LogReader.foreign`. The owner must call `moved` when the result changes. */
     readonly foreign: () => ForeignLog | null = () => null,
     readonly staleness: () => Staleness | null = () => null,
   ) {
@@ -78,7 +85,10 @@ export class StoreReader implements LogReader {
     return this.noticing(this.store.readEntriesAt(this.indexesOf(seqs), maxBytes, separator), NO_ENTRIES);
   }
 
-  /** Empty when one of the entries is not visible. */
+  /**
+   * Returns the record indexes of the seqs, or an empty list if any seq is above the head or not in the
+   * outline.
+   */
   private indexesOf(seqs: readonly number[]): readonly number[] {
     const { head } = this.look();
     const indexes = seqs.map((seq) => (seq > head ? null : this.outline.indexOf(seq)));
@@ -101,7 +111,11 @@ export class StoreReader implements LogReader {
     };
   }
 
-  /** The store installs a snapshot before the core learns of it. Until then its index is of another log. */
+  /**
+   * Runs a lookup of the stream index, or throws a `ProblemError` (503) while a snapshot is being installed.
+   * The store installs a snapshot before the state machine learns of it. In between, the store's index and
+   * the outline describe different logs.
+   */
   private inOwnLog<T>(find: () => T): T {
     const { baseIndex } = this.store;
     if (baseIndex > this.outline.lastIndex || this.outline.seqAt(baseIndex) >= this.look().first) {
@@ -119,14 +133,20 @@ export class StoreReader implements LogReader {
     }
   }
 
-  /** Indexes of the visible entries from seq `from` to `to`; null when there is none. */
+  /**
+   * Returns the record indexes of the seqs `from` and `to`, with `to` capped at the head, or null for an
+   * empty range.
+   */
   private visible(from: number, to: number): { readonly first: number; readonly last: number } | null {
     const first = this.outline.indexOf(from);
     const last = this.outline.indexOf(Math.min(to, this.look().head));
     return first === null || last === null || last < first ? null : { first, last };
   }
 
-  /** @param trimmed the result when the first record was dropped meanwhile */
+  /**
+   * Awaits a read, and reports damage that it meets. Returns `trimmed` if the store has dropped the first
+   * record.
+   */
   private async noticing<T>(reading: Promise<T>, trimmed: T): Promise<T> {
     try {
       return await reading;
@@ -143,7 +163,8 @@ export class StoreReader implements LogReader {
 
   async findId(id: string): Promise<number | null> {
     const seq = this.noticingNow(() => this.store.seqOfId(id));
-    // Of an entry that was trimmed there is nothing to compare.
+    // The id index can return the seq of an entry with another id, so the entry is read and compared. A
+    // trimmed entry cannot be compared.
     if (seq === null || seq < this.look().first) return seq;
     const [entry] = await this.read({ from: seq, to: seq, maxBytes: 1 });
     return entry !== undefined && entryOf(entry).id === id ? seq : null;
@@ -180,8 +201,8 @@ export class StoreReader implements LogReader {
   }
 
   /**
-   * Tells the reader that head or commit may have changed: calls the watchers and resolves the
-   * waits that are fulfilled.
+   * Calls the callbacks of `watch`, and resolves the calls of `whenVisible` whose seq has been reached. The
+   * owner calls this whenever a position may have changed.
    */
   moved(): void {
     for (const observer of this.observers) observer();

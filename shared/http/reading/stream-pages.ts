@@ -1,8 +1,10 @@
 /**
- * Serves `GET /stream-pages`: the first page of each of several streams, all at one commit.
+ * Serves `GET /stream-pages`: the first page of each of several streams, all at one commit. The client uses
+ * it to gather concurrent reads of streams into one request.
  *
- * No stream holds up or fails the others. One that is long, slow, trimmed or damaged gets a short or empty
- * page whose `next` says so. `GET /messages` then sends the rest, or the problem.
+ * A stream that is long, slow, trimmed or damaged does not fail the request, and delays it only briefly. It
+ * gets a short or empty page with a `next`. The client then asks `GET /messages`, which sends the rest or the
+ * problem.
  */
 
 import type { Context } from 'koa';
@@ -21,14 +23,17 @@ import { trimmed } from './page';
 import { EVERYTHING, STREAM_PAGES_QUERY, type StreamStart } from './query';
 import { staleNode } from './staleness';
 
-/** Entries of one response, shared equally by its streams: some 20 ms of work. */
+/**
+ * The maximum number of entries in a response, divided equally among its streams. They take about 20 ms to
+ * read.
+ */
 const ENTRIES_MAX = 8_192;
 /**
- * Its bytes likewise, in the chunks of an ordinary read: 2 MiB, unless the node is short of memory. Each of 32
- * streams then has room for 200 small events.
+ * The bytes of a response, counted in the chunks of an ordinary read and divided equally among its streams.
+ * That is 2 MiB, unless the node is short of memory. Each of 32 streams then has room for 200 small events.
  */
 const CHUNKS_MAX = 8;
-/** Once a page is ready, the others have so long. */
+/** Once the first page is ready, the response waits this long for the other pages. */
 const STRAGGLER_MS = 100;
 
 const AT_IS_FIXED = { path: 'at', message: 'cannot be combined with linearizable, or with a higher minSeq' };
@@ -41,13 +46,13 @@ interface PagesParts extends Pick<ListParts, 'reader' | 'reads' | 'shown'> {
 }
 
 interface Page {
-  /** Null: the stream was not read. */
+  /** The stream's version at the commit, or null if the stream was not read. */
   readonly version: number | null;
   readonly token: string | null;
   readonly count: number;
   /** The entries, separated by commas. */
   readonly bytes: Uint8Array;
-  /** Includes the entries that were read and did not fit. */
+  /** The bytes that were read for the page, even if they were too many to be sent. */
   readonly readBytes: number;
 }
 
@@ -55,7 +60,7 @@ interface Reading {
   readonly reader: LogReader;
   /** The limits of each page. */
   readonly share: { readonly entries: number; readonly bytes: number };
-  /** The response is made, so a page that is not ready has been abandoned. */
+  /** True once the response no longer waits for pages. A page that is not ready then skips its read. */
   readonly isOver: boolean;
 }
 
@@ -73,7 +78,8 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
   const isIntact = pinHistory(reader, position.commit);
   const read = reads.of(ctx);
   read.admit(starts.length);
-  // All pages are one step, so that no stream becomes a straggler by waiting in the queue.
+  // All pages are read in one step. A stream with a step of its own could wait in the queue, and be dropped
+  // as a straggler although it is not slow.
   const work = async () =>
     at === null && isOvertaken(position, reader)
       ? null
@@ -82,6 +88,7 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
     () => read.step(work, (each) => each?.readBytes ?? 0),
     (each) => new Charge(each?.text.length ?? 0),
   );
+  // A trim has passed the commit while the request waited in the queue. A new attempt takes a newer commit.
   if (pages === null) return sendStreamPages(ctx, parts);
   if (!isIntact()) throw new ProblemError(staleNode('catching-up'));
   const headers = [...positionHeaders(position), 'Cache-Control', 'no-cache', 'Content-Type', JSON_CONTENT_TYPE];
@@ -91,7 +98,7 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
   respondWithText(ctx, { status: 200, headers, text: pages.text });
 }
 
-/** The body of the response, and the bytes that were read for it. */
+/** Reads all pages. Returns the body of the response, and the number of bytes that were read for it. */
 async function readPages(
   starts: readonly StreamStart[],
   position: ReaderPosition,
@@ -108,12 +115,14 @@ async function readPages(
   return { text: bodyOf(starts, pages), readBytes: pages.reduce((sum, { readBytes }) => sum + readBytes, 0) };
 }
 
+/** Reads the page of one stream. Returns `UNREAD` after a `StorageError`. */
 async function pageOf(start: StreamStart, position: ReaderPosition, reading: Reading): Promise<Page> {
   const { reader, share } = reading;
   const { commit: end } = position;
   try {
     const { head, seqs } = await reader.lookUp(() => {
-      // A trim may come while the lookup waits for the disk. The index has no versions from before it.
+      // A trim may pass the commit while the lookup waits for the disk. The index then no longer knows the
+      // versions at that commit.
       const range = reader.position();
       if (end < range.first - 1) throw trimmed(end + 1, range);
       return reader.streams.seqsFrom(start.stream, start.fromVersion, share.entries, { first: range.first, end });
@@ -121,7 +130,8 @@ async function pageOf(start: StreamStart, position: ReaderPosition, reading: Rea
     if (reading.isOver) return UNREAD;
     const token = tokenAt(head.seq, position, reader.outline);
     const { bytes, count } = await reader.readJoinedAt(seqs, share.bytes, COMMA);
-    // The entry that passes the share may have any size.
+    // A read includes the entry that exceeds the share, and that entry may have any size. An oversized page
+    // is sent without entries.
     const fits = bytes.length <= 2 * share.bytes;
     return {
       version: head.version,
@@ -136,6 +146,7 @@ async function pageOf(start: StreamStart, position: ReaderPosition, reading: Rea
   }
 }
 
+/** Awaits the pages. A page that is not ready `STRAGGLER_MS` after the first one is replaced by `UNREAD`. */
 async function withoutStragglers(reading: readonly Promise<Page>[]): Promise<readonly Page[]> {
   const pages = reading.map(() => UNREAD);
   let timer: NodeJS.Timeout | undefined;

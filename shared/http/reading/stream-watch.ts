@@ -1,24 +1,27 @@
 /**
- * Wakes the tails of the streams that were written. It reads the new entries once for all tails, so
- * an append costs the tails of other streams no index lookup. When that read would cost more than
- * the lookups, or is incomplete, it wakes every tail: a needless wake is harmless.
+ * Wakes the tails that follow one stream when that stream is written. A woken tail looks its stream up in the
+ * index, so waking all tails would cost a lookup per tail for every append. Instead, the new entries are read
+ * once to find their streams.
+ *
+ * If that read would cost more than the lookups, or is incomplete, every tail is woken. A needless wake is
+ * harmless.
  */
 
 import { CHUNK_BYTES } from './limits/chunks';
 import type { LogReader } from './log-reader';
 import { readScan } from './scan';
 
-/** New entries that are worth reading to save one stream its lookups. */
+/** The new entries are read only if there are at most this many for each followed stream. */
 const ENTRIES_PER_STREAM = 8;
 
 interface Follower {
   wake(): void;
 }
 
-/** The stream tails that follow one end of the log. */
+/** The stream tails that follow one end of the log: the head or the commit. */
 export class StreamWatch {
   private readonly followers = new Map<string, Set<Follower>>();
-  /** The end at the last call of `moved`. */
+  /** The seq of the end at the last call of `moved`. */
   private seen = 0;
 
   constructor(
@@ -37,13 +40,14 @@ export class StreamWatch {
     };
   }
 
-  /** The end may have moved, in either direction. */
+  /** Must be called whenever the end may have moved, in either direction. */
   moved(): void {
     if (this.followers.size === 0) return;
     const from = this.seen + 1;
     this.seen = this.reader.position()[this.end];
     if (this.seen < from) return;
-    // After a failed read, each tail that needs the entries meets the error itself.
+    // If the read fails, all tails are woken. A tail that needs the entries then gets the error from its own
+    // read.
     this.wakeWritten(from, this.seen).catch(() => this.wake(this.followers.keys()));
   }
 

@@ -1,7 +1,9 @@
 /**
- * Streams entries to a client in chunks, as bytes that are not parsed, however long the log is. The
- * next chunk is read when the client has taken the last one, so a slow reader costs two chunks of
- * memory, which limits/reads.ts bounds, and a client that left costs nothing.
+ * Builds the body of a finite read, as a JSON array or as NDJSON. The entries are sent in chunks and are not
+ * parsed, so a response can be as long as the log.
+ *
+ * The next chunk is read when the client has taken the previous one. A slow client thus holds two chunks of
+ * memory, which limits/reads.ts bounds, and a client that has left holds none.
  */
 
 import { Readable } from 'node:stream';
@@ -19,10 +21,11 @@ const NOTHING = Buffer.alloc(0);
 export interface EntryFormat {
   readonly mediaType: string;
   readonly contentType: string;
+  /** The bytes before the first entry. */
   readonly open: Buffer;
   /** The byte between two entries. */
   readonly separator: number;
-  /** The byte behind the last entry. */
+  /** The byte after the last entry. */
   readonly close: number;
   /** The whole response when there is no entry. */
   readonly empty: Buffer;
@@ -38,7 +41,7 @@ export const JSON_ARRAY: EntryFormat = {
   empty: Buffer.from('[]'),
 };
 
-/** One entry a line (https://github.com/ndjson/ndjson-spec). */
+/** One entry per line (https://github.com/ndjson/ndjson-spec). */
 export const JSON_LINES: EntryFormat = {
   mediaType: 'application/x-ndjson',
   contentType: 'application/x-ndjson',
@@ -49,10 +52,12 @@ export const JSON_LINES: EntryFormat = {
 };
 
 /**
- * Exactly `scan.limit` entries: a buffer when they fit into one chunk, otherwise a stream. The stream fails,
- * which cuts the response short, when entries of the range are truncated meanwhile: an array that ended early
- * would look complete, and one that continued would mix two histories. The caller checks the first chunk, for
- * which it can still start again. Rejects with a `StorageError`.
+ * Returns a body with exactly `scan.limit` entries: a buffer if they fit into one chunk, and otherwise a
+ * stream. Returns `format.empty` if the first entries are gone. Rejects with a `StorageError`.
+ *
+ * The stream fails if entries of the range are truncated or dropped meanwhile, and that aborts the response.
+ * An array that ended early would look complete, and an array that continued would mix two histories. For the
+ * first chunk, the caller checks the history itself, because it can still start the read again.
  */
 export async function entriesBody(
   reader: LogReader,
@@ -82,7 +87,10 @@ interface BodyChunk extends Chunk {
   readonly bytes: Buffer;
 }
 
-/** Not a generator, which would keep its last chunk in memory while it waits for the next one. */
+/**
+ * Streams the chunks of the scan. A generator would keep its last chunk in memory while it waits for the next
+ * one.
+ */
 function streamOf(scan: EntryScan, parts: BodyParts, isIntact: Pin): Readable {
   const { from, to } = scan;
   let rest = scan;
@@ -97,7 +105,8 @@ function streamOf(scan: EntryScan, parts: BodyParts, isIntact: Pin): Readable {
     return chunk.bytes;
   };
   return new Readable({
-    // The stream buffers one chunk, however small. The read is charged for that chunk and the one in the socket.
+    // The stream buffers one chunk, however small. The read is charged for that chunk and for the chunk in
+    // the socket.
     highWaterMark: 1,
     read() {
       next().then(
@@ -108,7 +117,9 @@ function streamOf(scan: EntryScan, parts: BodyParts, isIntact: Pin): Readable {
   });
 }
 
-/** The first entries of the scan, behind `prefix`. The chunk is empty if they are gone. */
+/**
+ * Reads the scan's first entries, and puts `prefix` before them. The chunk is empty if the entries are gone.
+ */
 function nextChunk(
   scan: EntryScan,
   parts: BodyParts,
@@ -116,7 +127,8 @@ function nextChunk(
   selected?: readonly number[],
 ): Promise<BodyChunk> {
   const { reader, format, read } = parts;
-  // A filter may have to scan for its next matches, which takes steps of its own.
+  // A filter may have to scan for its next matches. That scan takes steps of its own, so it must not run
+  // inside the step below.
   if (scan.select !== undefined && selected === undefined)
     return scan.select(scan).then((seqs) => nextChunk(scan, parts, prefix, seqs.slice(0, lookupsOf(scan))));
   const work = async (): Promise<BodyChunk> => {

@@ -1,27 +1,30 @@
 /**
- * Sends server-sent events to one reader that follows the log. What readers share is in tail.ts.
+ * Sends server-sent events to one client that follows the log. tail.ts has the parts that all tails share.
  *
- *     resuming       its token is judged (resume-token.ts) → reading, after `event: reset` if it
- *                    has to drop entries
- *     reading        at the end of the log → idle
- *     idle           the end has moved → reading; silent for KEEP_ALIVE_MS: a comment, so that
- *                    proxies keep the connection; new entries do not reach the node: `: stale`
- *     reading, idle  the entries that it needs next were trimmed → `event: reset`, then reading from
- *                    the first one that is kept
- *     reading, idle  entries that it was sent are truncated → `event: reset`, then reading from
- *                    where the log was truncated
- *     any            nothing taken for `stalledMs`, or the node stops, is foreign or was removed →
- *                    cut off: `event: error` with a problem, then the end of the stream
+ * A tail is in one of three states:
+ * - *Resuming*: the client has sent `Last-Event-ID`, and #protocol/resume-token has yet to decide where it
+ *   continues. The tail then starts reading, after `event: reset` if the client has to drop entries.
+ * - *Reading*: the tail sends chunks until it reaches the end of the log, and then becomes idle.
+ * - *Idle*: the tail waits for the end to move. tail.ts sends periodic comments, so that proxies keep the
+ *   connection, and `: stale` if new entries do not reach the node.
  *
- * A truncation is noticed in the turn in which it happens. From then on nothing that was read
- * before it is written: the result of a read in progress is discarded, and a reader that is busy or
- * stalled is sent one reset, however many truncations there were, before its next entry.
+ * Three things can interrupt a tail:
+ * - The entries that it needs next are trimmed. It sends `event: reset`, and continues at the first retained
+ *   entry.
+ * - Entries that it has sent are truncated. It sends `event: reset`, and continues where the log was
+ *   truncated.
+ * - The client takes nothing for `stalledMs`, or the node stops. The tail is *cut off*: it sends
+ *   `event: error` with a problem, and ends the response. A foreign or removed node also cuts off the tails
+ *   that have not named a log.
  *
- * The tail of a stream stays at the last entry that it sent, however far the log has grown since.
- * Trims and truncations of later entries of other streams therefore cause no reset.
+ * A truncation is noticed in the same turn of the event loop. Nothing that was read before it is written
+ * afterwards, so the result of a read in progress is discarded. A busy or stalled tail sends one reset before
+ * its next entry, however many truncations there were.
  *
- * A tail with a filter advances over the entries that it omits, also those of other streams, and
- * reports that with `event: progress` (progress.ts).
+ * An unfiltered tail of a stream stays at the last entry that it sent, however far the log has grown since.
+ * Trims and truncations of later entries of other streams therefore cause no reset. A filtered tail advances
+ * over the entries that it omits, including those of other streams. It reports that with `event: progress`
+ * (filters/progress.ts).
  */
 import type { ServerResponse } from 'node:http';
 import type { ResetReason, ResumePoint, ResumeVerdict } from '#protocol/resume-token';
@@ -33,54 +36,67 @@ import { type Progress, ProgressReports } from './filters/progress';
 import type { Read } from './limits/reads';
 import type { EntryScan } from './scan';
 
-/** Time for the last event of a reader that was cut off to be sent. */
+/**
+ * The time for which a client that was cut off can still receive the last event, before its socket is
+ * destroyed.
+ */
 const LINGER_MS = 1_000;
 
 export interface TailQuery {
-  /** First seq, unless the client resumes; without `stream`, at least the first retained one. */
+  /**
+   * The first seq to send, unless the client resumes. For a tail without a stream or a filter, `EntryTails`
+   * raises it to the first retained seq.
+   */
   readonly from: number;
-  /** Position of the last entry that the client has; null when it does not resume. */
+  /** The position of the last entry that the client has, or null if the client does not resume. */
   readonly resume: ResumePoint | null;
   /**
-   * Number of entries after which the stream ends, including those sent again after a reset; null
-   * for no end.
+   * The number of entries after which the response ends, or null for no limit. Entries that are sent again
+   * after a reset count again.
    */
   readonly limit: number | null;
   readonly committed: boolean;
-  /** Null or left out: the whole log. */
+  /** The stream to follow. Without it, the tail follows the whole log. */
   readonly stream?: string | null;
-  /** Null or left out: none. */
   readonly filter?: EntryFilter | null;
   /** Lower versions of `stream` are omitted, also when the client resumes. */
   readonly fromVersion?: number | null;
-  /** Entries below this seq are omitted if they are earlier than this time, in ms since 1970. */
+  /**
+   * Entries with a seq under `below` are omitted if their time is before `ms`, in milliseconds since 1970.
+   * See `withTimeStart`.
+   */
   readonly early?: { readonly below: number; readonly ms: number } | null;
-  /** The log that was asked for; null for the log of this node's master. */
+  /** The log that the client has named, or null for the log of this node's master. */
   readonly log: string | null;
-  /** Called before the reader is cut off for taking nothing. */
+  /** Called before the client is cut off because it has taken nothing for `stalledMs`. */
   readonly onStalled?: () => void;
 }
 
 /** A tail's request for its next chunk. */
 export interface Wanted {
   readonly query: TailQuery;
-  /** The maximum number of events. */
+  /** The number of entries that the tail may still send. */
   readonly left: number;
   readonly read: Read;
 }
 
+/** The limits of a tail, and the functions of `EntryTails` through which it reads the log. */
 interface TailParts {
   readonly read: Read;
   readonly stalledMs: number;
+  /** The time for which a reset is delayed if the client has resumed with a bare seq. See `mayReset`. */
   readonly seqGraceMs: number;
+  /** Returns the seq of the last entry in the query's stream, or in the log if the query names no stream. */
   readonly endOf: (query: TailQuery) => number;
-  /** The head or the commit, whatever the query's stream. */
+  /** Returns the head or the commit, even if the query names a stream. */
   readonly logEndOf: (query: TailQuery) => number;
   readonly firstOf: () => number;
+  /** Whether an entry of the query's stream, or of the log, was trimmed at or after the seq `from`. */
   readonly isTrimmedFrom: (from: number, query: TailQuery) => boolean;
   /** Whether the query would omit all trimmed entries from this seq on. */
   readonly omitsTrimmed: (from: number, query: TailQuery) => boolean;
   readonly nextChunk: (scan: EntryScan, wanted: Wanted) => Promise<EventChunk | null>;
+  /** Paces a filtered scan between two slices. `sent` is the number of matches in the last slice. */
   readonly pause: (sent: number) => Promise<void>;
   readonly judge: (point: ResumePoint, query: TailQuery) => ResumeVerdict;
   readonly resetText: (reset: Reset) => string;
@@ -88,18 +104,22 @@ interface TailParts {
 }
 
 export class Tail {
-  /** Lowest seq that the next entry to send can have. */
+  /** The lowest seq that the next entry to send can have. */
   private next: number;
   /** Number of entries that may still be sent. */
   private left: number;
-  /** Not null until the token is judged; nothing is sent before. */
+  /**
+   * The client's resume point, or null once the tail knows where to continue. No entry is sent before that.
+   */
   private resume: ResumePoint | null;
-  /** Reason of a reset to `next` that the client must still be sent; null when none is due. */
+  /** The reason for a reset to `next` that has yet to be sent, or null if no reset is due. */
   private owed: ResetReason | null = null;
-  /** Null without a filter. */
+  /** The progress reports of a filtered tail. It is null without a filter. */
   private readonly progress: ProgressReports | null;
+  /** True while `send` runs, or while the tail waits for the response to drain. */
   private isBusy = false;
   private isOver = false;
+  /** The timer that cuts off a slow client. It is set only while the tail waits for the response to drain. */
   private stalled: NodeJS.Timeout | null = null;
   private grace: NodeJS.Timeout | 'over' | null = null;
 
@@ -120,20 +140,24 @@ export class Tail {
     this.send().catch((error: unknown) => this.response.destroy(error instanceof Error ? error : undefined));
   }
 
-  /** The log has changed. The tail of a stream is woken by its own entries, and else only to report progress. */
+  /**
+   * Handles a change of the log. `StreamWatch` wakes the tail of a stream when that stream is written. Such a
+   * tail is woken here only to resume, to send a reset or to report progress.
+   */
   moved(): void {
     const waitsForStream = typeof this.query.stream === 'string' && this.resume === null && this.owed === null;
     if (!waitsForStream || this.progress?.isDueElseWake()) this.wake();
   }
 
-  /** There may be more to send. */
+  /** Looks for more to send, unless the tail is busy or has ended. */
   wake(): void {
     if (!this.isBusy && !this.isOver) this.run();
   }
 
   /**
-   * The log was truncated from `before` to `head`. A reader that waits for an entry beyond `before`
-   * has seen none of the removed entries; one that is not judged yet will be judged later.
+   * Schedules a reset if a truncation from `before` to `head` has removed entries that the tail has passed. A
+   * tail that waits for an entry beyond `before` + 1 has sent none of them. For a tail that is still
+   * resuming, `hasResumed` overwrites the outcome.
    */
   recordTruncation({ before, head }: { readonly before: number; readonly head: number }): void {
     if (this.next <= head + 1 || this.next > before + 1) return;
@@ -142,16 +166,17 @@ export class Tail {
   }
 
   /**
-   * A tail that waits for the disk stays silent, so that its client tries another node. One that only waits behind
-   * other readers does not: its client would reconnect, and lose its place in the queue.
+   * Writes a comment line, unless the tail is busy. A tail that waits for the disk thus stays silent, so that
+   * its client tries another node. A tail that only waits behind other readers does write the comment.
+   * Otherwise its client would reconnect, and lose its place in the queue.
    */
   comment(text: string): void {
     if ((!this.isBusy || this.parts.read.isWaiting) && !this.isOver) this.response.write(text);
   }
 
   /**
-   * Sends the problem as the last event and ends the response. What the client has not taken after
-   * LINGER_MS is dropped with the connection.
+   * Sends the problem as the last event, and ends the response. If the client has not taken everything after
+   * `LINGER_MS`, the connection is destroyed.
    */
   cutOff(problem: Problem): void {
     if (this.isOver) return;
@@ -168,6 +193,7 @@ export class Tail {
     if (this.grace !== null && this.grace !== 'over') clearTimeout(this.grace);
   }
 
+  /** Sends chunks until there is nothing left to send, or until the response's buffer is full. */
   private async send(): Promise<void> {
     while (!this.isOver && !this.response.writableNeedDrain) {
       this.parts.read.release();
@@ -185,6 +211,7 @@ export class Tail {
   /** Sends the resets and reports that are due. Returns null if there are no entries to send now. */
   private nextScan(): EntryScan | null {
     if (!this.hasResumed()) return null;
+    // A reset for a truncation precedes a reset for a trim, so that the client learns which entries to drop.
     this.sayReset();
     this.skipTrimmed();
     this.sayReset();
@@ -198,13 +225,16 @@ export class Tail {
   }
 
   /**
-   * Sends the first chunk of the scan, and resolves with whether the tail should look for more. As a part of the
-   * loop, it would keep each chunk in memory while the next one waits for its step.
+   * Sends the first chunk of the scan, and resolves with whether the tail should look for more. This is a
+   * separate method, because the loop in `send` would keep each chunk in memory while the next one waits for
+   * its step.
    */
   private async sendFrom(scan: EntryScan): Promise<boolean> {
     const { query, left, parts } = this;
     const chunk = await parts.nextChunk(scan, { query, left, read: parts.read });
     if (this.isOver || chunk === null) return true;
+    // The entries were gone. If they were trimmed, the next round skips them. Otherwise the tail waits until
+    // it is woken.
     if ((chunk.scanned?.seq ?? chunk.last) === 0) return parts.isTrimmedFrom(this.next, query);
     this.sendChunk(chunk);
     if (chunk.scanned === undefined || this.next > scan.to || this.left === 0) return true;
@@ -221,6 +251,10 @@ export class Tail {
     this.progress?.recordEvent(last);
   }
 
+  /**
+   * Advances a filtered tail that has nothing left to scan to the end of the log, and reports that when it is
+   * due.
+   */
   private reportEnd(): void {
     if (this.progress === null) return;
     const end = this.parts.logEndOf(this.query);
@@ -238,7 +272,7 @@ export class Tail {
     this.cutOff(tooSlow(this.parts.stalledMs));
   }
 
-  /** Whether it is decided where to continue. */
+  /** Tries to decide where a resuming client continues. Returns false if the tail has to wait. */
   private hasResumed(): boolean {
     if (this.resume === null) return true;
     const verdict = this.parts.judge(this.resume, this.query);
@@ -250,6 +284,11 @@ export class Tail {
     return true;
   }
 
+  /**
+   * Whether a resuming client may be reset now. A client with a bare seq is reset only after `seqGraceMs`. It
+   * may have read that entry at the master, and a secondary's knowledge of the master's head may be out of
+   * date.
+   */
   private mayReset({ kind }: ResumePoint): boolean {
     if (kind === 'token' || this.grace === 'over') return true;
     this.grace ??= setTimeout(() => {
@@ -259,7 +298,10 @@ export class Tail {
     return false;
   }
 
-  /** The client was slower than the log was trimmed. */
+  /**
+   * Moves to the first retained entry if a trim has overtaken the tail. A reset is then due, unless the query
+   * omits all the skipped entries anyway.
+   */
   private skipTrimmed(): void {
     if (!this.parts.isTrimmedFrom(this.next, this.query)) return;
     if (!this.parts.omitsTrimmed(this.next, this.query)) this.owed ??= 'trimmed';
@@ -273,7 +315,10 @@ export class Tail {
     this.owed = null;
   }
 
-  /** Only a `send` that has ended for lack of room is restarted. A second one would repeat entries. */
+  /**
+   * Restarts `send` if it has stopped at a full buffer. The response can also drain while `send` is still
+   * running, and a second `send` would then repeat entries.
+   */
   private drained(): void {
     if (this.stalled === null) return;
     clearTimeout(this.stalled);

@@ -1,13 +1,12 @@
 /**
- * Follows the log for readers of `GET /messages` as server-sent events
- * (https://html.spec.whatwg.org/multipage/server-sent-events.html): sends the existing entries,
- * then every new entry as it becomes visible, until the client leaves. The id of an event is a
- * resume token, so a client resumes by itself.
+ * Manages the tails of a node. A *tail* answers `GET /messages` with server-sent events
+ * (https://html.spec.whatwg.org/multipage/server-sent-events.html). It sends the existing entries, and then
+ * every new entry as it becomes visible. The id of an event is a resume token, so a standard client resumes
+ * by itself. tail-connection.ts has the state of a single tail.
  *
- * Each reader has its own pace, and is limited by it: the next chunk is read when the connection
- * has taken the last one. Readers at the same position, as all readers at the head are, share a
- * chunk: it is read and formatted once, however many readers there are. Readers with filters share
- * the slice from which each takes its matches.
+ * Each tail runs at its client's pace: the next chunk is read when the connection has taken the previous one.
+ * Tails at the same position, such as all tails at the head, share a chunk, which is read and formatted only
+ * once. Filtered tails share the slice from which each takes its matches.
  */
 import type { ServerResponse } from 'node:http';
 import { CLIENT_LIMITS } from '#process/node-settings';
@@ -39,9 +38,12 @@ import { isDetached, STALE_CHECK_MS, staleNode } from './staleness';
 import { StreamWatch } from './stream-watch';
 import { Tail, type TailQuery, type Wanted } from './tail-connection';
 
-/** Well below the shortest common read timeout, the 5 s of Python's httpx. */
+/**
+ * The interval of keep-alive comments. It is well below the shortest common read timeout, the 5 s of Python's
+ * httpx.
+ */
 const KEEP_ALIVE_MS = 2_000;
-/** Chunks that are kept for readers a little behind. */
+/** The number of recent chunks, and of recent slices, that are cached for tails which are slightly behind. */
 const CHUNKS_KEPT = 4;
 
 /** Content type of server-sent events. Without the charset, Python's requests decodes them as Latin-1. */
@@ -54,7 +56,7 @@ export interface EntryTailsOptions {
   readonly reader: LogReader;
   /** Aborts when the server stops. */
   readonly stopping: AbortSignal;
-  /** Shared with the finite reads of the node. */
+  /** The pacing of filtered scans, which the tails share with the node's finite reads. */
   readonly slices?: Slices;
   /** The limits of all tails together. */
   readonly reads: Reads;
@@ -67,7 +69,7 @@ export interface EntryTailsOptions {
 interface ChargedChunk {
   readonly chunk: EventChunk;
   readonly charge: Charge;
-  /** Includes the entries that a filter has omitted. */
+  /** The bytes that were read for the chunk, including the entries that a filter has omitted. */
   readonly readBytes: number;
 }
 
@@ -80,8 +82,9 @@ export class EntryTails {
   private readonly watches: Readonly<Record<'head' | 'commit', StreamWatch>>;
   private keepAlive: NodeJS.Timeout | null = null;
   private staleCheck: NodeJS.Timeout | null = null;
+  /** The head at the last check for a truncation. */
   private head = 0;
-  /** Number of truncations so far: what was read before the last one is void. */
+  /** The number of truncations so far. If it changes during a read, the result of the read is discarded. */
   private truncations = 0;
 
   constructor(private readonly options: EntryTailsOptions) {
@@ -91,7 +94,7 @@ export class EntryTails {
     options.stopping.addEventListener('abort', () => this.cutOffAll(STOPPING), { once: true });
   }
 
-  /** The problem (503) to answer one more reader with; null while a slot is free. */
+  /** The problem (503) with which a new tail must be refused, or null while a slot is free. */
   get refusal(): Problem | null {
     const { readersMax = CLIENT_LIMITS.readersMax } = this.options;
     if (this.tails.size < readersMax) return null;
@@ -99,11 +102,12 @@ export class EntryTails {
   }
 
   /**
-   * Sends entries until the client leaves or is cut off. The headers must be sent; this ends the
-   * response.
+   * Sends entries until the client leaves, is cut off or has reached its limit, and then ends the response.
+   * The caller must already have sent the headers.
    */
   follow(response: ServerResponse, query: TailQuery): void {
     const { stalledMs = CLIENT_LIMITS.stalledMs, seqGraceMs = CLIENT_LIMITS.seqGraceMs } = this.options;
+    // `moved` does not track the head while there are no tails, so `this.head` may be out of date.
     this.noticeTruncation();
     const { endOf, logEndOf, firstOf, isTrimmedFrom, omitsTrimmed, nextChunk, pause, judge, resetText, progressText } =
       this;
@@ -122,7 +126,7 @@ export class EntryTails {
     tail.run();
   }
 
-  /** Seq of the last entry that the query selects. */
+  /** Returns the seq of the last entry in the query's stream, or in the log if the query names no stream. */
   private readonly endOf = ({ stream = null, committed }: TailQuery): number => {
     const { reader } = this.options;
     const { end } = windowOf(reader.position(), { committed });
@@ -152,11 +156,12 @@ export class EntryTails {
 
   private readonly firstOf = (): number => this.options.reader.position().first;
 
-  /** The first events of a scan; null when the log was truncated meanwhile. */
+  /** Reads the first events of a scan. Returns null if the log was truncated meanwhile. */
   private readonly nextChunk = async (scan: EntryScan, wanted: Wanted): Promise<EventChunk | null> => {
     const { truncations } = this;
     const { read } = wanted;
-    // After a truncation the scan is void, and its result must not be shared.
+    // The log may be truncated while the step waits in the queue. The scan is then obsolete, and its result
+    // must not get into the cache that the tails share.
     const work = async (): Promise<ChargedChunk> =>
       truncations === this.truncations ? this.eventsOf(scan, wanted) : chargedChunk(NOTHING, 0);
     const { chunk } = await read.hold(
@@ -166,7 +171,10 @@ export class EntryTails {
     return truncations === this.truncations ? chunk : null;
   };
 
-  /** All readers that ask for the same scan share what is read. */
+  /**
+   * Reads the first events of a scan. Tails that ask for the same scan share the chunk or, if they omit
+   * entries, the slice.
+   */
   private async eventsOf(scan: EntryScan, { query, left, read }: Wanted): Promise<ChargedChunk> {
     const { filter = null, fromVersion = null } = query;
     const early = query.early && scan.from < query.early.below ? query.early : null;
@@ -183,7 +191,8 @@ export class EntryTails {
 
   private readonly judge = (point: ResumePoint, { stream = null, filter }: TailQuery): ResumeVerdict => {
     const { reader } = this.options;
-    // For a stream or a filter, the tail decides afterwards whether a trim concerns the reader.
+    // A trim may have removed only entries that a stream tail or a filtered tail omits. So the verdict
+    // ignores trims for these tails, and `Tail` checks for them afterwards.
     const here = stream === null && !filter ? reader.position() : { ...reader.position(), first: 1 };
     return point.kind === 'seq' ? judgeSeq(point.seq, here) : judge(point.token, here, reader.outline);
   };
@@ -266,7 +275,10 @@ function timeOf({ start, end }: SliceEntry, { bytes }: Slice): number {
   return Date.parse(entryWithoutHeadersOf(bytes.subarray(start, end)).ts);
 }
 
-/** The result of `read`, or of a recent read of the same scan. */
+/**
+ * Returns the cached result for the scan, or calls `read` and caches its result. The oldest results are
+ * evicted.
+ */
 function shared<Result>(
   recent: Map<string, Result>,
   { stream, from, to, limit }: EntryScan,
@@ -282,7 +294,7 @@ function shared<Result>(
   return result;
 }
 
-/** The problem (503) for a reader of a foreign node that did not name its log. */
+/** Returns the problem (503) with which a foreign node answers a reader that has not named the node's log. */
 export function foreignLog({ log, lastSeq }: ForeignLog): Problem {
   const holds = lastSeq === 0 ? 'no entry' : `entries up to ${lastSeq}`;
   const detail = `this node holds another log than its master: ${log}, with ${holds}; ?log=${log} reads it anyway`;

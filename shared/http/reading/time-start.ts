@@ -1,6 +1,7 @@
 /**
- * Finds the seq at which a read with `fromTime` begins, by a bisection of the entries' `ts`. Masters' clocks
- * differ, so times can step back. The result is then one of several seqs at which `ts` crosses the time.
+ * Finds the seq at which a read with `fromTime` begins, by binary search over the entries' `ts`. The clocks
+ * of successive masters differ, so `ts` can step back. The result is then any one of the seqs at which `ts`
+ * crosses the requested time.
  */
 import type { Entry } from '#protocol/entry';
 import { entryWithoutHeadersOf } from '#protocol/record';
@@ -11,18 +12,22 @@ import type { ReadingQuery } from './query';
 import { staleNode } from './staleness';
 
 export interface TimeStart {
-  /** 1 if the entries from the time on may begin among the trimmed ones. */
+  /**
+   * The seq at which the read begins. It is 1 if the start may lie among the trimmed entries, so that a read
+   * which needs them fails with 410.
+   */
   readonly from: number;
-  /** All entries that the query sees are earlier. */
+  /** Whether all entries that the query sees are earlier than the time. */
   readonly isAtEnd: boolean;
   /** Whether the log still has the entries that were compared. */
   readonly isIntact: Pin;
 }
 
 /**
- * Searches the entries that the query sees, with one read for each halving. A trim or a truncation during the
- * search narrows or repeats it. Rejects like a read of an entry.
- * @param ms the time, since 1970
+ * Searches the entries that the query sees, with one read for each halving. A trim during the search narrows
+ * the range, and a truncation restarts the search. Rejects if a read fails, or with a `ProblemError` (503) if
+ * a retained entry is missing.
+ * @param ms the requested time, in milliseconds since 1970
  */
 export async function startAtTime(
   reader: EntryLookups,
@@ -31,9 +36,11 @@ export async function startAtTime(
 ): Promise<TimeStart> {
   const { first, end } = windowOf(reader.position(), query);
   const isIntact = pinHistory(reader, end);
-  // The entry before `low` is earlier, or trimmed. The entry `high` is not earlier, or does not exist yet.
+  // The entry before `low` is earlier than `ms`, or was trimmed. The entry `high` is not earlier, or does not
+  // exist yet.
   let [low, high] = [first, Math.max(first, end + 1)];
-  // Trimmed entries have no time, but none of them is in the future.
+  // This says whether the entry before `low` is known to be earlier than `ms`. The times of trimmed entries
+  // are not known, but none of them lies in the future.
   let isAfterEarlier = first > end && ms > Date.now();
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
@@ -45,14 +52,17 @@ export async function startAtTime(
       continue;
     }
     const { ts, part: [at, count] = [1, 1] } = stamp;
-    // A whole unit goes to one side.
+    // The bounds move past whole units, so that a read never starts inside an atomic append.
     if (Date.parse(ts) < ms) [low, isAfterEarlier] = [middle + count - at + 1, true];
     else high = middle - at + 1;
   }
   return { from: isAfterEarlier ? low : 1, isAtEnd: low > end, isIntact };
 }
 
-/** Returns no more than the search needs, so that a search which waits for its next step holds no message. */
+/**
+ * Returns an entry's time and its place in its unit, or undefined if the entry is gone. The message is left
+ * out, so that a search does not keep it in memory while waiting for its next step.
+ */
 async function stampAt(reader: EntryLookups, seq: number): Promise<Pick<Entry, 'ts' | 'part'> | undefined> {
   const line = await entryAt(reader, seq);
   if (line === undefined) return undefined;

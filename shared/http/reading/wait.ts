@@ -17,8 +17,8 @@ interface WaitParts {
 }
 
 /**
- * Resolves with a pin of the required positions. Throws a `ProblemError`: 409 for a lost position,
- * 503 when another node should be asked, 504 when the time has passed.
+ * Resolves with a pin of the positions in `holds`. Throws a `ProblemError`: 409 for a lost position, 503 if
+ * the client should ask another node, and 504 after the timeout.
  */
 export async function waitUntilShown(ctx: Context, query: ReadingQuery, parts: WaitParts): Promise<Pin> {
   const { reader, stopping, waitMsMax } = parts;
@@ -33,7 +33,8 @@ export async function waitUntilShown(ctx: Context, query: ReadingQuery, parts: W
     if (check.presence === 'held' && minSeq <= (committed ? commit : head)) return check.isStillHeld;
     refuseIfDetached(reader, query);
     if (check.presence === 'lost') throw new ProblemError(otherHistory(check.seq));
-    // When another entry has the seq, the next commit decides between the two.
+    // This node has another, uncommitted entry at the position's seq. Only a commit can decide between the
+    // two entries, so the check is repeated when the commit advances.
     const isContested = check.presence === 'pending' && check.seq <= head;
     const leftMs = Math.ceil(deadline - performance.now());
     if (leftMs <= 0 || signal.aborted) throw new ProblemError(notShown(minSeq, committed || isContested, parts));
@@ -43,7 +44,11 @@ export async function waitUntilShown(ctx: Context, query: ReadingQuery, parts: W
   }
 }
 
-/** A bare `minSeq` waits through a failover: its client may know no other node. */
+/**
+ * Throws a `ProblemError` (503) if no master sends entries to this node and the query has `holds`. A query
+ * with only `minSeq` keeps waiting through a failover, because its client may know no other node. A removed
+ * node refuses that query too, unless the query names a log.
+ */
 function refuseIfDetached(reader: LogReader, { holds, log }: ReadingQuery): void {
   const stale = reader.staleness();
   if (!isDetached(stale)) return;

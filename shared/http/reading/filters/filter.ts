@@ -5,10 +5,11 @@ import { type EntryTest, FILTER_NAMES, FILTERS, type FilterName, type FilterValu
 export interface EntryFilter {
   /** Whether an entry passes every filter. */
   readonly matches: EntryTest;
+  /** Whether the query has `positions=false`, which omits the positions and fences of consumers. */
   readonly omitsBookkeeping: boolean;
 }
 
-/** Null when the query has no filter. */
+/** Returns null if the query has no filter. */
 export function filterOf(query: FilterValues): EntryFilter | null {
   const tests = FILTER_NAMES.map((name) => testOf(name, query)).filter((test) => test !== null);
   if (tests.length === 0) return null;
@@ -19,7 +20,10 @@ function testOf<Name extends FilterName>(name: Name, query: FilterValues): Entry
   return FILTERS[name].testOf(query[name]);
 }
 
-/** Whether the reader omits bookkeeping, and only bookkeeping was trimmed from seq `from` on. */
+/**
+ * Whether a reader from the seq `from` has lost nothing to trims: it omits bookkeeping, and only bookkeeping
+ * was trimmed from there on.
+ */
 export function ignoresTrim(from: number, filter: EntryFilter | null, position: ReaderPosition): boolean {
   return filter?.omitsBookkeeping === true && from > position.lastInput;
 }

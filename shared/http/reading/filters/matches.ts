@@ -1,7 +1,8 @@
 /**
- * Selects the entries of a filtered finite read. It counts the matches before the response begins, so that
- * `Rlog-Count` and `Link` are true and a failure is still a problem with a status. It remembers a bounded
- * number of seqs; further matches are found again while the response is sent.
+ * Selects the entries of a filtered finite read. The matches are counted before the response begins, so that
+ * `Rlog-Count` and `Link` are correct and a failure can still be answered with an HTTP status. Only the seqs
+ * of the first `KNOWN_MAX` matches are remembered. Further matches are searched for again while the response
+ * is sent.
  */
 import type { Page } from '#protocol/stream-lookup';
 import type { Read } from '../limits/reads';
@@ -9,9 +10,11 @@ import { type EntryScan, scanAfter } from '../scan';
 import type { EntryFilter } from './filter';
 import type { Slice, Slices } from './slices';
 
-/** Seqs that one read remembers: half a chunk of memory. */
+/** The maximum number of seqs that one read remembers. They take half as much memory as a chunk. */
 const KNOWN_MAX = 16_384;
-/** A partial read ends with the slice that passes one of these. */
+/**
+ * A read with `partial=true` ends after the slice in which it exceeds this time, or this size of its matches.
+ */
 const PARTIAL_MS_MAX = 250;
 const PARTIAL_BYTES_MAX = 1024 * 1024;
 
@@ -19,7 +22,9 @@ interface Search {
   readonly slices: Slices;
   readonly filter: EntryFilter;
   readonly read: Read;
-  /** Checked after each slice: the history is intact, and the response is still wanted. */
+  /**
+   * Returns whether the history is intact and the response is still wanted. It is called after each slice.
+   */
   readonly mayContinue: () => boolean;
 }
 
@@ -34,23 +39,26 @@ export interface Found {
   readonly count: number;
   /** Seqs of the first matches, in the order of the scan. */
   readonly known: readonly number[];
-  /** Seq of the last match; 0 for none. */
+  /** The seq of the last match, or 0 if there is none. */
   readonly last: number;
   /** The entries that were not scanned. */
   readonly rest: EntryScan;
 }
 
-/** `Found` while the scan runs. */
+/** The mutable form of `Found`, which is filled while the scan runs. */
 interface Finding {
   count: number;
   readonly known: number[];
   last: number;
-  /** The size of the matches. */
+  /** The total size of the matches. */
   bytes: number;
   rest: EntryScan;
 }
 
-/** Null when entries of the scan are gone, or it may not continue. Rejects like a read or a step. */
+/**
+ * Scans for matches, with one step for each slice. Returns null if entries of the scan are gone, or if
+ * `mayContinue` returns false. Rejects if a read fails or the client leaves.
+ */
 export async function findMatches(scan: EntryScan, search: Search, bounds: Bounds): Promise<Found | null> {
   const deadlineMs = performance.now() + PARTIAL_MS_MAX;
   const found: Finding = { count: 0, known: [], last: 0, bytes: 0, rest: scan };
@@ -67,7 +75,10 @@ export async function findMatches(scan: EntryScan, search: Search, bounds: Bound
   return found;
 }
 
-/** Adds the matches in the next slice to `found`. Returns the size of the slice, which is 0 if its entries are gone. */
+/**
+ * Adds the matches in the next slice to `found`. Returns the size of the slice, which is 0 if its entries are
+ * gone.
+ */
 function addMatches(found: Finding, slice: Slice, filter: EntryFilter, limit: number): number {
   const scanned = { count: 0, last: 0 };
   for (const line of slice.entries) {
@@ -85,7 +96,10 @@ function addMatches(found: Finding, slice: Slice, filter: EntryFilter, limit: nu
   return slice.bytes.length;
 }
 
-/** The page of the matches, and the scan that sends them. */
+/**
+ * Returns the page of the matches, and the scan that sends them. The scan's `select` first returns the
+ * remembered seqs. When those have been sent, it searches for the next matches.
+ */
 export function matchesOf(scan: EntryScan, found: Found, search: Search): { page: Page; scan: EntryScan } {
   const { count, last, rest } = found;
   const isAscending = scan.order === 'asc';

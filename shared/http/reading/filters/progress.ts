@@ -1,15 +1,19 @@
-/** Decides when a filtered tail reports how far it has scanned. */
+/**
+ * Decides when a filtered tail sends `event: progress`, which reports how far it has scanned. Without these
+ * events, a client with few matches would resume at its last match, and the node would scan the omitted
+ * entries again.
+ */
 
-/** Between reports at the end of a log that keeps growing. */
+/** The minimum interval between reports of a tail that is at the end of a growing log. */
 const AT_END_MS = 100;
-/** Between reports in a long scan. */
+/** The minimum interval between reports during a long scan. */
 const SCANNING_MS = 1_000;
 
 /** The data of `event: progress`. */
 export interface Progress {
   /** Every match up to this seq has been sent. */
   readonly seq: number;
-  /** Highest seq of an entry that was scanned on this connection and is not bookkeeping; 0 for none. */
+  /** The highest seq that was scanned on this connection and is not bookkeeping, or 0 if there is none. */
   readonly input: number;
 }
 
@@ -23,16 +27,16 @@ export class ProgressReports {
   constructor(
     /** The seq in the id of the client's last event. */
     private sent: number,
-    /** Called when a report that was put off is due. */
+    /** Called when a postponed report is due. */
     private readonly wake: () => void,
   ) {}
 
-  /** The client now resumes after `seq`. */
+  /** Notes that the client would resume after `seq`. */
   recordEvent(seq: number): void {
     this.sent = seq;
   }
 
-  /** The client keeps nothing above `seq`. */
+  /** Notes a reset, after which the client keeps no entry above `seq`. */
   recordReset(seq: number): void {
     this.sent = seq;
     this.input = Math.min(this.input, seq);
@@ -42,18 +46,21 @@ export class ProgressReports {
     this.input = Math.max(this.input, seq);
   }
 
-  /** The report to send in the middle of a scan; null for none. */
+  /** Returns the report to send in the middle of a scan, or null if no report is due. */
   whileScanning(seq: number): Progress | null {
     const isDue = performance.now() - Math.max(this.reportedAtMs, this.startMs) >= SCANNING_MS;
     return isDue && seq > this.sent ? this.report(seq) : null;
   }
 
-  /** The report to send at the end of the log; null for none, or if `wake` will ask for it. */
+  /**
+   * Returns the report to send at the end of the log. Returns null if there is no progress, or if it is too
+   * early for another report. In the second case, `wake` is called later.
+   */
   atEnd(seq: number): Progress | null {
     return seq > this.sent && this.isDueElseWake() ? this.report(seq) : null;
   }
 
-  /** Whether a report may be sent now. If not, `wake` is called when it may. */
+  /** Whether a report may be sent now. If it may not, a timer calls `wake` when the report is due. */
   isDueElseWake(): boolean {
     if (this.timer !== null) return false;
     const leftMs = this.reportedAtMs + AT_END_MS - performance.now();

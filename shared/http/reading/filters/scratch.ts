@@ -1,13 +1,15 @@
 /**
- * Reuses the buffers of scans. V8 runs a full collection for about every 40 MB of new buffers, which would cost
- * a scan of large entries as much CPU as all its other work.
+ * Reuses the read buffers of filtered scans. V8 runs a full garbage collection for about every 40 MB of new
+ * buffers. For a scan of large entries, that would cost as much CPU as all its other work.
  */
 
 /** Sizes are rounded up to this, so that one buffer fits slices of similar sizes. */
 const SIZE_STEP_BYTES = 64 * 1024;
 
 export class Scratch {
-  /** The references are weak, so the next full collection frees unused buffers and any purged entries in them. */
+  /**
+   * The references are weak, so the next full collection frees unused buffers and any purged entries in them.
+   */
   private readonly spares: WeakRef<Buffer>[] = [];
 
   /** Runs `work` with a source of buffers. The buffers must not be used after `work` has settled. */

@@ -1,7 +1,10 @@
 /**
- * Reads the log for filters in bounded slices, and paces these scans. While entries are being
- * appended, all scans of a node together get a small share of its time; otherwise they only yield
- * to the event loop between slices.
+ * Reads the log in *slices*, and paces the scans that do so. A slice is one chunk of entries with their
+ * fields decoded. Filters and the lists need such scans, because no index serves them.
+ *
+ * While entries are being appended, all scans of a node together get only a small share of its time. Each
+ * slice then books a pause in proportion to its decoding time, and the pauses of all scans add up. Without
+ * appends, a scan only yields to the event loop between slices.
  */
 import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
 import { type EntryFields, scanFields } from '#protocol/line/scanner';
@@ -12,15 +15,23 @@ import { type EntryScan, readChunk } from '../scan';
 import { Scratch } from './scratch';
 
 const LINE_FEED = 0x0a;
-/** Pause for each millisecond of decoding. Reading a slice costs about as much as decoding it. */
+/**
+ * The milliseconds of pause for each millisecond of decoding. Reading a slice costs about as much as decoding
+ * it.
+ */
 const PAUSE_FACTOR = 16;
-/** One slice causes no longer pause, even if garbage collection prolonged it. */
+/** The longest pause that one slice can book, even if a garbage collection has prolonged its decoding. */
 const PAUSE_MS_MAX = 50;
-/** However many scans there are, each reads a slice this often. */
+/** The longest time for which a scan pauses, however many scans have booked pauses. */
 const WAIT_MS_MAX = 1_000;
-/** Appends that are further apart than this leave enough time for scans. */
+/**
+ * A slice books a pause only if the head was seen to move within this time. Rarer appends leave enough time
+ * for scans.
+ */
 const BUSY_MS = 10;
-/** Share of a slice that a range is meant to fill, because entries differ in size. */
+/**
+ * The share of a slice that `readBack` aims to fill. The rest is a margin, because entries differ in size.
+ */
 const FILL = 0.75;
 const PAID = { ms: 0, entries: 0 };
 
@@ -31,13 +42,16 @@ export interface SliceEntry {
   readonly end: number;
 }
 
-/** The first entries of a scan. There are none if they were dropped or truncated. */
+/** The first entries of a scan. The slice is empty if they were dropped or truncated. */
 export interface Slice {
   readonly bytes: Uint8Array;
   readonly entries: readonly SliceEntry[];
 }
 
-/** The size of a slice. A scan keeps only this between its steps, because many scans may wait at once. */
+/**
+ * The number of entries and bytes in a slice. A scan keeps this instead of the slice between its steps,
+ * because many scans may wait at once.
+ */
 export interface Density {
   readonly entries: number;
   readonly bytes: number;
@@ -54,17 +68,20 @@ export class Slices {
   private appendedAtMs = Number.NEGATIVE_INFINITY;
   /** The decoding time and size of the last slice, until a pause is booked for it. */
   private unpaid = PAID;
-  /** When the pauses for all slices so far are over. */
+  /** The time at which all booked pauses are over, on the monotonic clock. */
   private readyAtMs = 0;
 
   constructor(private readonly reader: LogReader) {}
 
-  /** Like `read`, but cheaper: the slice's bytes are valid only during the call of `use`. */
+  /**
+   * Reads a slice into a reused buffer, and passes it to `use`. That is cheaper than `read`, but the slice's
+   * bytes are valid only during the call of `use`.
+   */
   look<Result>(scan: EntryScan, use: (slice: Slice) => Result): Promise<Result> {
     return this.scratch.lend(async (allocate) => use(await this.read(scan, allocate)));
   }
 
-  /** Rejects with a `StorageError`. */
+  /** Reads and decodes the first slice of the scan. Rejects with a `StorageError`. */
   async read(scan: EntryScan, allocate?: ReadRange['allocate']): Promise<Slice> {
     const { bytes } = await readChunk(this.reader, scan, { maxBytes: CHUNK_BYTES, separator: LINE_FEED, allocate });
     const startMs = performance.now();
@@ -79,8 +96,10 @@ export class Slices {
   }
 
   /**
-   * The newest of the entries `from` to `to`, newest first. Reading forwards takes half the time, so it
-   * tries a range that should fit into a slice, judging by the entries of the slice before.
+   * Reads a slice with the newest of the entries `from` to `to`, newest first. Reading forwards takes half
+   * the time of reading backwards. So the method estimates from the previous slice (`before`) how many
+   * entries fit, and reads that range forwards. It reads backwards if there is no estimate or the range does
+   * not fit.
    */
   async readBack({ from, to }: { readonly from: number; readonly to: number }, before?: Density): Promise<Slice> {
     const all = { stream: null, from, to, limit: to - from + 1 };
@@ -91,21 +110,22 @@ export class Slices {
     return this.read({ ...all, order: 'desc' });
   }
 
-  /** Adds to the cost of the last slice the time that was spent on its entries. */
+  /** Adds the time that the caller has spent on the last slice's entries to the cost of that slice. */
   charge(ms: number): void {
     if (this.unpaid.ms > 0) this.unpaid = { ...this.unpaid, ms: this.unpaid.ms + ms };
   }
 
   /**
    * Resolves when the scan that has just read a slice may read the next one.
-   * @param sent entries of that slice which went to a client; the client's own pace limits those
+   * @param sent the number of that slice's entries that were sent to a client. They book no pause, because
+   * the client's own pace limits them.
    */
   pause(sent = 0): Promise<void> {
     const ms = this.pauseMs(sent);
     return ms >= 1 ? sleep(ms) : yieldTurn();
   }
 
-  /** Books the pause for the last slice. @returns the time until all booked pauses are over */
+  /** Books the pause for the last slice, and returns the time until all booked pauses are over. */
   pauseMs(sent = 0): number {
     const { ms, entries } = this.unpaid;
     this.unpaid = PAID;

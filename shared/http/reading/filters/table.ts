@@ -11,23 +11,29 @@ import { entryOf } from '#protocol/record';
 import { HEADER_NAME, HEADERS_MAX, hasPrefixIn, streamNameFault } from '#protocol/stream';
 import type { SliceEntry } from './slices';
 
-/** Whether an entry passes. `bytes` are those of the slice that has its line. */
+/**
+ * Returns whether an entry passes a filter. `bytes` is the buffer of the slice that contains the entry's
+ * line.
+ */
 export type EntryTest = (line: SliceEntry, bytes: Uint8Array) => boolean;
 
 export interface FilterRow<Value> {
   /** Parses the parameter. Its description is shown by `GET /docs`. */
   readonly field: z.ZodType<Value>;
-  /** Null: the value selects every entry. */
+  /** Returns the test for a value of the parameter, or null if the value selects every entry. */
   readonly testOf: (value: Value) => EntryTest | null;
 }
 
-/** Each value is compared with each entry. */
+/**
+ * The maximum number of values of `prefix` or `type`. It bounds the work, because each value is compared with
+ * each entry.
+ */
 const VALUES_MAX = 32;
 export const REPEATABLE = `Repeatable, up to ${VALUES_MAX} times.`;
 
 const repeatable = z.union([z.string(), z.array(z.string())]);
 
-/** A parameter whose values are alternatives. */
+/** Returns the schema of a repeatable parameter whose values are alternatives. */
 function anyOf(faultOf: (text: string) => string | null) {
   return repeatable.transform((given, context): readonly string[] => {
     const values = [given].flat();
@@ -46,7 +52,7 @@ export const prefixesField = anyOf((text) => {
   return fault && `${fault}, as a stream's name does`;
 });
 
-/** A header must have one of the values. */
+/** The condition that the header `name` has one of the `values`. */
 export interface WantedHeader {
   readonly name: string;
   readonly values: readonly string[];
@@ -67,6 +73,10 @@ const headersField = repeatable.transform((given, context): readonly WantedHeade
   }));
 });
 
+/**
+ * Returns the value of an entry's header. The whole entry is parsed only if the fast scanner cannot read the
+ * line.
+ */
 function headerOf({ start, end }: SliceEntry, bytes: Uint8Array, name: string): string | undefined {
   const value = scanHeader(bytes, start, name);
   return value === null ? entryOf(bytes.subarray(start, end)).headers?.[name] : value;

@@ -1,9 +1,12 @@
-/** The sizes in which entries are read for clients. */
+/** Defines the sizes of the chunks in which entries are read for clients. */
 
 /**
- * Bytes of entries read at a time: large enough that reads cost little, small enough for many slow
- * readers at once.
+ * The bytes of entries that are read at a time. The size is large enough to make the overhead of a read
+ * small, and small enough to allow many slow readers at once.
  */
 export const CHUNK_BYTES = 256 * 1024;
-/** The size while memory is short: slower to send, and room for eight times the readers. */
+/**
+ * The chunk size while memory is short. Small chunks are slower to send, but leave room for eight times the
+ * readers.
+ */
 export const SMALL_CHUNK_BYTES = CHUNK_BYTES / 8;

@@ -1,19 +1,30 @@
-/** Counts the chunks that were read for clients and not taken yet, and makes large ones wait for room. */
+/**
+ * Counts the bytes of the chunks that were read for clients and that the clients have not taken yet. When
+ * slow clients hold too much memory, a large chunk has to wait for *room*. `Read` in reads.ts does the
+ * waiting.
+ */
 import { SMALL_CHUNK_BYTES } from './chunks';
 
 /**
- * A chunk up to this size never waits for room. It is twice a small chunk, which exceeds its nominal size by its
- * last entry and by the framing of events.
+ * A chunk up to this size never waits for room. The size is twice that of a small chunk, because a chunk
+ * exceeds its nominal size by its last entry and by the framing of events.
  */
 const EXEMPT_BYTES = 2 * SMALL_CHUNK_BYTES;
-/** Chunks wait at this multiple of `MAX_READ_BYTES`, so that admitted reads continue while new ones are refused. */
+/**
+ * Large chunks wait once the held bytes reach this multiple of `MAX_READ_BYTES`. It is above 1, so that
+ * admitted reads continue while new reads are refused.
+ */
 const ROOM_FACTOR = 1.25;
-/** A tail that has once caught up has more room, so that tails which never get through a backlog do not stop it. */
+/**
+ * The multiple for a tail that has reached the end of the log at least once. It is higher, so that tails
+ * which never get through their backlog do not block such a tail.
+ */
 const CAUGHT_UP_ROOM_FACTOR = 1.5;
 
 /**
- * The memory of one chunk, which counts once however many readers share it. Tracking the chunks themselves in a
- * Map would keep them alive until the next full collection, which costs small reads a quarter more CPU.
+ * The memory of one chunk, which counts once however many readers share the chunk. A Map of the chunks
+ * themselves would keep them alive until the next full garbage collection, which costs small reads a quarter
+ * more CPU.
  */
 export class Charge {
   holders = 0;
@@ -23,14 +34,15 @@ export class Charge {
 
 export class HeldBytes {
   bytes = 0;
-  /** The functions to call when there is room, oldest first. */
+  /** The callbacks of the chunks that wait for room, oldest first. */
   private readonly waiting = new Set<() => void>();
 
   constructor(private readonly readBytesMax: number) {}
 
   /**
-   * Whether the chunk may be held without a wait. The last one that fits may pass the limit.
-   * @param hasCaughtUp its reader is a tail that has reached the end of the log
+   * Whether the chunk may be held without a wait. The last chunk that fits may exceed the limit. A chunk that
+   * another reader already holds always fits, because it takes no more memory.
+   * @param hasCaughtUp whether the reader is a tail that has reached the end of the log at least once
    */
   fits({ bytes, holders }: Charge, hasCaughtUp: boolean): boolean {
     const bytesMax = this.readBytesMax * (hasCaughtUp ? CAUGHT_UP_ROOM_FACTOR : ROOM_FACTOR);
@@ -53,8 +65,9 @@ export class HeldBytes {
   }
 
   /**
-   * For a chunk that does not fit now, calls `onRoom` when there is room. That function must hold the chunk.
-   * @returns the function that ends the wait
+   * Calls `onRoom` when there is room for a chunk that does not fit now. `onRoom` must call `hold` at once,
+   * or all waiting chunks would be given the same room.
+   * @returns the function that cancels the wait
    */
   enqueue(onRoom: () => void): () => void {
     this.waiting.add(onRoom);

@@ -1,4 +1,7 @@
-/** Lets a request look at single entries, such as those of a search by time, in steps of its `Read`. */
+/**
+ * Wraps a `LogReader`, so that each lookup of a single entry runs as a step of the request's `Read`. Lookups
+ * such as those of a search by time thus wait in the same queue as all other reads.
+ */
 import type { EntryLookups, LogReader } from '../log-reader';
 import { CHUNK_BYTES } from './chunks';
 import type { Read } from './reads';
@@ -8,7 +11,8 @@ export function queuedLookups(reader: LogReader, read: Read): EntryLookups {
     outline: reader.outline,
     position: () => reader.position(),
     read: (range) => read.step(() => reader.read(range), bytesOf),
-    // The reader compares the id with that of an entry, whose size it does not report.
+    // `findId` reads an entry to compare its id, but does not report that entry's size. So it is charged a
+    // whole chunk.
     findId: (id) =>
       read.step(
         () => reader.findId(id),

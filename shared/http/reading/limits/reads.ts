@@ -1,9 +1,13 @@
 /**
- * Bounds what the readers of a node cost it: their number, the work of reading for them (step-queue.ts), and the
- * bytes that they have not taken yet (held-bytes.ts). Every route that sends or lists entries uses a `Read`.
+ * Limits the load that readers put on a node: their number, the work of reading for them (step-queue.ts), and
+ * the bytes that they have not taken yet (held-bytes.ts).
  *
- * Only those routes use these limits. Appends, their receipts, replication and retention use the `LogReader`
- * directly, and so never wait behind readers. A reader that takes nothing is cut off by the app (`stalledMs`).
+ * Every route that sends or lists entries uses one `Read` for each response. It reads from the store in
+ * *steps*, which wait in a queue. The queue is ordered by *tickets*: rising numbers that each `Read` draws
+ * when it begins.
+ *
+ * Appends, their receipts, replication and retention bypass these limits, and so never wait in that queue.
+ * The HTTP app, not this file, cuts off a client that takes nothing (`stalledMs`).
  */
 import type { ServerResponse } from 'node:http';
 import type { Context } from 'koa';
@@ -15,12 +19,15 @@ import { Charge, HeldBytes } from './held-bytes';
 import { type Disk, type Step, StepQueue } from './step-queue';
 
 /**
- * A finite read keeps its ticket for so many steps. Requests are thus served in their order of arrival, and a
- * client's hedged copy of a request is usually withdrawn before it has cost anything. A longer read then draws a
- * new ticket, so that it does not starve later requests.
+ * A finite read keeps its ticket for this many steps. Requests are thus served in their order of arrival, and
+ * a client's hedged copy of a request is usually withdrawn before it has cost anything. A longer read then
+ * draws a new ticket, so that it does not starve later requests.
  */
 const FINITE_STEPS_PER_TICKET = 16;
-/** While this many steps hang, further ones read small chunks, because all of them may resume at once. */
+/**
+ * While at least this many steps hang, new steps read small chunks, because the hanging steps may all resume
+ * at once.
+ */
 const WRITTEN_OFF_MANY = 32;
 
 interface ReadLimits {
@@ -29,9 +36,9 @@ interface ReadLimits {
 }
 
 /**
- * The limits of a node: one set for `finite` responses, and one for the `following` ones of tails and
- * backups. So a consumer's next event does not queue behind a burst of queries, and slow tails cause no 503
- * for queries.
+ * Creates the limits of a node: one set for `finite` responses, and one (`following`) for tails and backups.
+ * A consumer's next event thus does not queue behind a burst of queries, and slow tails cause no 503 for
+ * queries.
  */
 export function createReads(limits: ReadLimits, disk: Disk): { readonly finite: Reads; readonly following: Reads } {
   const arrivals = { count: 0 };
@@ -40,7 +47,7 @@ export function createReads(limits: ReadLimits, disk: Disk): { readonly finite: 
   return { finite: readsOf(FINITE_STEPS_PER_TICKET), following: readsOf(1) };
 }
 
-/** The reads of one kind. */
+/** The limits that all reads of one kind, finite or following, share. */
 export class Reads {
   readonly held: HeldBytes;
   readonly concurrency: ConcurrencyLimit;
@@ -56,28 +63,36 @@ export class Reads {
   }
 
   open(response: ServerResponse): Read {
+    // A socket on which nothing has been written is a new connection. See `StepQueue.refillSoon`.
     if (response.req.socket.bytesWritten === 0) this.arrivals.count += 1;
     return new Read(response, this);
   }
 
-  /** The request's read. A request that has to start again keeps it, and with it its ticket. */
+  /**
+   * Returns the request's `Read`, and opens it on the first call. A request that starts again thus keeps its
+   * ticket.
+   */
   of(ctx: Context): Read {
     ctx.state.read ??= this.open(ctx.res);
     return ctx.state.read as Read;
   }
 }
 
-/** The reading for one response. It does one thing at a time, and releases everything when the response closes. */
+/**
+ * The share of the limits that one response holds. A `Read` must not run two steps at once. It releases
+ * everything when the response closes.
+ */
 export class Read {
   /** A tail sets this when it reaches the end of the log. */
   hasCaughtUp = false;
   private ticket: number;
-  /** Steps that have used the ticket. */
+  /** The number of steps that have used the current ticket. */
   private steps = 0;
+  /** The number of `MAX_READERS` slots that `admit` has taken. */
   private slots = 0;
-  /** Oldest first: the chunk that is being sent, and the one that was read ahead. */
+  /** The charges of the chunk that is being sent and of the chunk that was read ahead, in that order. */
   private readonly charges: Charge[] = [];
-  /** Ends the present wait with a rejection. Null unless the read waits. */
+  /** Rejects the current wait. It is null while the read does not wait. */
   private cancel: (() => void) | null = null;
 
   constructor(
@@ -97,7 +112,7 @@ export class Read {
     return this.cancel !== null;
   }
 
-  /** Bytes of entries that a step should read now. */
+  /** The bytes of entries that a step should read now. Chunks shrink while memory is short. */
   get chunkBytes(): number {
     const { held, queue, limits } = this.reads;
     const isShort = held.bytes >= limits.readBytesMax / 2 || queue.writtenOff >= WRITTEN_OFF_MANY;
@@ -105,9 +120,9 @@ export class Read {
   }
 
   /**
-   * Counts the read among `MAX_READERS`, once. Throws a `ProblemError` (503 `overloaded`) when no slot is
-   * free.
-   * @param count of the reads that share the response
+   * Takes `count` of the `MAX_READERS` slots, unless the read has been admitted already. Throws a
+   * `ProblemError` (503 `overloaded`) if no slot is free, or if slow readers hold `MAX_READ_BYTES`.
+   * @param count the number of streams that the response reads concurrently
    */
   admit(count = 1): void {
     const { held, concurrency, limits } = this.reads;
@@ -120,9 +135,10 @@ export class Read {
   }
 
   /**
-   * Runs `work` when the queue allows. Rejects with a `ProblemError` if the client leaves first.
-   * @param work reads a bounded amount, usually one chunk, and takes no other step
-   * @param bytesOf how much it has read
+   * Runs `work` as a step, when the queue allows it. Rejects with a `ProblemError` if the client leaves
+   * first.
+   * @param work reads a bounded amount, usually one chunk, and must not start another step
+   * @param bytesOf returns the number of bytes that `work` has read
    */
   async step<Result>(work: () => Promise<Result>, bytesOf: (result: Result) => number): Promise<Result> {
     const { queue, stepsPerTicket } = this.reads;
@@ -144,13 +160,14 @@ export class Read {
   }
 
   /**
-   * Produces the next chunk of the response, and charges it to this read. Its size is known only afterwards.
-   * So a chunk for which there is no room is dropped, and `produce` is called again when there is. The log
-   * may have changed before either call. Rejects like `step`.
+   * Produces the next chunk of the response, and charges its memory to this read. The size of a chunk is
+   * known only after it is produced. If there is no room for it, the chunk is dropped, and `produce` is
+   * called again when there is room. The log may have changed before either call. Rejects with a
+   * `ProblemError` if the client leaves.
    */
   hold<Result>(produce: () => Promise<Result>, chargeOf: (result: Result) => Charge): Promise<Result> {
-    // The response to a pipelined request cannot be sent yet. It must not take room that the earlier one
-    // needs.
+    // The response to a pipelined request has no socket until the earlier response has ended. It must not
+    // take room that the earlier response needs.
     if (this.response.socket === null) return this.waitFor('socket').then(() => this.hold(produce, chargeOf));
     this.release(1);
     return produce().then((result) => {
@@ -162,15 +179,19 @@ export class Read {
     });
   }
 
-  /** Says that the client has taken all chunks, except for the newest `kept`. */
+  /**
+   * Releases the charges of all chunks but the newest `kept`. It is called when the client has taken those
+   * chunks, or has left.
+   */
   release(kept = 0): void {
     while (this.charges.length > kept) this.reads.held.release(this.charges.shift() as Charge);
   }
 
   /**
-   * Whether a page that may end early should end now. While other readers wait, its deadline has mostly passed in
-   * the queue, and the next page would wait again. So it first scans for half of its ticket's steps, and keeps
-   * the others for sending what it has found.
+   * Whether a page that may end early should end now. While other readers wait, most of the page's time
+   * passes in the queue, and the next page would have to queue again. The page then continues past its
+   * deadline until it has used half of its ticket's steps. The other half is left for sending what it has
+   * found.
    */
   isPageOver(deadlineMs: number): boolean {
     const { queue, stepsPerTicket } = this.reads;
@@ -183,7 +204,8 @@ export class Read {
     produce: () => Promise<Result>,
     chargeOf: (result: Result) => Charge,
   ): Promise<Result> {
-    // Readers that held a chunk while they waited could all wait for each other.
+    // The read gives up its chunks before it waits. Readers that kept a chunk while waiting for room could
+    // deadlock.
     if (this.response.writableNeedDrain) await this.waitFor('drain');
     this.release();
     await this.reserve(new Charge(bytes));
@@ -218,7 +240,10 @@ export class Read {
     });
   }
 
-  /** @param join begins the wait, and returns the function that withdraws from it */
+  /**
+   * Waits until `wake` is called, or rejects if the client leaves first.
+   * @param join begins the wait, and returns the function that withdraws from it
+   */
   private wait<Value>(join: (wake: (value: Value) => void) => () => void): Promise<Value> {
     this.checkWanted();
     return new Promise((resolve, reject) => {
@@ -238,7 +263,10 @@ export class Read {
   }
 }
 
-/** Ends the handler like any refusal. Nobody receives it. */
+/**
+ * Returns the error that ends the handler of a closed response like an ordinary refusal. No client receives
+ * it.
+ */
 function clientLeft(): ProblemError {
   return new ProblemError({ kind: PROBLEM_KINDS.overloaded, detail: 'the client has left' });
 }

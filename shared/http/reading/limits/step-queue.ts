@@ -1,31 +1,35 @@
 /**
- * Bounds the work of reading for all readers together, so that it neither fills the memory nor blocks the event
- * loop. A *step* reads for one reader: usually one chunk of the log, and up to eight for `/stream-pages`.
+ * Bounds the work of reading for all readers together, so that it neither fills the memory nor blocks the
+ * event loop. A *step* reads for one reader: usually one chunk of the log, and up to eight for
+ * `/stream-pages`. `Read` in reads.ts starts and ends the steps.
  *
- * The steps share a budget of bytes. A running step reserves the bytes that it is expected to read. An ended step
- * is charged what it did read, at least until the next turn of the event loop: its reader is still working on
- * those bytes, and a cache hit would otherwise never yield. A step waits while the budget is spent, and the lowest
- * ticket starts first.
+ * The steps share a budget of bytes. A running step reserves the bytes that it is expected to read. An ended
+ * step is charged the bytes that it did read, until the budget is *refilled* in a later turn of the event
+ * loop. Its reader is still working on those bytes, and a reader with only cache hits would otherwise never
+ * yield. Steps wait while the budget is spent, and the step with the lowest ticket starts first.
  *
  * A step that hangs on a bad sector, or awaits a repair, must not stop the others. So a step that makes no
- * progress is *written off*: it keeps running, and no longer takes any of the budget.
+ * progress is *written off*: it keeps running, but its reservation returns to the budget.
  */
 import { CHUNK_BYTES } from './chunks';
 
 /** Reading so many bytes of small entries takes about 50 ms. */
 const BUDGET_BYTES = 16 * CHUNK_BYTES;
-/** A step costs this even if it reads nothing, so that the number of steps in a turn is bounded too. */
+/** The minimum charge for a step, even if it reads nothing. It bounds the number of steps in one turn. */
 const STEP_BYTES_MIN = 8 * 1024;
-/** Readers that keep connecting postpone each refill of the budget for about this long at most. */
+/** New connections of readers can postpone a refill of the budget by about this long at most. */
 const REFILL_DELAY_MS_MAX = 20;
 /** While steps wait, the progress of the running ones is checked this often. */
 const CHECK_MS = 10;
 /**
- * The running steps hang if so many checks in a row find no progress. Each check takes a turn of its own, so one
- * long turn, in which no read can complete, is no hang.
+ * The running steps are considered hung after this many consecutive checks without progress. Checks are
+ * counted instead of time, so that one long turn, in which no read can complete, does not look like a hang.
  */
 const QUIET_CHECKS_MAX = 5;
-/** While others wait, a step is written off at this age despite progress, which may be that of other reads. */
+/**
+ * While other steps wait, a step is written off at this age even if there is progress, because the progress
+ * may come from other reads.
+ */
 const STEP_MS_MAX = 1_000;
 
 /** A step that has started. */
@@ -34,13 +38,13 @@ export interface Step {
   readonly startMs: number;
 }
 
-/** Counts the readers that have come to any queue of the node on a new connection. */
+/** Counts the readers that have arrived on a new connection, for all queues of the node together. */
 export interface Arrivals {
   readonly count: number;
 }
 
 export interface Disk {
-  /** Rises with each read that the disk completes. */
+  /** A counter that rises with each read that the disk completes. */
   readonly readCount: number;
 }
 
@@ -52,17 +56,26 @@ interface Waiter {
 export class StepQueue {
   /** The number of steps that were written off, and have not ended. */
   writtenOff = 0;
-  /** Ordered by ticket. */
+  /** The waiting steps, ordered by ticket. */
   private readonly waiting: Waiter[] = [];
-  /** Oldest first, and without the steps that were written off. */
+  /** The running steps, oldest first. Steps that were written off are not among them. */
   private readonly running: Step[] = [];
   private runningBytes = 0;
-  /** The bytes of the steps that have ended. They are forgotten only when a step has to wait for that. */
+  /**
+   * The bytes of the steps that have ended since the last refill. A refill is scheduled only when a step has
+   * to wait.
+   */
   private spentBytes = 0;
-  /** An entry can be much larger than a chunk, so recent steps set the expectation for the next. */
+  /**
+   * The reservation for the next step. It follows the sizes of recent steps, because an entry can be much
+   * larger than a chunk.
+   */
   private expectedBytes = CHUNK_BYTES;
   private tickets = 0;
-  /** A step that was written off does not count: its end may be a timeout, and no progress. */
+  /**
+   * The number of steps that have ended. A written-off step is not counted, because its end may be a timeout
+   * rather than progress.
+   */
   private endedCount = 0;
   private arrivalsSeen = 0;
   private isRefillDue = false;
@@ -133,7 +146,10 @@ export class StepQueue {
     this.planAhead();
   }
 
-  /** Schedules the two events that free the budget without the end of a step. */
+  /**
+   * If steps wait, schedules the refill and the check for hung steps. Both free the budget without the end of
+   * a step.
+   */
   private planAhead(): void {
     if (!this.hasWaiters) return;
     if (this.spentBytes > 0 && !this.isRefillDue) {
@@ -144,9 +160,9 @@ export class StepQueue {
   }
 
   /**
-   * Node accepts only one connection in each turn. If every turn also spent a budget, a probe or an append
-   * would wait for seconds behind a burst of readers that connect. So the refill waits for a turn without
-   * such a reader.
+   * Refills the budget in the next turn in which no reader has connected, or at the deadline. Node.js accepts
+   * only one connection in each turn. If every turn also spent a whole budget, a probe or an append would
+   * wait for seconds behind a burst of connecting readers.
    */
   private refillSoon(deadlineMs: number): void {
     setImmediate(() => {
@@ -159,12 +175,18 @@ export class StepQueue {
     });
   }
 
-  /** Rises whenever a step ends, or the disk completes one of the many reads of which a step may consist. */
+  /**
+   * A counter that rises when a step ends, or when the disk completes one of the many reads that a step may
+   * need.
+   */
   private get progress(): number {
     return this.endedCount + this.disk.readCount;
   }
 
-  /** @param quietBefore the checks in a row that have found no progress */
+  /**
+   * Schedules the next check, which writes off the steps that hang or are too old.
+   * @param quietBefore the number of consecutive checks that have found no progress so far
+   */
   private checkProgressSoon(quietBefore: number): void {
     const { progress } = this;
     const check = (): void => {
@@ -184,7 +206,8 @@ export class StepQueue {
     for (const step of this.running.filter(({ startMs }) => startMs <= startedByMs)) {
       this.remove(step);
       this.writtenOff += 1;
-      // With a high expectation, a large number of hanging steps would be written off only a few at a time.
+      // The reservation is reset. With a large one, only a few steps would run at a time, and writing off
+      // many hanging steps would take long.
       this.expectedBytes = CHUNK_BYTES;
     }
   }

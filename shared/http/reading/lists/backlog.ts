@@ -1,9 +1,11 @@
 /**
- * Measures how far a consumer is behind the committed log, for `GET /consumers` and the metrics.
+ * Measures how far a consumer is behind the committed log, for `GET /consumers` and the metrics. The
+ * *backlog* is the consumer's input after its position.
  *
- * Commit minus position would be wrong: bookkeeping is no input, and neither are entries that a consumer
- * filters out. The input after the position is therefore read. One measurement reads a bounded part and
- * the next one continues; until then, unread entries count as input.
+ * The commit minus the position would overstate the backlog, because it includes bookkeeping and the entries
+ * that the consumer filters out. The entries after the position are therefore read. One measurement reads
+ * only a bounded part, and the next measurement continues from there. Until an entry has been read, it counts
+ * as input.
  */
 import { isBookkeeping, isRetirement } from '#protocol/bookkeeping';
 import { type ConsumerInput, consumerInputIn, isInputOf } from '#protocol/consumer-input';
@@ -16,42 +18,54 @@ import { CHUNK_BYTES } from '../limits/chunks';
 import type { LogReader } from '../log-reader';
 import { readScan } from '../scan';
 
-/** Fences and foreign entries that may follow the last position entry. */
+/**
+ * The maximum number of entries that are searched backwards for a consumer's last position entry. Fences and
+ * the entries of other writers may follow that entry in the consumer's stream.
+ */
 const SEARCHED_MAX = 100;
 
-/** What is known of the input after a consumer's position. */
+/** The state of a measurement. The consumer's lag is `count` + `unread`. */
 export interface Backlog {
   readonly log: Identity | null;
   /** Seq of the last entry in the consumer's stream. */
   readonly seq: number;
-  /** Null: the consumer has never run. */
+  /** The last seq that the consumer has processed, or null if it has never stored a position. */
   readonly position: number | null;
-  /** Null: not known, so the whole log counts. */
+  /** The consumer's filter, or null if it is not known. The whole log then counts as input. */
   readonly input: ConsumerInput | null;
   readonly isRetired: boolean;
   /** First seq that has not been examined. */
   readonly next: number;
-  /** Unprocessed entries below `next`. */
+  /** The number of unprocessed input entries below `next`. */
   readonly count: number;
-  /** Entries from `next` on that may be input. */
+  /** The number of entries from `next` on that may be input. */
   readonly unread: number;
-  /** All of those are input. */
+  /** Whether all `unread` entries are known to be input, so that counting them needs no read. */
   readonly isCounted: boolean;
-  /** When the oldest unprocessed entry was appended; null: none was read; -Infinity: it was trimmed unread. */
+  /**
+   * The time at which the oldest unprocessed entry was appended, in milliseconds since 1970. It is null if no
+   * such entry has been read, and -Infinity if the entry was trimmed before it was read.
+   */
   readonly oldestMs: number | null;
-  /** Input after the position was trimmed. */
+  /** Whether entries after the position that may have been input were trimmed. */
   readonly isTrimmed: boolean;
 }
 
 interface Measured {
+  /** The summary of the consumer's own stream. */
   readonly summary: StreamSummary;
-  /** Replaces the stream that the consumer's entries name. */
+  /**
+   * The input stream from `WATCHED_CONSUMERS`, which overrides the stream that the consumer's entries name.
+   */
   readonly stream?: string | null;
   /** The result of the last measurement. */
   readonly known: Backlog | undefined;
 }
 
-/** The backlog in this window, without reading input. Rejects like a lookup or a read. */
+/**
+ * Returns the backlog in this window, without reading any input. The last measurement is continued if the
+ * log, the position and the input are unchanged. Rejects if a lookup or a read fails.
+ */
 export async function backlogOf(reader: LogReader, window: ReadWindow, measured: Measured): Promise<Backlog> {
   const { summary, stream = null } = measured;
   const { seq, position } = summary;
@@ -64,12 +78,16 @@ export async function backlogOf(reader: LogReader, window: ReadWindow, measured:
     known?.position === position && (known.input === input || JSON.stringify(known.input) === JSON.stringify(input));
   if (isSame && known.next <= window.end + 1) return counted({ ...known, seq, isRetired }, reader, window);
   const after = position === null ? window.first : position + 1;
-  // The index knows the consumer's own position entry even after a trim.
+  // If the entry after the position is the consumer's own last entry, it is skipped. The index knows its seq
+  // even after a trim, so trimming it does not look like lost input.
   const next = after === seq ? after + 1 : after;
   return counted({ log, seq, position, input, isRetired, next, count: 0, oldestMs: null }, reader, window);
 }
 
-/** The backlog after reading one more chunk of it, and the bytes of that. */
+/**
+ * Reads one more chunk of the backlog, of at most `limit` entries. Returns the new state and the bytes that
+ * were read.
+ */
 export async function readOn(
   backlog: Backlog,
   reader: LogReader,
@@ -100,7 +118,11 @@ export async function readOn(
   return { backlog: await counted(read, reader, window), bytes };
 }
 
-/** The input that the last position entry names, or else the store or a fence; null if none does, or no filter is so long. */
+/**
+ * Finds the consumer's input, and whether the consumer is retired. The input comes from the last position
+ * entry, or else from the store's list of consumers, or else from a fence. It is null if none of these states
+ * it, or if it is longer than any valid filter.
+ */
 async function factsOf(
   reader: LogReader,
   { stream, seq }: StreamSummary,
@@ -120,15 +142,17 @@ async function factsOf(
     JSON.stringify(named).length > POSITION_BYTES_MAX ? null : named,
     isRetirement(entries[0]),
   ];
-  // A search, and a checkpoint of 0.5.0, give the store only the name.
+  // The facts are saved in the store's list. That list has only the name if it comes from a search
+  // (name-search.ts) or from a checkpoint of 0.5.0.
   if (input !== null || isRetired)
     reader.consumers.note(stream, seq, { input: input && JSON.stringify(input), isRetired, since: seq });
   return { input, isRetired };
 }
 
 /**
- * Skips what was trimmed, and counts the rest by the index. Trimmed input counts in full only for a
- * consumer of the whole log. For others, how much matched is unknown.
+ * Completes a backlog: skips the trimmed entries, and counts the unread entries with the index. Trimmed input
+ * is counted in full only for an unfiltered consumer of the whole log. For other consumers it counts as one
+ * entry, because the number of matches is unknown.
  */
 function counted(
   backlog: Omit<Backlog, 'unread' | 'isCounted' | 'isTrimmed'>,

@@ -8,14 +8,14 @@ import type { LogReader } from '../log-reader';
 import { type Backlog, backlogOf, readOn } from './backlog';
 import { lookUpEach } from './look-up-each';
 
-/** Input that one request reads for all consumers together. */
+/** The bytes of input after which one request stops reading, for all consumers together. */
 const READ_BYTES_MAX = 3 * CHUNK_BYTES;
-/** What a read costs besides its bytes, so that many small ones are bounded too. */
+/** The cost of a read in addition to its bytes, so that the number of small reads is bounded too. */
 const READ_COST_BYTES = 2 * 1024;
-/** Consumers that are measured side by side, in one turn of the event loop. */
+/** The number of consumers that are measured concurrently, in one step. */
 const AT_ONCE = 64;
 
-/** One member of the response to `GET /consumers`. */
+/** One element of the response to `GET /consumers`. operations.ts describes the fields. */
 export interface ConsumerSummary {
   readonly name: string;
   readonly input: ConsumerInput | null;
@@ -29,19 +29,24 @@ export interface ConsumerSummary {
 
 /** The consumers of one node. */
 export class ConsumerList {
-  /** Of the last request, so that the next one continues to count. */
+  /** The backlogs that the last request has measured. The next request continues to count from them. */
   private backlogs = new Map<string, Backlog>();
+  /** Resolves when the newest call of `list` has ended. */
   private last: Promise<void> = Promise.resolve();
 
-  /** @param isActive whether an instance of the consumer holds its lease; null: this node cannot know */
+  /**
+   * @param isActive returns whether an instance of the consumer holds its lease, or null if this node cannot
+   * know
+   */
   constructor(
     private readonly reader: LogReader,
     private readonly isActive: (name: string) => boolean | null,
   ) {}
 
   /**
-   * Sorted by name. Lists take turns, so that they share their inputs in memory. Rejects like a lookup, a read
-   * or a step.
+   * Returns the consumers, sorted by name. Calls run one after another, so that each reuses the `input`
+   * objects of the previous call instead of keeping copies in memory. Rejects if a lookup or a read fails, or
+   * if the client leaves.
    */
   list(window: ReadWindow, read: Read): Promise<ConsumerSummary[]> {
     const listing = this.last.then(() => this.summaries(window, read));
@@ -92,7 +97,9 @@ export class ConsumerList {
     return backlogs;
   }
 
-  /** The backlogs of those names that belong to consumers. */
+  /**
+   * Returns the backlogs of the names. A name whose stream has no position is not a consumer, and is skipped.
+   */
   private async backlogsOf(names: readonly string[], window: ReadWindow): Promise<(readonly [string, Backlog])[]> {
     const { reader } = this;
     const summaries = await lookUpEach(reader, names, (name) => {
@@ -109,7 +116,8 @@ export class ConsumerList {
   }
 
   /**
-   * The shortest backlogs come first: an upper bound misleads most for a consumer that keeps up.
+   * Reads input to make the backlogs exact, until `READ_BYTES_MAX` is spent. The shortest backlogs come
+   * first, because an upper bound misleads most for a consumer that keeps up.
    * @returns the cost in bytes
    */
   private async readInput(backlogs: Map<string, Backlog>, window: ReadWindow): Promise<number> {

@@ -1,10 +1,15 @@
 /** Runs many lookups of the stream index without blocking on the disk. */
 import type { LogReader } from '../log-reader';
 
-/** Their blocks are fetched together, and must all fit into the block cache. */
+/**
+ * The number of concurrent lookups. Their index blocks are fetched together, and must all fit into the block
+ * cache.
+ */
 const AT_ONCE = 64;
 
-/** The results in the order of the items. `find` is as for `LogReader.lookUp`. */
+/**
+ * Runs `find` for each item through `LogReader.lookUp`, and returns the results in the order of the items.
+ */
 export async function lookUpEach<Item, Found>(
   reader: LogReader,
   items: readonly Item[],

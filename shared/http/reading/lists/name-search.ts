@@ -1,6 +1,7 @@
 /**
- * Searches the log for the names of consumers that the store does not know: after an upgrade, a restore or
- * a lost checkpoint. The first request for the consumers starts it, so that a start reads nothing for it.
+ * Searches the log for the names of consumers that the store does not know, as after an upgrade, a restore or
+ * a lost checkpoint. The first `GET /consumers` starts the search, so that it adds no reads to the node's
+ * startup.
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
 import { densityOf, type Slice, type Slices } from '../filters/slices';
@@ -15,14 +16,14 @@ export class NameSearch {
     private readonly stopping: AbortSignal,
   ) {}
 
-  /** The retained entries that are still to be searched. */
+  /** The number of retained entries that have yet to be searched. */
   get left(): number {
     return Math.max(0, this.reader.consumers.unknownTo - this.reader.position().first + 1);
   }
 
   /**
-   * Lets the search run in the background, and waits for it at most so long. Rejects with a `StorageError`
-   * if it fails meanwhile; the next call resumes it.
+   * Starts the search in the background unless it is running, and waits for its end for at most `waitMs`.
+   * Rejects with a `StorageError` if the search fails meanwhile. The next call then resumes it.
    */
   async advance(waitMs: number): Promise<void> {
     if (this.left === 0) return;
@@ -33,12 +34,13 @@ export class NameSearch {
     const waited = new Promise((resolve) => {
       timer = setTimeout(resolve, waitMs);
     });
-    // The search stalls at an incomplete unit, which is not visible. Clients rely on the wait to pace them.
+    // The search stops early at an incomplete unit, which is not visible yet. The call then still waits for
+    // the whole time, because polling clients rely on that wait to pace their requests.
     const ended = this.running.then(() => (this.left > 0 && !this.stopping.aborted ? waited : undefined));
     await Promise.race([ended, waited]).finally(() => clearTimeout(timer));
   }
 
-  /** Newest first, so that the consumers which are running appear at once. */
+  /** Scans the log backwards, so that the running consumers are found at once. */
   private async run(): Promise<void> {
     const { reader, slices } = this;
     const { consumers } = reader;

@@ -22,13 +22,24 @@ import { ConsumerList } from './consumers';
 import { NameSearch } from './name-search';
 import { StreamLists } from './streams';
 
-/** A request waits so long for a search for names, in which that of a small log ends. */
+/**
+ * The time for which `GET /consumers` waits for the search for names. The search of a small log ends within
+ * it.
+ */
 const SEARCH_WAIT_MS = 500;
-/** A first page, or a list of consumers, that a trim overtakes starts again. */
+/**
+ * The maximum number of attempts for a first page of streams, or a list of consumers, that a trim overtakes.
+ */
 const ATTEMPTS_MAX = 3;
-/** With the longest filters, a whole list of consumers is over 40 MB of text. */
+/**
+ * The number of consumers that are serialised at a time. With the longest filters, a whole list is over 40 MB
+ * of text.
+ */
 const PIECE_ITEMS = 64;
-/** Memory of a listed consumer, whose input all lists share. */
+/**
+ * The memory that is charged for each listed consumer. It excludes the consumer's input, which all lists
+ * share.
+ */
 const ITEM_BYTES = 128;
 
 export interface ListParts {
@@ -36,9 +47,15 @@ export interface ListParts {
   readonly slices: Slices;
   readonly reads: Reads;
   readonly stopping: AbortSignal;
-  /** Left out: this node knows no leases. */
+  /**
+   * Returns whether an instance of the consumer holds its lease, or null if that is unknown. A node that
+   * tracks no leases omits it.
+   */
   readonly isActive?: ((consumer: string) => boolean | null) | undefined;
-  /** Waits for what the query requires. Resolves with the state of the log then, or throws a `ProblemError`. */
+  /**
+   * Waits until the log shows what the query requires, and resolves with its position then. Throws a
+   * `ProblemError`.
+   */
   readonly shown: (ctx: Context, query: ReadingQuery) => Promise<ReaderPosition>;
 }
 
@@ -150,7 +167,10 @@ function parsed<Schema extends z.ZodObject>(ctx: Context, schema: Schema): z.out
   return read.data;
 }
 
-/** Committed entries change under a list only when a snapshot or a force replaces the log. */
+/**
+ * Returns the error (503) for a list that could not be completed. Either the node is stopping, or a snapshot
+ * or a force has replaced the log. Nothing else changes the committed entries that a list reads.
+ */
 function interrupted(stopping: AbortSignal): ProblemError {
   const detail = 'this node is shutting down; read at another node';
   return new ProblemError(stopping.aborted ? { kind: PROBLEM_KINDS.shuttingDown, detail } : staleNode('catching-up'));

@@ -1,7 +1,10 @@
 /**
- * Lists streams, most recently written first. It scans the log backwards from one commit, and emits a
- * stream at its last entry up to that commit. A page depends only on the commit and a cursor, so any node
- * can serve the next one.
+ * Lists the streams for `GET /streams`, most recently written first. The index holds only hashes of names, so
+ * the log is scanned backwards from one commit. A stream is listed when the scan meets its last entry up to
+ * that commit.
+ *
+ * A *listing* is the series of pages for one commit, and its *cursor* is the seq at which the scan continues.
+ * A page depends only on the commit and the cursor, so any node can serve the next page.
  */
 import type { EntryFields } from '#protocol/line/scanner';
 import { hasPrefixIn } from '#protocol/stream';
@@ -11,11 +14,12 @@ import type { Read } from '../limits/reads';
 import type { LogReader } from '../log-reader';
 import { lookUpEach } from './look-up-each';
 
-/** A page ends with the slice that passes this time, even if it is short or empty. */
+/** A page ends after the slice in which it exceeds this time, even if the page is short or empty. */
 const PAGE_MS_MAX = 1_000;
-/** Of all listings that a node remembers: about 25 MB. */
+/** The maximum number of names that a node remembers for all listings together. They take about 25 MB. */
 const NAMES_MAX = 250_000;
 const LISTINGS_MAX = 8;
+/** All remembered listings are forgotten once none has been paused for this long. */
 const IDLE_MS = 60_000;
 /** Looking a stream up takes about as long as scanning so many bytes. */
 const LOOKUP_COST_BYTES = 1024;
@@ -25,16 +29,16 @@ type Pacing = Pick<Read, 'step' | 'isPageOver'>;
 const UNPACED: Pacing = { step: (work) => work(), isPageOver: (deadlineMs) => performance.now() >= deadlineMs };
 
 export interface StreamsRequest {
-  /** Names the listing: its commit in one history, and its prefixes. */
+  /** The key of the listing, which identifies its commit in one history, and its prefixes. */
   readonly key: string;
   /** The seq of the commit. */
   readonly at: number;
   /** The highest seq to scan. */
   readonly from: number;
-  /** A name must begin with this, or with one of these. */
+  /** The prefix with which a stream's name must begin, or a list of alternatives. */
   readonly prefix: string | readonly string[];
   readonly limit: number;
-  /** Checked after each read: the history is intact, and the response is still wanted. */
+  /** Returns whether the history is intact and the response is still wanted. It is called after each read. */
   readonly mayContinue: () => boolean;
   /** Paces the scan. Without it, the scan waits for no other reader. */
   readonly read?: Pacing;
@@ -42,14 +46,20 @@ export interface StreamsRequest {
 
 export interface StreamsPage {
   readonly streams: readonly StreamSummary[];
-  /** `from` of the next page; 0: this is the last one. */
+  /** The `from` of the next page, or 0 on the last page. */
   readonly next: number;
 }
 
-/** Streams that were met above the cursor. Remembering them only saves lookups. */
+/**
+ * The streams that the scan has met above the cursor. Remembering them saves lookups, but does not change the
+ * result.
+ */
 interface Met {
   readonly names: Set<string>;
-  /** No stream above the cursor is missing, so a new name is at its last entry. */
+  /**
+   * Whether `names` has every matching stream above the cursor. A new name is then known to be at its last
+   * entry. Otherwise the index has to confirm that.
+   */
   isComplete: boolean;
 }
 
@@ -65,7 +75,7 @@ type StreamEntry = EntryFields & { readonly stream: string; readonly version: nu
 
 /** The listings of one node. */
 export class StreamLists {
-  /** By the key and cursor of the page that is expected next, oldest first. */
+  /** The listings that wait for their next page, by key and cursor, oldest first. */
   private readonly paused = new Map<string, Met>();
   private idle: NodeJS.Timeout | undefined;
 
@@ -76,8 +86,9 @@ export class StreamLists {
   ) {}
 
   /**
-   * Null when it may not continue, or a snapshot is replacing the log. `overtaken`: a trim has passed the
-   * cursor. Rejects like a lookup or a read.
+   * Scans for the next page. Returns `overtaken` if a trim has passed the cursor. Returns null if
+   * `mayContinue` returns false, or if a snapshot is replacing the log. Rejects if a lookup or a read fails,
+   * or if the client leaves.
    */
   async page(request: StreamsRequest): Promise<StreamsPage | 'overtaken' | null> {
     const { reader, slices } = this;
@@ -98,6 +109,8 @@ export class StreamLists {
       streams.push(...found.streams);
       await slices.pause();
       const after = found.next ?? next;
+      // A slice that has reached the first retained entry completes the listing. A trim then overtakes the
+      // listing only if it has passed that whole slice.
       const cursor = after < first ? next : after;
       ({ first } = reader.position());
       if (cursor < first) return 'overtaken';
@@ -109,7 +122,10 @@ export class StreamLists {
     return { streams, next };
   }
 
-  /** Reads the newest slice of the range, and looks up its new streams. Null as for `page`. */
+  /**
+   * Reads the newest slice of the range, and looks up its new streams. Returns null if the scan may not
+   * continue, or if the entries are gone without a trim.
+   */
   private async scanSlice(
     range: { readonly from: number; readonly to: number },
     before: Density | undefined,
@@ -126,7 +142,10 @@ export class StreamLists {
     return { ...found, density: densityOf(slice) };
   }
 
-  /** The first `limit` streams that end in a slice, and the seq at which the scan continues. */
+  /**
+   * Returns up to `limit` streams whose last entry is among `entries`, and the seq at which the scan
+   * continues.
+   */
   private async newIn(
     entries: readonly { readonly fields: EntryFields }[],
     met: Met,
@@ -154,6 +173,10 @@ export class StreamLists {
     return { streams: summaries.filter((summary) => summary !== null), next };
   }
 
+  /**
+   * Keeps the names that a listing has met for its next page, and evicts the oldest listings beyond the
+   * limits.
+   */
   private remember(key: string, met: Met): void {
     const { paused } = this;
     paused.set(key, met);
