@@ -109,13 +109,14 @@ function eventsOf(reader: LogReader, records: readonly Pick<LogRecord, 'seq' | '
 function interleaved(heads: readonly string[], lines: Buffer): Buffer {
   const size = heads.reduce((sum, { length }) => sum + length + 1, lines.length);
   const events = Buffer.allocUnsafe(size);
-  let [end, start] = [0, 0];
+  let end = 0;
+  let start = 0;
   for (const head of heads) {
-    const behind = lines.indexOf(LINE_FEED, start) + 1;
+    const lineEnd = lines.indexOf(LINE_FEED, start) + 1;
     end += events.write(head, end, 'latin1');
-    end += lines.copy(events, end, start, behind);
+    end += lines.copy(events, end, start, lineEnd);
     events[end++] = LINE_FEED;
-    start = behind;
+    start = lineEnd;
   }
   return escapeLineBreaks(events);
 }

@@ -50,7 +50,8 @@ interface PageParts {
 export function isLookup(query: ReadingQuery): boolean {
   const { stream, prefix, id, from, limit, order } = query;
   if (stream !== null || prefix.length > 0) return false;
-  if (id !== null || (from === Number.MAX_SAFE_INTEGER && order === 'asc' && (limit ?? 1) === 1)) return true;
+  const isForHeadersOnly = from === Number.MAX_SAFE_INTEGER && order === 'asc' && (limit ?? 1) === 1;
+  if (id !== null || isForHeadersOnly) return true;
   return from !== null && limit === 1 && filterOf(query) === null;
 }
 

@@ -209,13 +209,21 @@ export function parseReadingQuery(
   return faults.length === 0 ? { query: read.data } : { faults };
 }
 
-function combinationFaults({ id, stream, from, fromVersion, fromTime, order }: ReadingQuery): readonly RequestFault[] {
+/** Returns the parameter of the query that rules out `fromTime`, or null if there is none. */
+function rivalOfFromTime({ from, fromVersion, order }: ReadingQuery): string | null {
+  if (from !== null) return 'from';
+  if (fromVersion !== null) return 'fromVersion';
+  return order === 'desc' ? 'order=desc' : null;
+}
+
+function combinationFaults(query: ReadingQuery): readonly RequestFault[] {
+  const { id, stream, from, fromVersion, fromTime } = query;
   const faults = [];
   if (id !== null && stream !== null) faults.push({ path: 'id', message: 'cannot be combined with stream' });
   if (fromVersion !== null && stream === null) faults.push({ path: 'fromVersion', message: 'needs stream' });
   if (fromVersion !== null && from !== null)
     faults.push({ path: 'fromVersion', message: 'cannot be combined with from' });
-  const rival = from !== null ? 'from' : fromVersion !== null ? 'fromVersion' : order === 'desc' ? 'order=desc' : null;
+  const rival = rivalOfFromTime(query);
   if (fromTime !== null && rival !== null)
     faults.push({ path: 'fromTime', message: `cannot be combined with ${rival}` });
   return faults;

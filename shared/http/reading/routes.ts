@@ -85,7 +85,7 @@ const MEDIA_TYPES = CONTENT_TYPES.map((type) => type.replace(/;.*/, ''));
 /** Adds the routes. Returns the limits of the tails, which backups share. */
 export function addReadingRoutes(router: Router, options: ReadingOptions): Reads {
   const limits = { ...CLIENT_LIMITS, ...options };
-  const { waits = waitingLimit(limits.readersMax), linearize = notHere } = options;
+  const { waits = waitingLimit(limits.readersMax), linearize = refuseLinearizable } = options;
   const slices = new Slices(options.reader);
   const { finite, following } = createReads(limits, options.reader);
   const tails = new EntryTails({ ...limits, slices, reads: following });
@@ -102,7 +102,7 @@ export function addReadingRoutes(router: Router, options: ReadingOptions): Reads
     '/streams/:name',
     readsQuery((ctx) => sendStream(ctx, reading)),
   );
-  const parts = { ...reading, shown: (ctx: Context, query: ReadingQuery) => shown(ctx, query, reading) };
+  const parts = { ...reading, shown: (ctx: Context, query: ReadingQuery) => positionOnceShown(ctx, query, reading) };
   router.get(
     '/stream-pages',
     readsQuery((ctx) => sendStreamPages(ctx, parts)),
@@ -115,11 +115,11 @@ export function addReadingRoutes(router: Router, options: ReadingOptions): Reads
  * Waits until the log shows what the query requires, and returns its position then. The wait starts again if
  * a required entry has been truncated meanwhile. Throws a `ProblemError`.
  */
-async function shown(ctx: Context, asked: ReadingQuery, reading: Reading): Promise<ReaderPosition> {
+async function positionOnceShown(ctx: Context, asked: ReadingQuery, reading: Reading): Promise<ReaderPosition> {
   checkLog(asked.log, reading.reader);
   const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
-  const isStillHeld = await required(ctx, query, reading);
-  return isStillHeld() ? positionFor(ctx, query, reading.reader) : shown(ctx, asked, reading);
+  const isStillHeld = await waitForRequired(ctx, query, reading);
+  return isStillHeld() ? positionFor(ctx, query, reading.reader) : positionOnceShown(ctx, asked, reading);
 }
 
 /** Parses the stream name in a path. Throws a `ProblemError` (400) if the name is invalid. */
@@ -165,7 +165,7 @@ async function sendEntries(ctx: Context, reading: Reading, attempt = 1): Promise
   if (format === 'events' || !isLookup(asked)) permitRead(ctx, asked);
   checkLog(asked.log, reader);
   const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
-  const isStillHeld = await required(ctx, query, reading);
+  const isStillHeld = await waitForRequired(ctx, query, reading);
   const waited = { asked, query, isStillHeld, attempt };
   // A tail that resumes ignores `fromTime`.
   const isTimed = query.fromTime !== null && (format !== 'events' || resumePoint(ctx) === null);
@@ -202,7 +202,7 @@ async function sendStream(ctx: Context, reading: Reading): Promise<void> {
   const asked = { ...EVERYTHING, ...read.data };
   checkLog(asked.log, reader);
   const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
-  const isStillHeld = await required(ctx, query, reading);
+  const isStillHeld = await waitForRequired(ctx, query, reading);
   const summary = await reader.lookUp(() => {
     if (!isStillHeld()) return null;
     const position = positionFor(ctx, query, reader);
@@ -218,12 +218,12 @@ async function sendStream(ctx: Context, reading: Reading): Promise<void> {
  * Waits for `minSeq` and `holds`, if the query has them. Resolves with a pin of the positions in `holds`, or
  * throws a `ProblemError`.
  */
-async function required(ctx: Context, query: ReadingQuery, reading: Reading): Promise<Pin> {
+async function waitForRequired(ctx: Context, query: ReadingQuery, reading: Reading): Promise<Pin> {
   if (query.minSeq === 0 && query.holds.length === 0) return () => true;
   return reading.waits.within(() => waitUntilShown(ctx, query, reading));
 }
 
-async function notHere(): Promise<Problem> {
+async function refuseLinearizable(): Promise<Problem> {
   return { kind: PROBLEM_KINDS.noMaster, detail: 'this node serves no linearizable reads' };
 }
 
@@ -248,7 +248,8 @@ function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean
   if (resume === null) checkedStart({ ...request, query }, position, reader);
   // A client without a token gets the token of the entry before its start, if that entry is committed. When
   // it resumes with that token, it notices another history even if it has not received any event.
-  const seq = resume === null ? Math.min(from - 1, position.commit) : resume.kind === 'seq' ? resume.seq : null;
+  const bareSeq = resume?.kind === 'seq' ? resume.seq : null;
+  const seq = resume === null ? Math.min(from - 1, position.commit) : bareSeq;
   const before = seq === null || seq > position.commit ? null : tokenAt(seq, position, reader.outline);
   if (before !== null) ctx.set('Rlog-Position', tokenText(before));
   setPosition(ctx, position);

@@ -19,7 +19,7 @@ const RECORDS_MAX = 16_384;
 const NO_ENTRIES: EntryBytes = { bytes: new Uint8Array(0), count: 0 };
 
 /** A pending call of `whenVisible`. */
-interface Watcher {
+interface Waiter {
   readonly seq: number;
   readonly committed: boolean;
   readonly wake: () => void;
@@ -28,13 +28,13 @@ interface Watcher {
 /** The reader of one node. `look` returns the current positions from the node's state machine. */
 export class StoreReader implements LogReader {
   readonly streams: StreamLookup;
-  private readonly watchers = new Set<Watcher>();
+  private readonly waiters = new Set<Waiter>();
   /**
    * The lowest seq that a call of `whenVisible` may still wait for, or infinity. It saves `moved` needless
    * scans.
    */
-  private lowestWatched = Number.POSITIVE_INFINITY;
-  private readonly observers: (() => void)[] = [];
+  private lowestAwaited = Number.POSITIVE_INFINITY;
+  private readonly watchers: (() => void)[] = [];
 
   constructor(
     private readonly store: LogStore,
@@ -65,7 +65,7 @@ export class StoreReader implements LogReader {
     const range = this.visible(from, to);
     if (range === null) return [];
     const limits = { to: range.last, maxBytes, maxRecords: RECORDS_MAX };
-    const records = await this.noticing(this.store.read(range.first, limits), []);
+    const records = await this.awaitRead(this.store.read(range.first, limits), []);
     return records.filter(({ control }) => control === null).map(({ bytes }) => bytes);
   }
 
@@ -74,15 +74,15 @@ export class StoreReader implements LogReader {
     const range = this.visible(from, to);
     if (range === null) return NO_ENTRIES;
     const limits = { to: range.last, maxBytes, maxRecords: RECORDS_MAX, allocate };
-    return this.noticing(this.store.readEntries(range.first, limits, separator), NO_ENTRIES);
+    return this.awaitRead(this.store.readEntries(range.first, limits, separator), NO_ENTRIES);
   }
 
   async readAt(seqs: readonly number[], maxBytes: number): Promise<readonly LogRecord[]> {
-    return this.noticing(this.store.readAt(this.indexesOf(seqs), maxBytes), []);
+    return this.awaitRead(this.store.readAt(this.indexesOf(seqs), maxBytes), []);
   }
 
   async readJoinedAt(seqs: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes> {
-    return this.noticing(this.store.readEntriesAt(this.indexesOf(seqs), maxBytes, separator), NO_ENTRIES);
+    return this.awaitRead(this.store.readEntriesAt(this.indexesOf(seqs), maxBytes, separator), NO_ENTRIES);
   }
 
   /**
@@ -121,10 +121,10 @@ export class StoreReader implements LogReader {
     if (baseIndex > this.outline.lastIndex || this.outline.seqAt(baseIndex) >= this.look().first) {
       throw new ProblemError(staleNode('catching-up'));
     }
-    return this.noticingNow(find);
+    return this.reportingDamage(find);
   }
 
-  private noticingNow<T>(find: () => T): T {
+  private reportingDamage<T>(find: () => T): T {
     try {
       return find();
     } catch (error) {
@@ -147,7 +147,7 @@ export class StoreReader implements LogReader {
    * Awaits a read, and reports damage that it meets. Returns `trimmed` if the store has dropped the first
    * record.
    */
-  private async noticing<T>(reading: Promise<T>, trimmed: T): Promise<T> {
+  private async awaitRead<T>(reading: Promise<T>, trimmed: T): Promise<T> {
     try {
       return await reading;
     } catch (error) {
@@ -162,7 +162,7 @@ export class StoreReader implements LogReader {
   }
 
   async findId(id: string): Promise<number | null> {
-    const seq = this.noticingNow(() => this.store.seqOfId(id));
+    const seq = this.reportingDamage(() => this.store.seqOfId(id));
     // The id index can return the seq of an entry with another id, so the entry is read and compared. A
     // trimmed entry cannot be compared.
     if (seq === null || seq < this.look().first) return seq;
@@ -182,22 +182,22 @@ export class StoreReader implements LogReader {
     if (signal.aborted) return Promise.resolve(false);
     return new Promise((resolve) => {
       const end = (visible: boolean) => {
-        this.watchers.delete(watcher);
+        this.waiters.delete(waiter);
         clearTimeout(timer);
         signal.removeEventListener('abort', abort);
         resolve(visible);
       };
       const abort = () => end(false);
-      const watcher = { seq, committed, wake: () => end(true) };
+      const waiter = { seq, committed, wake: () => end(true) };
       const timer = timeoutMs === null ? undefined : setTimeout(abort, timeoutMs);
       signal.addEventListener('abort', abort, { once: true });
-      this.watchers.add(watcher);
-      this.lowestWatched = Math.min(this.lowestWatched, seq);
+      this.waiters.add(waiter);
+      this.lowestAwaited = Math.min(this.lowestAwaited, seq);
     });
   }
 
   watch(moved: () => void): void {
-    this.observers.push(moved);
+    this.watchers.push(moved);
   }
 
   /**
@@ -205,15 +205,15 @@ export class StoreReader implements LogReader {
    * owner calls this whenever a position may have changed.
    */
   moved(): void {
-    for (const observer of this.observers) observer();
+    for (const watcher of this.watchers) watcher();
     const position = this.look();
-    if (position.head < this.lowestWatched) return;
-    for (const watcher of [...this.watchers]) if (isReached(watcher, position)) watcher.wake();
-    this.lowestWatched = Number.POSITIVE_INFINITY;
-    for (const { seq } of this.watchers) this.lowestWatched = Math.min(this.lowestWatched, seq);
+    if (position.head < this.lowestAwaited) return;
+    for (const waiter of [...this.waiters]) if (isReached(waiter, position)) waiter.wake();
+    this.lowestAwaited = Number.POSITIVE_INFINITY;
+    for (const { seq } of this.waiters) this.lowestAwaited = Math.min(this.lowestAwaited, seq);
   }
 }
 
-function isReached({ seq, committed }: Omit<Watcher, 'wake'>, { head, commit }: ReaderPosition): boolean {
+function isReached({ seq, committed }: Omit<Waiter, 'wake'>, { head, commit }: ReaderPosition): boolean {
   return seq <= (committed ? commit : head);
 }

@@ -113,14 +113,14 @@ export class Tail {
    */
   private resume: ResumePoint | null;
   /** The reason for a reset to `next` that has yet to be sent, or null if no reset is due. */
-  private owed: ResetReason | null = null;
+  private pendingReset: ResetReason | null = null;
   /** The progress reports of a filtered tail. It is null without a filter. */
   private readonly progress: ProgressReports | null;
   /** True while `send` runs, or while the tail waits for the response to drain. */
   private isBusy = false;
   private isOver = false;
   /** The timer that cuts off a slow client. It is set only while the tail waits for the response to drain. */
-  private stalled: NodeJS.Timeout | null = null;
+  private stallTimer: NodeJS.Timeout | null = null;
   private grace: NodeJS.Timeout | 'over' | null = null;
 
   constructor(
@@ -145,7 +145,7 @@ export class Tail {
    * tail is woken here only to resume, to send a reset or to report progress.
    */
   moved(): void {
-    const waitsForStream = typeof this.query.stream === 'string' && this.resume === null && this.owed === null;
+    const waitsForStream = typeof this.query.stream === 'string' && this.resume === null && this.pendingReset === null;
     if (!waitsForStream || this.progress?.isDueElseWake()) this.wake();
   }
 
@@ -162,7 +162,7 @@ export class Tail {
   recordTruncation({ before, head }: { readonly before: number; readonly head: number }): void {
     if (this.next <= head + 1 || this.next > before + 1) return;
     this.next = head + 1;
-    this.owed ??= 'cut';
+    this.pendingReset ??= 'cut';
   }
 
   /**
@@ -189,7 +189,7 @@ export class Tail {
   close(): void {
     this.isOver = true;
     this.progress?.close();
-    if (this.stalled !== null) clearTimeout(this.stalled);
+    if (this.stallTimer !== null) clearTimeout(this.stallTimer);
     if (this.grace !== null && this.grace !== 'over') clearTimeout(this.grace);
   }
 
@@ -201,7 +201,7 @@ export class Tail {
       if (scan === null || !(await this.sendFrom(scan))) break;
     }
     this.isBusy = this.response.writableNeedDrain && !this.isOver;
-    if (this.isBusy) this.stalled = setTimeout(() => this.cutOffStalled(), this.parts.stalledMs);
+    if (this.isBusy) this.stallTimer = setTimeout(() => this.cutOffStalled(), this.parts.stalledMs);
     else if (this.left === 0 && !this.isOver) {
       this.close();
       this.response.end();
@@ -212,9 +212,9 @@ export class Tail {
   private nextScan(): EntryScan | null {
     if (!this.hasResumed()) return null;
     // A reset for a truncation precedes a reset for a trim, so that the client learns which entries to drop.
-    this.sayReset();
+    this.sendPendingReset();
     this.skipTrimmed();
-    this.sayReset();
+    this.sendPendingReset();
     const { stream = null } = this.query;
     const to = this.parts.endOf(this.query);
     if (this.left === 0) return null;
@@ -238,7 +238,7 @@ export class Tail {
     if ((chunk.scanned?.seq ?? chunk.last) === 0) return parts.isTrimmedFrom(this.next, query);
     this.sendChunk(chunk);
     if (chunk.scanned === undefined || this.next > scan.to || this.left === 0) return true;
-    this.sayProgress(this.progress?.whileScanning(this.next - 1));
+    this.sendProgress(this.progress?.whileScanning(this.next - 1));
     return parts.pause(chunk.count).then(() => true);
   }
 
@@ -260,10 +260,10 @@ export class Tail {
     const end = this.parts.logEndOf(this.query);
     if (this.next > end + 1) return;
     this.next = end + 1;
-    this.sayProgress(this.progress.atEnd(end));
+    this.sendProgress(this.progress.atEnd(end));
   }
 
-  private sayProgress(progress: Progress | null | undefined): void {
+  private sendProgress(progress: Progress | null | undefined): void {
     if (progress) this.response.write(this.parts.progressText(progress));
   }
 
@@ -280,7 +280,7 @@ export class Tail {
     this.resume = null;
     this.next = verdict.from;
     this.progress?.recordEvent(verdict.from - 1);
-    this.owed = verdict.verdict === 'reset' ? verdict.reason : null;
+    this.pendingReset = verdict.verdict === 'reset' ? verdict.reason : null;
     return true;
   }
 
@@ -304,15 +304,15 @@ export class Tail {
    */
   private skipTrimmed(): void {
     if (!this.parts.isTrimmedFrom(this.next, this.query)) return;
-    if (!this.parts.omitsTrimmed(this.next, this.query)) this.owed ??= 'trimmed';
+    if (!this.parts.omitsTrimmed(this.next, this.query)) this.pendingReset ??= 'trimmed';
     this.next = this.parts.firstOf();
   }
 
-  private sayReset(): void {
-    if (this.owed === null) return;
-    this.response.write(this.parts.resetText({ reason: this.owed, from: this.next }));
+  private sendPendingReset(): void {
+    if (this.pendingReset === null) return;
+    this.response.write(this.parts.resetText({ reason: this.pendingReset, from: this.next }));
     this.progress?.recordReset(this.next - 1);
-    this.owed = null;
+    this.pendingReset = null;
   }
 
   /**
@@ -320,9 +320,9 @@ export class Tail {
    * running, and a second `send` would then repeat entries.
    */
   private drained(): void {
-    if (this.stalled === null) return;
-    clearTimeout(this.stalled);
-    this.stalled = null;
+    if (this.stallTimer === null) return;
+    clearTimeout(this.stallTimer);
+    this.stallTimer = null;
     if (!this.isOver) this.run();
   }
 }

@@ -38,7 +38,8 @@ export async function startAtTime(
   const isIntact = pinHistory(reader, end);
   // The entry before `low` is earlier than `ms`, or was trimmed. The entry `high` is not earlier, or does not
   // exist yet.
-  let [low, high] = [first, Math.max(first, end + 1)];
+  let low = first;
+  let high = Math.max(first, end + 1);
   // This says whether the entry before `low` is known to be earlier than `ms`. The times of trimmed entries
   // are not known, but none of them lies in the future.
   let isAfterEarlier = first > end && ms > Date.now();
@@ -48,13 +49,18 @@ export async function startAtTime(
     if (!isIntact()) return startAtTime(reader, ms, query);
     if (stamp === undefined) {
       if (middle >= reader.position().first) throw new ProblemError(staleNode('catching-up'));
-      [low, isAfterEarlier] = [Math.min(reader.position().first, high), false];
+      low = Math.min(reader.position().first, high);
+      isAfterEarlier = false;
       continue;
     }
     const { ts, part: [at, count] = [1, 1] } = stamp;
     // The bounds move past whole units, so that a read never starts inside an atomic append.
-    if (Date.parse(ts) < ms) [low, isAfterEarlier] = [middle + count - at + 1, true];
-    else high = middle - at + 1;
+    if (Date.parse(ts) < ms) {
+      low = middle + count - at + 1;
+      isAfterEarlier = true;
+    } else {
+      high = middle - at + 1;
+    }
   }
   return { from: isAfterEarlier ? low : 1, isAtEnd: low > end, isIntact };
 }

@@ -105,7 +105,8 @@ export function matchesOf(scan: EntryScan, found: Found, search: Search): { page
   const isAscending = scan.order === 'asc';
   const [first = 0] = found.known;
   const [from, to] = isAscending ? [first, last] : [last, first];
-  const next = rest.limit === 0 ? null : isAscending ? rest.from : rest.to;
+  const restStart = isAscending ? rest.from : rest.to;
+  const next = rest.limit === 0 ? null : restStart;
   let { known } = found;
   let knownFrom = 0;
   const select = async (unsent: EntryScan): Promise<readonly number[]> => {

@@ -71,8 +71,8 @@ export async function backlogOf(reader: LogReader, window: ReadWindow, measured:
   const { seq, position } = summary;
   const { log } = reader.position();
   const known = measured.known?.log === log ? measured.known : undefined;
-  const { input: said, isRetired } = known?.seq === seq ? known : await factsOf(reader, summary, window);
-  const named = said ?? known?.input ?? null;
+  const { input: stated, isRetired } = known?.seq === seq ? known : await factsOf(reader, summary, window);
+  const named = stated ?? known?.input ?? null;
   const input = stream === null ? named : { ...named, stream };
   const isSame =
     known?.position === position && (known.input === input || JSON.stringify(known.input) === JSON.stringify(input));
@@ -138,10 +138,8 @@ async function factsOf(
   const fence = kept.input === null ? entries.find((entry) => isBookkeeping(entry) && !isRetirement(entry)) : undefined;
   const naming = entries.find(({ position }) => position !== undefined) ?? fence;
   const named = naming === undefined ? kept.input : consumerInputIn(naming.message);
-  const [input, isRetired] = [
-    JSON.stringify(named).length > POSITION_BYTES_MAX ? null : named,
-    isRetirement(entries[0]),
-  ];
+  const input = JSON.stringify(named).length > POSITION_BYTES_MAX ? null : named;
+  const isRetired = isRetirement(entries[0]);
   // The facts are saved in the store's list. That list has only the name if it comes from a search
   // (name-search.ts) or from a checkpoint of 0.5.0.
   if (input !== null || isRetired)
@@ -167,11 +165,8 @@ function counted(
     const window = { first, end: Math.max(end, first - 1) };
     const isLostFrom = (from: number): boolean =>
       from < first && from <= lastInput && (stream === undefined || streams.isTrimmedFrom(stream, from, window));
-    const lost = !isLostFrom(backlog.next)
-      ? 0
-      : stream === undefined && isUnfiltered
-        ? lastInput - backlog.next + 1
-        : 1;
+    const trimmedCount = stream === undefined && isUnfiltered ? lastInput - backlog.next + 1 : 1;
+    const lost = isLostFrom(backlog.next) ? trimmedCount : 0;
     const next = Math.max(backlog.next, first);
     const source = stream === undefined || next > end ? null : streams.summary(stream, window);
     const unread = source === null ? end - next + 1 : source.version - streams.headAt(source.stream, next - 1).version;

@@ -71,12 +71,7 @@ export class ConsumerList {
       position: position as number,
       lag: count + unread,
       lagExact: isCounted && !isTrimmed && (input !== null || count + unread === 0),
-      waitingMs:
-        count + unread === 0 && !isTrimmed
-          ? 0
-          : Number.isFinite(oldestMs)
-            ? Math.max(0, Date.now() - Number(oldestMs))
-            : null,
+      waitingMs: count + unread === 0 && !isTrimmed ? 0 : ageMsOf(oldestMs),
       trimmed: isTrimmed,
       active: this.isActive(name),
     }));
@@ -123,12 +118,7 @@ export class ConsumerList {
   private async readInput(backlogs: Map<string, Backlog>, window: ReadWindow): Promise<number> {
     let bytesLeft = READ_BYTES_MAX;
     for (let [name, backlog] of [...backlogs].sort(([, a], [, b]) => a.unread - b.unread)) {
-      while (
-        !backlog.isRetired &&
-        backlog.unread > 0 &&
-        (!backlog.isCounted || backlog.oldestMs === null) &&
-        bytesLeft > 0
-      ) {
+      while (needsReading(backlog) && bytesLeft > 0) {
         // A backlog that the index has counted needs only the time of its first entry.
         const read = await readOn(backlog, this.reader, window, backlog.isCounted ? 1 : backlog.unread);
         bytesLeft -= read.bytes + READ_COST_BYTES;
@@ -138,4 +128,14 @@ export class ConsumerList {
     }
     return READ_BYTES_MAX - bytesLeft;
   }
+}
+
+/** Whether reading more input would improve the backlog's count, or find the time of its oldest entry. */
+function needsReading({ isRetired, unread, isCounted, oldestMs }: Backlog): boolean {
+  return !isRetired && unread > 0 && (!isCounted || oldestMs === null);
+}
+
+/** Returns the age of a backlog's oldest entry, or null if its time is not known. */
+function ageMsOf(oldestMs: Backlog['oldestMs']): number | null {
+  return Number.isFinite(oldestMs) ? Math.max(0, Date.now() - Number(oldestMs)) : null;
 }

@@ -141,18 +141,22 @@ async function sendConsumers(
   const { left } = search;
   const produce = async () => {
     const list = await consumers.list(windowOf(position, query), read);
-    return { list, head: jsonOf(list.slice(0, PIECE_ITEMS)) };
+    return { list, firstPiece: jsonOf(list.slice(0, PIECE_ITEMS)) };
   };
-  const { list, head } = await read.hold(
+  const { list, firstPiece } = await read.hold(
     produce,
-    (each) => new Charge(each.head.length + each.list.length * ITEM_BYTES),
+    (each) => new Charge(each.firstPiece.length + each.list.length * ITEM_BYTES),
   );
   if (!isIntact()) throw interrupted(stopping);
   if (isOvertaken(position, reader) && attempt < ATTEMPTS_MAX)
     return sendConsumers(ctx, { consumers, search }, parts, attempt + 1);
   if (left > 0) ctx.set({ 'Rlog-Incomplete': 'rebuilding', 'Rlog-Next': String(position.first + left - 1) });
   else if (reader.consumers.omittedTo >= position.first) ctx.set('Rlog-Incomplete', 'too-many');
-  sendList(ctx, position, list.length <= PIECE_ITEMS ? head : Readable.from(piecesOf(list), { objectMode: false }));
+  sendList(
+    ctx,
+    position,
+    list.length <= PIECE_ITEMS ? firstPiece : Readable.from(piecesOf(list), { objectMode: false }),
+  );
 }
 
 function* piecesOf(list: readonly object[]): Generator<string> {
