@@ -1,25 +1,27 @@
 /**
- * The file of the data folder by which programs of the same user find the launcher's control
- * (control.ts): JSON, which only that user can read. It is there while the launcher runs. One that a
- * killed launcher has left names the nodes that it had paused.
+ * Writes `control.json` in the data folder, through which programs such as `rlog` find the launcher's control
+ * API (control.ts). The file holds the API's token, so only its owner can read it.
+ *
+ * The file exists while the launcher runs. If a launcher is killed, the file remains and tells the next
+ * launcher which nodes were left paused.
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** `rlog` reads it too. */
+/** `rlog` looks for the file under this name too. */
 const NAME = 'control.json';
 
 export interface ControlFile {
-  /** With the token as its password. */
+  /** The URL of the control API, with the token as its password. */
   readonly url: string;
-  /** Of the launcher. */
+  /** The launcher's process id. */
   readonly pid: number;
-  /** Pids of the paused nodes. */
+  /** The process ids of the paused nodes. */
   readonly paused: readonly number[];
 }
 
 export function writeControlFile(dataDir: string, content: ControlFile): void {
-  // The mode counts only for a file that is created.
+  // `mode` applies only to a new file, so an existing file is removed first.
   removeControlFile(dataDir);
   writeFileSync(join(dataDir, NAME), `${JSON.stringify(content)}\n`, { mode: 0o600, flag: 'wx' });
 }
@@ -29,15 +31,16 @@ export function removeControlFile(dataDir: string): void {
 }
 
 /**
- * Nodes end with their launcher, but a paused one does not notice. Resumes those of a launcher that
- * was killed, so that their ports and folders become free.
+ * Resumes the nodes that a killed launcher left paused, so that they exit and free their ports and folders. A
+ * node exits when its launcher is gone, but it cannot notice that while it is paused.
  */
 export function resumeLeftovers(dataDir: string): void {
   for (const pid of pausedIn(dataDir)) {
     try {
       process.kill(pid, 'SIGCONT');
     } catch {
-      // It has ended, or the pid is another user's by now. Another process that runs is not changed by it.
+      // The process has exited, or the pid belongs to another user by now. If one of this user's own
+      // processes has reused the pid, that is harmless too: SIGCONT does not affect a running process.
     }
   }
 }

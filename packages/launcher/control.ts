@@ -1,13 +1,14 @@
 /**
- * Lets other programs stop, start, pause and resume the nodes: `rlog stop NODE`, and the console
- * through a node. An HTTP server on loopback, for whoever has its token:
+ * Serves the launcher's control API, with which other programs stop, start, pause and resume the nodes.
+ * `rlog stop NODE` calls it directly, and the console calls it through a node. The server listens on loopback
+ * and requires a bearer token.
  *
  *   GET  /nodes                                   [{"id", "url", "state", "pid"}]
- *   POST /nodes/<id>/stop|start|pause|resume      the node as it is then
+ *   POST /nodes/<id>/stop|start|pause|resume      the node's state after the action
  *
- * Each node gets the address in CONTROL_URL, with the token as its password. Programs of the same
- * user find it in the data folder (control-file.ts). A node does one thing at a time: a start that
- * comes during a stop waits for it.
+ * Each node gets the address in CONTROL_URL, with the token as its password. Programs of the same user find
+ * the address in the data folder (control-file.ts). The actions on one node run one at a time, so a start
+ * that arrives during a stop waits for that stop.
  */
 
 import { randomBytes, timingSafeEqual } from 'node:crypto';
@@ -19,10 +20,10 @@ import { freePorts } from './broker/ports';
 import { removeControlFile, writeControlFile } from './control-file';
 import { canPause, type Node } from './node';
 
-/** What is asked of a node. */
+/** The part of `Node` that the control API uses. */
 export type ControlledNode = Pick<Node, 'name' | 'url' | 'state' | 'pid' | 'start' | 'awaitAnswer' | 'halt' | 'pause'>;
 
-/** An answer that is no success, by RFC 9457. */
+/** An error response, which is sent as problem details (RFC 9457). */
 class Refusal extends Error {
   constructor(
     readonly status: number,
@@ -34,7 +35,9 @@ class Refusal extends Error {
   }
 }
 
-/** Each resolves when it is done, within some seconds. */
+/**
+ * The actions, by their name in the URL. Each resolves when it is complete, which can take several seconds.
+ */
 const ACTIONS: Readonly<Record<string, (node: ControlledNode) => Promise<void> | void>> = {
   stop: (node) => node.halt(),
   start: async (node) => {
@@ -53,10 +56,10 @@ const ACTIONS: Readonly<Record<string, (node: ControlledNode) => Promise<void> |
 };
 
 export class Control {
-  /** For CONTROL_URL. */
+  /** The server's address with the token as its password. The nodes get it as CONTROL_URL. */
   readonly url: string;
   private readonly server: Server;
-  /** The last thing that was asked of each node. */
+  /** The promise of the last action queued for each node, by node name. These promises never reject. */
   private readonly turns = new Map<string, Promise<unknown>>();
   private isClosed = false;
 
@@ -70,7 +73,7 @@ export class Control {
     this.server = createServer((request, response) => void this.answer(request, response));
   }
 
-  /** Returns when it listens, and the file that names it is in the data folder. */
+  /** Starts the server on a free port. Resolves once the server listens and the control file is written. */
   static async open(dataDir: string, nodes: () => readonly ControlledNode[]): Promise<Control> {
     const [port = 0] = await freePorts([undefined]);
     const control = new Control(dataDir, nodes, randomBytes(24).toString('hex'), port);
@@ -94,7 +97,7 @@ export class Control {
   }
 
   private async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    // Nothing here takes a body.
+    // No route takes a body, so any body is discarded.
     request.resume();
     try {
       this.requireToken(request);
@@ -132,6 +135,7 @@ export class Control {
     return shown(node);
   }
 
+  /** Runs `action` after the node's earlier actions, and then updates the paused pids in the control file. */
   private async inTurn(node: ControlledNode, action: (node: ControlledNode) => Promise<void> | void): Promise<void> {
     const before = this.turns.get(node.name) ?? Promise.resolve();
     const turn = before.then(() => action(node)).finally(() => this.writeFile());

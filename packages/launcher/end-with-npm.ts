@@ -1,16 +1,18 @@
 /**
- * Ends this process, as on SIGTERM, when the npm that runs it was ended. npm passes a SIGTERM on to
- * its child, but that is a shell, and many shells die of it without passing it on; a killed npm
- * passes nothing on. Either way we would run on, orphaned and unseen. Without npm, who started us
- * may well go: `nohup node tools/run.js tools/start.ts &` is meant to stay.
+ * Sends this process a SIGTERM when the npm that runs it has been terminated.
  *
- * Looked at, because no event tells of it. "exec node …" in package.json would do on every system
- * that has exec.
+ * npm passes a SIGTERM on to its child, but that child is a shell, and many shells exit without passing the
+ * signal on. A killed npm passes nothing on. In both cases this process would keep running as an orphan.
+ * `exec node …` in package.json would remove the shell, but Windows has no `exec`.
+ *
+ * No event reports the exit of the parent, so the parent's pid is polled.
  */
 const LOOK_MS = 500;
 
-/** Does nothing where no npm runs this process, and never keeps the process alive. */
+/** Starts to watch the parent process. The watch never keeps this process alive. */
 export function endWithNpm(): void {
+  // Without npm, the parent may exit on purpose: `nohup node tools/run.js tools/start.ts &` must keep
+  // running.
   if (process.env.npm_lifecycle_event === undefined) return;
   const parent = process.ppid;
   const timer = setInterval(() => {

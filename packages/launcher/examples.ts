@@ -1,16 +1,25 @@
-/** The commands that the greeting suggests: curl, or rlog on Windows, whose shells quote JSON differently. */
+/**
+ * Builds the example commands of the greeting (greeting.ts). They use curl, except on Windows, whose shells
+ * quote JSON differently. There they use `rlog`.
+ */
 import { RLOG } from './commands';
 import type { NodePlan } from './node-plan';
 
 export interface Examples extends Readonly<Record<'append' | 'list' | 'delay' | 'transfer', (at: NodePlan) => string>> {
   readonly remove: (at: NodePlan, member: string) => string;
-  /** A pid follows. */
+  /** The command that kills a process. The caller appends the pid. */
   readonly kill: string;
-  /** A note for a certificate whose authority this machine may not know. */
+  /**
+   * The advice that is shown under TLS, because this machine may not trust the authority of the nodes'
+   * certificate.
+   */
   readonly trust: string;
 }
 
-/** @param token as a shell has it within double quotes; null: the nodes need none */
+/**
+ * @param token a shell expression that yields the token within double quotes, or null if the nodes need no
+ * token
+ */
 export function curlExamples(token: string | null, followsRedirects: boolean): Examples {
   const curl = `curl${followsRedirects ? ' -L' : ''}${token === null ? '' : ` -H "Authorization: Bearer ${token}"`}`;
   const json = `${curl} -H 'Content-Type: application/json'`;

@@ -1,34 +1,40 @@
-/** The text on the terminal once the cluster runs: nodes, notes, what to try. Pure. */
+/**
+ * Renders the greeting, the text that the launcher prints once the cluster runs. It consists of a table of
+ * the nodes, notes on anything that needs attention, and commands to try.
+ */
 import type { ProvidedBroker } from './broker/provide';
 import { RLOG } from './commands';
 import { curlExamples, type Examples, rlogExamples } from './examples';
 import type { NodePlan } from './node-plan';
 import { isRemoved, type NodeHealth } from './readiness';
 
-/** `pid` null: not running; `notReady`: why, null: it is ready; `health` null: it did not say. */
+/** The state of a node at the time of the greeting. */
 export interface GreetedNode {
   readonly plan: NodePlan;
+  /** The node's process id, or null if the node is not running. */
   readonly pid: number | null;
+  /** The reason why the node is not ready, or null if it is ready. */
   readonly notReady: string | null;
+  /** The node's answer to `/health`, or null if the request failed. */
   readonly health: NodeHealth | null;
 }
 
 export interface GreetingFacts {
-  /** The master first. */
+  /** The nodes that were started, the master first. */
   readonly nodes: readonly [GreetedNode, ...GreetedNode[]];
   readonly broker: Pick<ProvidedBroker, 'management' | 'describe'>;
-  /** As shown; null: nothing is kept. */
+  /** The data folder as it is displayed, or null under `--memory`. */
   readonly dataDir: string | null;
   readonly logName: string;
-  /** Id of the log that was kept in the data folder, when no node holds any of it; else null. */
+  /** The log id saved in the data folder, if no node's folder holds any of that log. Otherwise it is null. */
   readonly goneLog: string | null;
   readonly logsDir: string;
-  /** The nodes' token as a shell has it within double quotes; null: they need none. */
+  /** A shell expression that yields the nodes' token within double quotes, or null if they need no token. */
   readonly token: string | null;
-  /** Any node may lead. */
+  /** True if any node may lead (`--equal`). */
   readonly isAllPromotable: boolean;
   readonly isWindows: boolean;
-  /** How a command of `rlog` is typed for this cluster. */
+  /** Turns words such as `stop NODE` into the full `rlog` command for this cluster. */
   readonly rlog: (words: string) => string;
 }
 
@@ -88,7 +94,7 @@ function brokerRow(broker: GreetingFacts['broker']): string[] {
   return ['RabbitMQ UI', (origin + pathname).replace(/\/$/, ''), `log in as ${login}`];
 }
 
-/** Columns of text, aligned, with a rule below the first row. */
+/** Renders the rows as aligned columns, with a rule below the first row. */
 function renderTable([heading = [], ...rows]: readonly (readonly string[])[]): string {
   const widths = heading.map((_, at) => Math.max(...[heading, ...rows].map((cells) => (cells[at] ?? '').length)));
   const lines = [heading, widths.map((width) => '-'.repeat(width)), ...rows];
@@ -98,7 +104,8 @@ function renderTable([heading = [], ...rows]: readonly (readonly string[])[]): s
 }
 
 /**
- * Says which nodes are not ready, why the master does not lead, and what only an operator can do about it.
+ * Returns a note that names the nodes that are not ready, or '' if there are none. If the master's recovery
+ * may need an operator, the note also says what to do. Removed nodes are left to `removedNote`.
  */
 function waitingNote({ nodes, goneLog, dataDir, logName, token }: GreetingFacts): string {
   const waiting = nodes
@@ -114,6 +121,8 @@ To recover it, stop this, restore the folder of a node, and start again.
 To bootstrap a new log, stop this, delete ${dataDir}, and start again.
 
 `;
+  // If the missing members are secondaries that this launcher could start, `absentNote` gives better advice
+  // than a force.
   const lacksOwnNodes = absentMembers(nodes).some((id) => /^secondary-\d+$/.test(id));
   if (notReady === null || health?.waitingFor === undefined || lacksOwnNodes) return note;
   return `${note}The master is recovering: it waits for ${health.waitingFor}
@@ -132,6 +141,7 @@ function removedNote({ nodes, rlog }: GreetingFacts): string {
     .join('');
 }
 
+/** Returns the ids of the members that the master knows but that this launcher has not started. */
 function absentMembers(nodes: GreetingFacts['nodes']): readonly string[] {
   const names = nodes.map(({ plan }) => plan.name);
   return (nodes[0].health?.secondaries ?? []).map(({ id }) => id).filter((id) => !names.includes(id));

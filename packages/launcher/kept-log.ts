@@ -1,15 +1,17 @@
 /**
- * Decides which log the nodes follow, and whether the master may bootstrap one although the broker knows one.
+ * Decides which log the nodes follow, and whether the master may bootstrap a new log.
  *
- * The first start leaves LOG_ID at `auto`, and keeps the id of its log in the file `log-id`. Every later
- * start passes it, so no node that has lost its disk can bootstrap a second log.
+ * The first start leaves LOG_ID at `auto`, and the launcher saves the id of the new log in the file `log-id`.
+ * Every later start passes that *kept* id as LOG_ID, so a node that has lost its disk cannot bootstrap a
+ * second log.
  *
- * Under `auto` a log is bootstrapped only on a broker that knows of none. RabbitMQ's data can outlive the
- * data folder: a broker that the user gives, or the volume of a container. The first start of an empty folder
- * therefore permits its master to bootstrap one log; the master then listens for UNHEALTHY_AFTER_MS and
- * bootstraps unless a node that it hears holds a log.
+ * Under `auto`, a log is bootstrapped only if the broker knows of no log. But RabbitMQ's data can outlive the
+ * data folder, in a broker that the user supplies or in a container's volume. The first start in an empty
+ * folder therefore gives the master permission to bootstrap one log. The master then listens for
+ * UNHEALTHY_AFTER_MS, and bootstraps unless it hears from a node that holds a log.
  *
- * A folder that `rlog restore` has made says so once: its log is the one that is meant from then on.
+ * `rlog restore` leaves a note in the folder that it creates. The next start makes the restored log's id the
+ * kept id, and deletes the note.
  */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -27,8 +29,13 @@ import { RLOG } from './commands';
 const LOG_ID = 'log-id';
 
 /**
- * `folders` are the nodes', the master's first. Returns the id of the log that an earlier start has
- * kept, null for none; `isGone`: no folder has any of it. @throws LaunchError for an unreadable id.
+ * Prepares the folders for a start: adopts a restored log, or permits the master to bootstrap if there is no
+ * log.
+ *
+ * @param folders the nodes' folders, the master's first
+ * @returns `id`, the kept log id or null if there is none, and `isGone`, which is true if an id is kept but
+ * no folder holds a store
+ * @throws LaunchError if the file `log-id` is unreadable
  */
 export async function prepareLog(dataDir: string, folders: readonly string[]) {
   const id = (await takeRestoredLogId(dataDir, folders)) ?? (await readKeptLogId(dataDir));
@@ -37,18 +44,28 @@ export async function prepareLog(dataDir: string, folders: readonly string[]) {
   return { id, isGone: id !== null && isEmpty };
 }
 
-/** The id that `prepareLog` will return; changes nothing. @throws LaunchError for an unreadable id */
+/**
+ * Returns the id that `prepareLog` will return, without changing any file.
+ *
+ * @throws LaunchError if the file `log-id` is unreadable
+ */
 export async function findLogId(dataDir: string, folders: readonly string[]): Promise<string | null> {
   return (await findRestored(folders))?.log ?? (await readKeptLogId(dataDir));
 }
 
-/** Whether the folders hold the log of an earlier start, rather than none or a restored one. */
+/**
+ * Returns true if the folders hold the log of an earlier start, and false if they hold no log or a newly
+ * restored one.
+ */
 export async function hasRunBefore(dataDir: string, folders: readonly string[]): Promise<boolean> {
   if ((await readKeptLogId(dataDir)) === null || (await findRestored(folders)) !== null) return false;
   return (await Promise.all(folders.map(holdsStore))).includes(true);
 }
 
-/** The id of the log in a folder that was restored since the last start, which is kept now; null: in none. */
+/**
+ * If a folder was restored since the last start, saves its log id as the kept id and deletes the restore
+ * note. Returns that id, or null if no folder was restored.
+ */
 async function takeRestoredLogId(dataDir: string, folders: readonly string[]): Promise<string | null> {
   const restored = await findRestored(folders);
   if (restored === null) return null;
@@ -80,12 +97,14 @@ async function readKeptLogId(dataDir: string): Promise<string | null> {
   }
 }
 
-/** Durable when it resolves. Rejects with a `StorageError`. */
+/** Saves the log id durably for later starts. Rejects with a `StorageError`. */
 export async function keepLogId(dataDir: string, id: string): Promise<void> {
   await replaceSmallFile(nodeFileSystem, { directory: dataDir, name: LOG_ID }, id);
 }
 
-/** By the names of the files alone; a damaged store is one. */
+/**
+ * Returns whether the folder holds a store. Only the file names are checked, so a damaged store counts too.
+ */
 async function holdsStore(directory: string): Promise<boolean> {
   const names = (await readdir(directory).catch(nullIfMissing)) ?? [];
   return names.some((name) => name === MANIFEST || firstIndexOf(name) !== null);

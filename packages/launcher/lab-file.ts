@@ -1,15 +1,22 @@
-/** Copies the lab's single file, which the build has made, to where the user wants it. */
+/**
+ * Implements `rlog lab --out FILE`: copies the lab, which the build has bundled into one HTML file, to that
+ * path.
+ */
 import { randomBytes } from 'node:crypto';
 import { open, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { FileError } from '#process/file-error';
 import { nullIfMissing } from '#process/system-error';
 
-/** Every lab file has this among its first bytes (tools/lab-file-plugin.mts). */
+/**
+ * The tag that identifies a lab file. The build puts it within the first `HEAD_BYTES`
+ * (tools/lab-file-plugin.mts).
+ */
 const MARK = '<meta name="generator" content="rlog lab">';
 const HEAD_BYTES = 512;
 
 /**
- * Writes the whole file or nothing. It replaces an earlier lab file or an empty one, and nothing else.
+ * Copies the lab file atomically. An existing file is replaced only if it is empty or a lab file itself.
+ *
  * @throws FileError
  */
 export async function copyLabFile({ from, to }: { readonly from: string; readonly to: string }): Promise<void> {
@@ -23,7 +30,10 @@ export async function copyLabFile({ from, to }: { readonly from: string; readonl
   }
 }
 
-/** Follows symbolic links. */
+/**
+ * Returns the path to write to, following symbolic links. Throws if something at that path must not be
+ * replaced.
+ */
 async function targetOf(path: string): Promise<string> {
   const found = await stat(path).catch(nullIfMissing);
   if (found === null) return path;

@@ -17,7 +17,9 @@ import { textField, wholeNumberField } from '#process/setting-fields';
 import { ROOT } from './broker/private-node';
 import { copyLabFile } from './lab-file';
 
-/** Above those of `npm start`, so that both run at once. */
+/**
+ * The default port. It lies above the default ports of `npm start`, so that both programs can run at once.
+ */
 const PORT = 8100;
 const HOST = '127.0.0.1';
 const BUILT = join(ROOT, 'dist', 'console');
@@ -54,7 +56,10 @@ const PROGRAM = defineProgram({
 
 type Values = ValuesOf<typeof PROGRAM>;
 
-/** What follows the origin in the address of the lab. */
+/**
+ * Returns the part of the lab's URL that follows the origin. With `--seed`, it selects the simulation run to
+ * replay.
+ */
 export function labPath(values: Omit<Values, '--port' | '--out'>): string {
   const { '--seed': seed, '--schedule': schedule, '--wild': isWild, '--tame': isTame, '--promotable': any } = values;
   if (seed === null) return '/#lab';
@@ -68,9 +73,10 @@ export function labPath(values: Omit<Values, '--port' | '--out'>): string {
 }
 
 /**
- * Serves the console that is built in a folder, and nothing else, to this machine.
- * @param port 0: any free one
- * Rejects when the port is taken.
+ * Serves the built console from `folder` on loopback, without any of a node's routes. Rejects if the port is
+ * taken.
+ *
+ * @param port the port to listen on, or 0 for any free port
  */
 export async function serveConsole(folder: string, port: number): Promise<{ server: Server; url: string }> {
   const files = new ConsoleFiles(folder);

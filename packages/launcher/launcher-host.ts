@@ -1,18 +1,23 @@
 /**
- * Signals and the exit of the launcher. It differs from a node in three things:
+ * Adapts the signals and the exit of the launcher's process for `runProcess` (shared/process/lifecycle.ts).
+ * The launcher differs from a node in three ways:
  *
- *   - One Ctrl-C can arrive twice, from the terminal and from npm: within a second it is the same
- *     one. A later one exits at once, and what still runs ends by itself (packages/launcher/broker/leash).
- *   - A terminal that is closed (SIGHUP) counts as SIGTERM.
- *   - The exit waits until an interrupted download or start of RabbitMQ has been cleaned up.
+ * - One Ctrl-C can arrive twice, from the terminal and from npm, so a signal that closely follows the first
+ *   is ignored. A later signal exits without a graceful shutdown. The nodes and the broker then stop by
+ *   themselves (packages/launcher/broker/leash).
+ * - A closed terminal (SIGHUP) counts as SIGTERM.
+ * - Every exit waits until an interrupted download or start of RabbitMQ has been cleaned up.
  */
 import type { ProcessHost } from '#process/lifecycle';
 
-/** npm passes a signal on within milliseconds; nobody presses twice on purpose in less. */
+/**
+ * Signals within this time of the first signal count as duplicates. npm forwards a signal within
+ * milliseconds, and a deliberate second Ctrl-C comes later.
+ */
 const SAME_SIGNAL_MS = 1_000;
 
 export class LauncherHost implements ProcessHost {
-  /** No exit before this has settled. */
+  /** The work that an exit must not cut short. `exit` waits until this promise has settled. */
   busy: Promise<unknown> = Promise.resolve();
   private readonly interruption = new AbortController();
   /** Aborts at the first signal. */
@@ -40,7 +45,10 @@ export class LauncherHost implements ProcessHost {
     this.busy.then(exit, exit);
   }
 
-  /** Nothing once the exit was asked for: a write that nobody reads fails, and comes back here. */
+  /**
+   * Writes to stderr, unless an exit has been requested. If nobody reads stderr, the write fails, and
+   * reporting that failure would call this method again.
+   */
   writeError(text: string): void {
     if (!this.isExiting) process.stderr.write(text);
   }

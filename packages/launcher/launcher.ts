@@ -1,7 +1,9 @@
 /**
- * The main job, in order: one launcher for one data folder, free ports, a RabbitMQ, the nodes, the
- * table. Stopping is the other way round, within the 10 s that are promised: the nodes all at once,
- * then RabbitMQ. A start that fails or is interrupted is taken apart by stop() too.
+ * Starts and stops a local cluster, for `npm start` and `startLog()`.
+ *
+ * A start locks the data folder, checks the ports, provides a RabbitMQ, starts the nodes and prints the
+ * greeting. A stop ends all nodes in parallel and then RabbitMQ, within the 10 s that a shutdown may take.
+ * After a failed or interrupted start, the caller must call `stop` too.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,11 +28,20 @@ import { checkNodes, environmentOf, planNodes } from './node-plan';
 import type { LauncherSettings } from './options';
 import { awaitReady, readHealth } from './readiness';
 
-/** Half a second less than the process lifecycle allows. */
+/**
+ * The time after which `stop` gives up waiting for RabbitMQ. It is half a second below the limit of
+ * `runProcess`.
+ */
 const STOP_MS_MAX = 9_000;
-/** Nodes of a launcher that was killed stop by themselves, within the 10 s of every node. */
+/**
+ * The wait for *leftovers*, the nodes of a killed launcher. They exit by themselves, which takes a node up to
+ * 10 s.
+ */
 const LEFTOVER_WAIT = { boundMs: 12_000, everyMs: 100 };
-/** Not RabbitMQ's own ports, which the machine's broker may have; others when they are taken. */
+/**
+ * The preferred ports of the launcher's own broker; if they are taken, other ports are chosen. They differ
+ * from RabbitMQ's defaults, which a broker installed on this machine may use.
+ */
 const BROKER_PORTS = { amqp: 5690, management: 15_690 };
 const BROKER_RESTART_MS = 3_000;
 
@@ -39,6 +50,10 @@ export class Launcher {
   private readonly names: string;
   private readonly logsDir: string;
   private readonly signal: AbortSignal;
+  /**
+   * Aborts the wait for the nodes when a node exits during the start with an error that a restart would
+   * repeat.
+   */
   private readonly startFailed = new AbortController();
   private lock: StoreLock | null = null;
   private logNameLock: LogNameLock | null = null;
@@ -58,14 +73,16 @@ export class Launcher {
   }
 
   /**
-   * Returns when the table is printed. @throws ConfigError; LaunchError; the signal's reason.
-   * @param absent secondaries that stay down until they are started by name
+   * Starts the cluster, and resolves once the greeting is printed. Some nodes may not be ready by then.
+   *
+   * @param absent the secondaries that stay down until they are started by name
+   * @throws ConfigError, LaunchError, or the abort signal's reason
    */
   async start(absent: readonly string[] = []): Promise<void> {
     const { settings, plans, logsDir, signal, say } = this;
     const { dataDir, memory, logLevel, token, logName, isAllPromotable } = settings;
     const folders = plans.flatMap((plan) => plan.dataDir ?? []);
-    // A LOG_ID that the user has set goes before the one that was kept.
+    // A LOG_ID that the user has set takes precedence over the id kept in the data folder.
     const keepsId = !memory && settings.logId === null;
     checkNodes(settings, keepsId ? await this.findLogId(folders) : null);
     const ports = plans.map(({ name, port }) => `${name} (${port})`).join(', ');
@@ -82,7 +99,7 @@ export class Launcher {
     this.broker = broker;
     say(`  ${broker.describe()}`);
     const amqpUrl = await this.reserveLog(broker);
-    // Again, because the broker has taken seconds.
+    // The broker took seconds to start, so another process may have taken a port since the first check.
     await this.requirePorts();
     const kept = keepsId ? await prepareLog(dataDir, folders) : { id: null, isGone: false };
     const control = await Control.open(dataDir, () => this.nodes);
@@ -103,6 +120,7 @@ export class Launcher {
     for (const node of present) node.start();
     const nodes = await this.awaitNodes(present);
     const keeping = memory ? null : this.keepLogId(kept.id);
+    // If the master is not ready, the greeting does not wait for it. The id is then saved in the background.
     if (nodes[0].notReady === null) await keeping;
     const facts = {
       nodes,
@@ -116,7 +134,7 @@ export class Launcher {
     say(renderGreeting({ ...facts, ...places, broker, goneLog: kept.isGone ? kept.id : null }));
   }
 
-  /** Starts whoever is down, cutting short the wait for a restart. */
+  /** Starts every node that is down, including those that are waiting for an automatic restart. */
   startStopped(): void {
     for (const node of this.nodes) node.start();
   }
@@ -128,7 +146,10 @@ export class Launcher {
     return found;
   }
 
-  /** Returns within 9.5 s. */
+  /**
+   * Stops everything that `start` has started. A broker that is still shutting down after `STOP_MS_MAX` is
+   * left to finish alone.
+   */
   async stop(): Promise<void> {
     const { say, settings, broker } = this;
     const late = delay(STOP_MS_MAX, false, { ref: false });
@@ -157,19 +178,27 @@ export class Launcher {
     });
   }
 
-  /** Retries while the nodes of a killed launcher may still be exiting. */
+  /**
+   * Runs `attempt`. If the previous launcher was killed, retries it for as long as that launcher's nodes may
+   * need to exit.
+   */
   private afterLeftovers<T>(attempt: () => Promise<T>): Promise<T> {
     return this.lock?.takenFrom === null ? attempt() : retry(attempt, { ...LEFTOVER_WAIT, signal: this.signal });
   }
 
-  /** @throws LaunchError that names the ports. */
+  /** Throws a `LaunchError` that lists the nodes' ports that are unavailable, if there are any. */
   private async requirePorts(): Promise<void> {
     const refused = await findRefused(this.settings.host, this.plans);
     const remedy = `Stop what listens there, or use other ports: ${START} --port N`;
     if (refused.length > 0) throw new LaunchError(['Ports are unavailable:', ...refused, remedy].join('\n'));
   }
 
-  /** Returns an AMQP_URL at which the nodes meet no other launcher's. @throws LaunchError */
+  /**
+   * Keeps the nodes apart from those of other launchers, and returns their AMQP_URL. On the launcher's own
+   * broker, a private login does that. On a broker that the user supplies, the log's name is locked.
+   *
+   * @throws LaunchError if the name cannot be locked
+   */
   private async reserveLog(broker: ProvidedBroker): Promise<string> {
     if (broker instanceof OwnBroker) return broker.privateUrl;
     this.logNameLock = await this.afterLeftovers(() => lockLogName(broker.reachedUrl, this.settings, this.signal));
@@ -190,7 +219,10 @@ export class Launcher {
     });
   }
 
-  /** Meanwhile the nodes keep what they have, and come back to it at the same address. */
+  /**
+   * Restarts the launcher's own broker after it has died, and retries until that succeeds or the launcher is
+   * interrupted. Meanwhile the nodes keep running, and they reconnect at the same address.
+   */
   private async reviveBroker(how: string): Promise<void> {
     const { broker, signal, say } = this;
     if (!(broker instanceof OwnBroker) || signal.aborted) return;
@@ -207,7 +239,11 @@ export class Launcher {
     }
   }
 
-  /** Returns when all are ready, or the time is over. @throws LaunchError; the signal's reason. */
+  /**
+   * Waits up to `READY_MS_MAX` for the nodes to become ready, and returns their states for the greeting.
+   *
+   * @throws LaunchError if a node cannot start, or the abort signal's reason
+   */
   private async awaitNodes(present: readonly Node[]): Promise<GreetingFacts['nodes']> {
     const signal = AbortSignal.any([this.signal, this.startFailed.signal]);
     const look = async (node: Node): Promise<GreetedNode> => {
@@ -220,7 +256,10 @@ export class Launcher {
     return nodes as [GreetedNode, ...GreetedNode[]];
   }
 
-  /** Keeps the id of the log for the next starts, once the master leads it. */
+  /**
+   * Waits until the node named `master` is ready, and saves the id of its log for later starts. Never
+   * rejects.
+   */
   private async keepLogId(kept: string | null): Promise<void> {
     const { settings, signal } = this;
     const master = this.node('master');

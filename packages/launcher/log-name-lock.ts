@@ -1,9 +1,9 @@
 /**
- * Reserves LOG_NAME on a broker that AMQP_URL names. Every launcher uses the same node ids, so the nodes
- * of two launchers under one name would join one log.
+ * Reserves LOG_NAME on a broker that AMQP_URL names. Every launcher uses the same node ids, so the nodes of
+ * two launchers with the same LOG_NAME would join one log.
  *
- * Running nodes show by their exclusive queues. Launchers that start together have no nodes yet, so each
- * also holds the exclusive queue `<log>.launcher`.
+ * Running nodes are detected by their exclusive queues. Launchers that start at the same time have no nodes
+ * yet, so each launcher also holds the exclusive queue `<log>.launcher`.
  */
 import { AmqpConnection } from '#amqp/connection';
 import { LockedError, probeExclusive, takeExclusive } from '#amqp/exclusive';
@@ -21,7 +21,7 @@ export interface LogNameLock {
   release(): Promise<void>;
 }
 
-/** @throws LaunchError when the name is in use, or the broker refuses to tell */
+/** @throws LaunchError if the name is in use, or if the broker does not allow the check */
 export async function lockLogName(url: string, settings: LauncherSettings, signal: AbortSignal): Promise<LogNameLock> {
   const { logName } = settings;
   let session: AmqpSession | undefined;
@@ -44,7 +44,11 @@ No node was started. Set LOG_NAME to a name of your own, or stop the other log.`
   }
 }
 
-/** With LOG_ID the user has chosen the log, and a standby master of it may be running. */
+/**
+ * Returns the exclusive queues that show the name to be in use: the control queues of the planned nodes, and
+ * the master's lock. The lock is left out if LOG_ID names a log, because the user may be running a standby
+ * master of that log on purpose.
+ */
 function nodeQueues(settings: LauncherSettings): readonly string[] {
   const { repliesQueue, controlQueue } = topologyOf(settings.logName);
   const ids = planNodes(settings).map(({ name }) => controlQueue(name));

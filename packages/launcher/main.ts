@@ -1,4 +1,7 @@
-/** The process behind `npm start` and `rlog up`: reads what is wanted, launches it, and stops it when told to. */
+/**
+ * The entry point of `npm start` and `rlog up`. It reads the options, starts the cluster, and stops it on a
+ * signal.
+ */
 
 import { usageOf } from '#process/cli/program';
 import { type RunningService, runProcess } from '#process/lifecycle';
@@ -13,7 +16,8 @@ import { withSavedSecondaries } from './saved-secondaries';
 
 const host = new LauncherHost();
 const say = (text: string) => void process.stdout.write(`${text}\n`);
-// Whoever read this has gone, as in `npm start | head`: that is a closed terminal.
+// A write fails when the reader of the output has exited, as in `npm start | head`. That counts as a closed
+// terminal.
 const noteGone = () => host.interrupted.aborted || raise('SIGHUP');
 for (const stream of [process.stdout, process.stderr]) stream.on('error', noteGone);
 bypassProxyOnLoopback(process.env);
@@ -36,7 +40,7 @@ async function start(): Promise<RunningService | null> {
     if (host.interrupted.aborted) return null;
     throw error;
   }
-  // `rlog start` does the same; this one needs no more than a pid.
+  // SIGUSR2 starts the stopped nodes as `rlog start` does, but the sender needs only the launcher's pid.
   process.on('SIGUSR2', () => launcher.startStopped());
   return launcher;
 }

@@ -1,9 +1,12 @@
 /**
- * The log lines of a node: all of them in a file, and from a level on, readable, on the launcher's
- * terminal. Lines that are no JSON (of the runtime, or before there is a logger) are always shown.
- * The default level, `warn`, also shows recoveries and the lines of LOG_REPLICATION.
- * Each start of the launcher begins the file anew. A full file is renamed to `<name>.log.1`, in
- * place of the one before, so a node has at most two.
+ * Writes a node's output to a log file, and shows the important lines on the launcher's terminal.
+ *
+ * The terminal shows the lines at or above a level, formatted for people. It always shows lines that are not
+ * JSON, which come from the runtime or precede the logger. The default level, `warn`, also shows recoveries
+ * and the lines of LOG_REPLICATION.
+ *
+ * The file gets every line, and each start of the launcher begins a new file. A full file is renamed to
+ * `<name>.log.1` and replaces the previous one, so a node has at most two files.
  */
 import { appendFileSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -14,13 +17,16 @@ import type { LogEvent } from '#protocol/log-events';
 import { messageOf } from './broker/launch-error';
 import { compact, fieldsOf, type LogLine } from './log-line';
 
-/** Some 80,000 lines. */
+/** The size at which the file is rotated. It holds about 80,000 lines. */
 const FILE_BYTES_MAX = 16 * 2 ** 20;
-/** Events about mistyped settings: whoever is at the terminal made the mistake. */
+/**
+ * The events about mistyped settings. Every level but `silent` shows them, because the person at the terminal
+ * made the mistake.
+ */
 const MISTYPED: readonly LogEvent[] = ['settings.ignored', 'settings.suspicious'];
-/** Events that end what a warning has reported. */
+/** The events that report the end of a problem about which the node has warned. */
 const RECOVERIES: readonly LogEvent[] = ['member.healthy', 'member.readmitted', 'appends.accepted'];
-/** Enough for an error with its stack. */
+/** The number of lines that `tail` returns, enough for an error with its stack. */
 const TAIL_LINES = 15;
 
 const pretty = prettyFactory({
@@ -31,13 +37,18 @@ const pretty = prettyFactory({
 });
 
 export class NodeLog {
-  /** The node's present process has logged that it listens. */
+  /**
+   * True once the node's current process has logged that it listens. `Node` resets it when the process exits.
+   */
   hasListened = false;
   private recent: string[] = [];
   private isWritable = true;
   private fileBytes = 0;
 
-  /** `show` takes whole lines, of the log from `level` on. */
+  /**
+   * @param level the lowest level that the terminal shows
+   * @param show prints whole lines on the terminal
+   */
   constructor(
     private readonly node: string,
     readonly path: string,
@@ -48,6 +59,7 @@ export class NodeLog {
     for (const old of [path, `${path}.1`]) this.write(() => rmSync(old, { force: true }));
   }
 
+  /** Handles one line of the node's stdout or stderr. */
   take(line: string): void {
     this.write(() => this.append(`${line}\n`));
     const fields = fieldsOf(line);
@@ -57,17 +69,21 @@ export class NodeLog {
     const readable = fields === null ? line : isReplication ? timed(fields) : pretty(line).trimEnd();
     this.recent = [...this.recent, readable].slice(-TAIL_LINES);
     const isSevere = level === null || level >= (pino.levels.values[this.level] ?? Number.POSITIVE_INFINITY);
+    // A member's first sign of life also logs `member.healthy`, with `silentMs` null. That is not a recovery.
     const isNews = isReplication || (RECOVERIES.some((each) => each === event) && fields?.silentMs !== null);
     const isMistyped = MISTYPED.some((each) => each === event) && this.level !== 'silent';
     if (isSevere || isMistyped || (isNews && this.level === 'warn')) this.show(prefixed(`${this.node} | `, readable));
   }
 
-  /** The last lines, whatever their level. */
+  /** Returns the last lines, indented and whatever their level, to explain an exit. */
   tail(): string {
     return prefixed('    ', this.recent.join('\n'));
   }
 
-  /** What an earlier process of the node said explains nothing about its successor. */
+  /**
+   * Clears the tail before a restart, because the lines of the previous process would not explain the next
+   * exit.
+   */
   forgetTail(): void {
     this.recent = [];
   }
@@ -81,7 +97,10 @@ export class NodeLog {
     this.fileBytes += Buffer.byteLength(line);
   }
 
-  /** A disk that takes no more ends the writing, said once; the node's other work goes on. */
+  /**
+   * Runs a file operation. The first failure, such as a full disk, is reported and ends all writing to the
+   * file. The node keeps running, and the terminal still shows its lines.
+   */
   private write(action: () => void): void {
     try {
       if (this.isWritable) action();
@@ -92,6 +111,7 @@ export class NodeLog {
   }
 }
 
+/** Formats a line compactly, after its local time with milliseconds. */
 function timed(line: LogLine): string {
   return `[${new Date(line.time).toTimeString().slice(0, 8)}${line.time.slice(-5, -1)}] ${compact(line)}`;
 }

@@ -1,4 +1,7 @@
-/** Which nodes there will be, where each listens and stores, and its environment. Pure. */
+/**
+ * Derives the nodes from the launcher's settings: their names, ports, folders and environment variables. It
+ * also validates the nodes' settings before anything is started.
+ */
 import { join } from 'node:path';
 import { readMasterSettings } from '#master/config';
 import { type Environment, readTogether } from '#process/settings';
@@ -11,18 +14,20 @@ export interface NodePlan {
   readonly name: string;
   readonly role: 'master' | 'secondary';
   readonly port: number;
-  /** For clients on this machine. */
+  /** The URL at which clients on this machine reach the node. */
   readonly url: string;
-  /** Files in PEM form; null: it speaks plain HTTP. */
+  /**
+   * The paths of the PEM files that the launcher presents to the node, or null if the node speaks plain HTTP.
+   */
   readonly certificate: LauncherSettings['certificate'];
-  /** null: in memory. */
+  /** The node's folder, or null if its log is in memory. */
   readonly dataDir: string | null;
 }
 
-/** The master first. */
+/** Returns the plans of all nodes, the master first. */
 export function planNodes(settings: LauncherSettings): readonly [NodePlan, ...NodePlan[]] {
   const { host, dataDir, memory, certificate } = settings;
-  // A wildcard is no address to call.
+  // A client cannot connect to a wildcard address.
   const reachable = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host.includes(':') ? `[${host}]` : host;
   const plan = (role: NodePlan['role'], index: number): NodePlan => {
     const name = index === 0 ? role : `${role}-${index}`;
@@ -33,18 +38,24 @@ export function planNodes(settings: LauncherSettings): readonly [NodePlan, ...No
   return [plan('master', 0), ...Array.from({ length: settings.secondaries }, (_, at) => plan('secondary', at + 1))];
 }
 
-/** Where any node may lead, an append must not wait for one that is dead, nor a hang last for long. */
+/**
+ * The defaults under `--equal`. An append must not wait for a dead node, so the write concern is a majority.
+ * The short AMQP heartbeat limits how long a hung node goes unnoticed.
+ */
 const ALL_PROMOTABLE_DEFAULTS = { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
 
-/** What is known once the launcher has a broker. */
+/** The inputs of a node's environment that are known only during the start. */
 interface Surroundings {
   readonly broker: Pick<ProvidedBroker, 'amqpUrl' | 'management'>;
-  /** null: LOG_ID is the environment's. */
+  /** The id to pass as LOG_ID, or null to leave the user's LOG_ID as it is. */
   readonly logId: string | null;
   readonly controlUrl: string;
 }
 
-/** Secondaries take faults, to try things on. */
+/**
+ * Returns the environment of a node's process. Fault injection is enabled on every node that can be a
+ * secondary, so that the user can experiment.
+ */
 export function environmentOf(
   node: NodePlan,
   settings: LauncherSettings,
@@ -67,21 +78,28 @@ export function environmentOf(
     ...(logId !== null && { LOG_ID: logId }),
     LOG_STORE: node.dataDir === null ? 'memory' : 'disk',
     DATA_DIR: node.dataDir ?? undefined,
-    // The log files always have what explains a failure.
+    // The node logs at least at `info`, so that its log file can explain a failure. `NodeLog` filters for the
+    // terminal.
     LOG_LEVEL: logLevel === 'debug' || logLevel === 'trace' ? logLevel : 'info',
     ...((node.role === 'secondary' || settings.isAllPromotable) && { FAULT_INJECTION: 'true' }),
   };
 }
 
-/** The broker that the user names; one of our own is not there yet, and has no settings of the user's. */
+/**
+ * Returns the broker addresses with which `checkNodes` validates the settings. Without AMQP_URL, a
+ * placeholder stands in for the launcher's own broker, which does not exist yet and whose addresses are not
+ * the user's to set.
+ */
 function expectedBroker({ AMQP_URL, MANAGEMENT_URL }: Environment): Surroundings['broker'] {
   const amqpUrl = AMQP_URL?.trim();
   return amqpUrl ? { amqpUrl, management: MANAGEMENT_URL } : { amqpUrl: 'amqp://localhost', management: undefined };
 }
 
 /**
- * Reads the settings of all nodes as they will. Throws a `ConfigError` that names every fault once.
- * @param logId of the log in the data folder; null: LOG_ID is the environment's
+ * Validates the settings of all nodes by parsing them as the nodes will. Throws a `ConfigError` that names
+ * every fault once.
+ *
+ * @param logId the id of the log in the data folder, or null to use the user's LOG_ID
  */
 export function checkNodes(settings: LauncherSettings, logId: string | null): void {
   const surroundings = { broker: expectedBroker(settings.environment), logId, controlUrl: 'http://localhost' };

@@ -1,15 +1,17 @@
 /**
- * One node as a child process, over all its lives, and what the terminal says about them.
+ * Runs one node as a child process, restarts it after a crash, and reports its exits and restarts on the
+ * terminal.
  *
- *   down     → up       by start()
- *   up       → down     it ended with code 0 (somebody stopped it), or because its settings or its
- *                       port are wrong: the same start would end the same way
- *   up       → waiting  it crashed; → up when its delay is over, or by start()
- *   any      → down     by halt(): SIGTERM, and SIGKILL when the bound is reached
- *   any      → over     by stop(), in the same way, for good
+ *   down     → up       start()
+ *   up       → down     The process exits with code 0 (somebody stopped it) or with a `HOPELESS` code.
+ *   up       → waiting  The process crashes.
+ *   waiting  → up       The backoff ends, or start() is called.
+ *   any      → down     halt() sends SIGTERM, and SIGKILL after a timeout.
+ *   any      → over     stop() does the same, and the node cannot be started again.
  *
- * It has a process group of its own, so that Ctrl-C reaches the launcher alone, which decides the
- * order; and an IPC channel, whose end tells it that the launcher is gone.
+ * The child has its own process group, so that Ctrl-C reaches only the launcher, which decides the order of
+ * the shutdown. The child also has an IPC channel, which closes when the launcher is gone
+ * (broker/leash/end-with-parent.ts).
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -25,23 +27,32 @@ import { NodeLog } from './node-log';
 import type { NodePlan } from './node-plan';
 import { awaitAnswer, awaitReady } from './readiness';
 
-/** A node with a long log, on a busy machine. */
+/** The longest wait for a node to become ready. It allows for a long log on a busy machine. */
 export const READY_MS_MAX = 30_000;
-/** A node stops within a second; one whose clients do not read their answers takes 5 s. */
+/**
+ * The time between SIGTERM and SIGKILL. A node normally stops within a second, but takes 5 s if its clients
+ * do not read their responses.
+ */
 const STOP_MS_MAX = 6_000;
-/** From the start of its process until its server listens. */
+/** The longest wait for a new process to answer HTTP requests. */
 const LISTEN_MS_MAX = 10_000;
-/** Having run this long, a node has proven itself: its next crash is a first one. */
+/** A crash after this much uptime counts as a first crash, which resets the backoff. */
 const PROVEN_MS = 60_000;
 /**
- * Where Node 22.1 and later keep compiled code for the next start: a sixth of the CPU of a start.
- * Beside the code, because a folder that others can write to would let them replace it.
+ * The folder in which Node 22.1 and later cache compiled code, which saves a sixth of the CPU time of a
+ * start. It lies beside the code, because in a shared folder other users could replace the cached code.
  */
 const COMPILE_CACHE = join(__dirname, '../../.compile-cache');
-/** The same start would end the same way. */
+/**
+ * The exit codes for a wrong setting and an unavailable port. A restart would fail in the same way, so none
+ * is scheduled.
+ */
 const HOPELESS: readonly (number | null)[] = [EXIT.config, EXIT.unavailable];
 
-/** After so many crashes in a row. A master needs 3 s to call a silent secondary Unhealthy. */
+/**
+ * Returns the backoff before a restart, given the number of consecutive crashes. Even the shortest backoff
+ * exceeds the 3 s after which, by default, the master reports a silent secondary as Unhealthy.
+ */
 export function restartDelayMs(crashes: number): number {
   return Math.min(60_000, 10_000 * 2 ** (crashes - 1));
 }
@@ -56,27 +67,35 @@ interface NodeOptions {
   readonly logsDir: string;
   readonly signal: AbortSignal;
   readonly say: (text: string) => void;
-  /** How a command of `rlog` is typed for this cluster (commands.ts). */
+  /** Turns words such as `start NODE` into the full `rlog` command for this cluster (commands.ts). */
   readonly rlog: (words: string) => string;
-  /** It ended during the start, and would end so again. */
+  /** Called if the node exits with one of the `HOPELESS` codes while the cluster is starting. */
   readonly onHopeless: (error: LaunchError) => void;
 }
 
-/** As others see it: `stopped` is also one that waits for its restart. */
+/**
+ * The state that the control API reports. A node that is waiting for its automatic restart counts as
+ * `stopped`.
+ */
 export type NodeState = 'running' | 'stopped' | 'paused';
 
 export class Node {
   readonly plan: NodePlan;
   private readonly log: NodeLog;
   private child: ChildProcess | null = null;
+  /** Resolves once the latest process has exited and that exit has been handled. */
   private closed: Promise<unknown> = Promise.resolve();
   private restart: NodeJS.Timeout | undefined;
   private crashes = 0;
+  /** True after `stop`, which is final. */
   private isOver = false;
-  /** It was told to stay down. */
+  /** True from `halt` until the next `start`. It suppresses the automatic restart. */
   private isHalted = false;
   private isPaused = false;
-  /** While the first start is waited for, the table tells who is ready. */
+  /**
+   * True until `endStart`. During that time the greeting reports the node's readiness, so this class does
+   * not.
+   */
   private isStarting = true;
 
   constructor(private readonly options: NodeOptions) {
@@ -84,7 +103,7 @@ export class Node {
     this.plan = plan;
     const path = join(logsDir, `${plan.name}.log`);
     const show = (text: string) => signal.aborted || say(text);
-    // During the start every node warns that the others are not there yet: no news.
+    // During the start every node warns that the others are missing, so warnings are hidden until `endStart`.
     this.log = new NodeLog(plan.name, path, logLevel === 'warn' ? 'error' : logLevel, show);
   }
 
@@ -92,7 +111,7 @@ export class Node {
     return this.plan.name;
   }
 
-  /** For clients on this machine. */
+  /** The URL at which clients on this machine reach the node. */
   get url(): string {
     return this.plan.url;
   }
@@ -105,7 +124,7 @@ export class Node {
     return this.log.hasListened;
   }
 
-  /** null: it is not running. */
+  /** The process id, or null if the node is not running. */
   get pid(): number | null {
     return this.child?.pid ?? null;
   }
@@ -115,7 +134,7 @@ export class Node {
     return this.isPaused ? 'paused' : 'running';
   }
 
-  /** Does nothing when it is up or over. */
+  /** Starts the process, unless it is running already or `stop` has been called. */
   start(): void {
     if (this.child !== null || this.isOver) return;
     clearTimeout(this.restart);
@@ -126,20 +145,26 @@ export class Node {
     if (!this.isStarting) void this.followRestart();
   }
 
-  /** The table has been printed. */
+  /**
+   * Tells the node that the launcher has finished waiting for the cluster's start. From then on, warnings and
+   * restarts are shown.
+   */
   endStart(): void {
     this.isStarting = false;
     this.log.level = this.options.logLevel;
   }
 
-  /** Returns once it answers requests, has ended, or has had time enough. */
+  /** Resolves once the node answers requests, has exited, or has been silent for `LISTEN_MS_MAX`. */
   async awaitAnswer(): Promise<void> {
     const end = new AbortController();
     void this.closed.then(() => end.abort());
     await awaitAnswer(this, LISTEN_MS_MAX, AbortSignal.any([end.signal, this.options.signal]));
   }
 
-  /** Freezes its process, as a machine that hangs, or lets it go on. Returns whether it runs at all. */
+  /**
+   * Freezes the process, like a machine that hangs, or resumes it. Returns false if there is no process. Has
+   * no effect on Windows.
+   */
   pause(isPaused: boolean): boolean {
     if (this.child === null) return false;
     if (!canPause()) return true;
@@ -147,23 +172,29 @@ export class Node {
     return this.child.kill(isPaused ? 'SIGSTOP' : 'SIGCONT');
   }
 
-  /** Stops it until start() is called. Returns when it is gone. */
+  /** Stops the node until `start` is called. Resolves once the process has exited. */
   async halt(): Promise<void> {
     this.isHalted = true;
     await this.end();
   }
 
-  /** Returns when it is gone, with its name when it had to be killed. */
+  /**
+   * Stops the node for good. Resolves with the node's name if the process had to be killed, and otherwise
+   * with null.
+   */
   async stop(): Promise<string | null> {
     this.isOver = true;
     return (await this.end()) === 'SIGKILL' ? this.plan.name : null;
   }
 
-  /** Returns the signal that ended it, if one did. */
+  /**
+   * Terminates the process and waits for its exit. Returns the signal that killed it, or null if it exited by
+   * itself or was not running.
+   */
   private async end(): Promise<string | null> {
     clearTimeout(this.restart);
     const { child } = this;
-    // A paused process takes no SIGTERM.
+    // A paused process cannot handle SIGTERM.
     this.pause(false);
     // A failed send means that the node is exiting already.
     if (child?.connected) child.send('SIGTERM', () => undefined);
@@ -187,7 +218,7 @@ export class Node {
     return child;
   }
 
-  /** Settles after the last line has been read. */
+  /** Waits until the process has exited and its last line has been read, and then handles the exit. */
   private async awaitEnd(child: ChildProcess, startedAt: number): Promise<void> {
     const [code, signal] = await (once(child, 'close') as Promise<[number | null, string | null]>).catch((error) => {
       this.log.take(`cannot be started: ${messageOf(error)}`);
@@ -203,6 +234,7 @@ export class Node {
     this.noteEnd(code, `${this.plan.name} (pid ${child.pid}) ended: ${how}.`);
   }
 
+  /** Schedules a restart if the exit was a crash, and tells the user what happens next. */
   private noteEnd(code: number | null, what: string): void {
     const { say, signal, onHopeless } = this.options;
     const isHopeless = HOPELESS.includes(code);
@@ -219,6 +251,7 @@ export class Node {
     else say(`${soFar} ${tail}\nIt restarts in ${delayMs / 1000} s; at once with: ${again}`);
   }
 
+  /** Reports a restart on the terminal, and later whether the node has become ready. */
   private async followRestart(): Promise<void> {
     const { plan, say, signal } = this.options;
     say(`${plan.name} was restarted (pid ${this.pid}).`);

@@ -1,12 +1,19 @@
 /**
- * Recovers the options that npm has taken for its own, because no "--" came before them. PowerShell removes
- * that "--". npm leaves `--port=9000` in the environment, and `--port 9000` as `true` with the argument 9000.
+ * Recovers the launcher's options that npm has consumed because no "--" came before them. This is common in
+ * PowerShell, which removes that "--".
+ *
+ * npm passes such options on as `npm_config_*` variables. `--port=9000` becomes `npm_config_port=9000`.
+ * `--port 9000` becomes `npm_config_port=true`, and 9000 remains an ordinary argument.
  */
 import type { Environment } from '#process/settings';
 import { LaunchError } from './broker/launch-error';
 import { EXIT_USAGE, PROGRAM } from './options';
 
-/** @throws LaunchError when it is unknown which value belongs to which option */
+/**
+ * Returns `args` with the recovered options in front.
+ *
+ * @throws LaunchError if several options were separated from their values, because the pairs are then unknown
+ */
 export function withNpmOptions(args: readonly string[], environment: Environment): readonly string[] {
   const whole: string[] = [];
   const withoutValue: { readonly name: string; readonly shows: string }[] = [];
@@ -19,6 +26,7 @@ export function withNpmOptions(args: readonly string[], environment: Environment
       else if (value === (name.startsWith('--no-') ? '' : 'true')) whole.push(name);
     }
   }
+  // A single option without a value goes last, so that its value in `args` follows it.
   if (withoutValue.length <= 1) return [...whole, ...withoutValue.map(({ name }) => name), ...args];
   const options = [...whole, ...withoutValue.map(({ name, shows }) => `${name}=${shows}`)].join(' ');
   const cause =

@@ -1,6 +1,6 @@
 /**
- * The options of `npm start`, and the few environment variables that the launcher itself reads. All
- * others are the nodes' and are checked by them.
+ * Defines and parses the options of `npm start`, and the few environment variables that the launcher itself
+ * reads. The other variables are passed on to the nodes, and `checkNodes` (node-plan.ts) validates them.
  */
 
 import { resolve } from 'node:path';
@@ -13,7 +13,7 @@ import { textField, wholeNumberField, wordField, wrong } from '#process/setting-
 import { ConfigError, type Environment, type ReadText, readSettings, settingField } from '#process/settings';
 import { DATA_DIR } from './commands';
 
-/** Each is a process of some 60 MB; more on one machine is a mistake. */
+/** Each secondary is a process of about 60 MB, so a larger number on one machine is taken for a mistake. */
 export const SECONDARIES_MAX = 64;
 export const SECONDARIES_DEFAULT = 2;
 const secondariesField = wholeNumberField({ min: 0, max: SECONDARIES_MAX, fallback: SECONDARIES_DEFAULT });
@@ -93,8 +93,9 @@ Examples:
 export type LauncherSettings = NonNullable<ReturnType<typeof readLauncherSettings>>;
 
 /**
- * `args` is what follows `npm start --`. null: help is wanted. @throws UsageError that names every
- * fault.
+ * Parses the arguments that follow `npm start --`. Returns null if they ask for help.
+ *
+ * @throws UsageError that names every fault
  */
 export function readLauncherSettings(args: readonly string[], environment: Environment) {
   const values = readArguments(PROGRAM, args, environment)?.values;
@@ -103,17 +104,24 @@ export function readLauncherSettings(args: readonly string[], environment: Envir
     secondaries: values['--secondaries'],
     isAllPromotable: values['--equal'],
     port: values['--port'],
-    /** Absolute. The nodes' logs, RabbitMQ's data, log files and the lock are below it. */
+    /**
+     * The absolute path of the folder that holds the nodes' stores, RabbitMQ's data, the log files and the
+     * lock.
+     */
     dataDir: resolve(values['--data'] ?? DATA_DIR),
     memory: values['--memory'],
     delaysMs: values['--delay'],
     mayInstall: !values['--no-install'],
     logLevel: values['--log-level'],
     host: environment.HTTP_HOST || '127.0.0.1',
-    /** Of the nodes, which check these settings themselves; null: they speak plain HTTP. */
+    /**
+     * The paths of a certificate and its key, or null if the nodes speak plain HTTP. The nodes validate them.
+     */
     certificate: certificateOf(environment),
     token: strongestToken(environment),
-    /** LOG_ID, when the user has set it: no kept id is passed then. */
+    /**
+     * The user's LOG_ID, or null if it is not set. It takes precedence over the id kept in the data folder.
+     */
     logId: environment.LOG_ID || null,
     logName: environment.LOG_NAME || 'rlog',
     environment,
@@ -132,14 +140,20 @@ function readDelays(text: string): ReadText<ReadonlyMap<string, number>> {
   return { value: delays };
 }
 
-/** Of the nodes' tokens the one that permits most. */
+/** An access token that the nodes accept. */
 interface KnownToken {
   readonly value: string;
-  /** How a shell has it within double quotes: a terminal is no place for the token itself. */
+  /**
+   * A shell expression that yields the token within double quotes. It keeps the token itself off the
+   * terminal.
+   */
   readonly shell: string;
 }
 
-/** Null: there is none, or the nodes will say what is wrong with it. */
+/**
+ * Returns the configured token with the most rights. Returns null if there is no token, or if the token
+ * settings are invalid, which the check of the nodes' settings reports later.
+ */
 function strongestToken(environment: Environment): KnownToken | null {
   try {
     const strongest = accessTokens(readSettings(environment, tokenFields(), TOKEN_RELATIONS)).at(-1);
@@ -159,7 +173,7 @@ function strongestToken(environment: Environment): KnownToken | null {
   }
 }
 
-/** The one that a node shows to the others. */
+/** Returns the paths of the certificate and key that a node presents to other nodes, or null without TLS. */
 function certificateOf(environment: Environment) {
   const cert = environment.HTTP_TLS_PEER_CERT_FILE || environment.HTTP_TLS_CERT_FILE;
   const key = environment.HTTP_TLS_PEER_KEY_FILE || environment.HTTP_TLS_KEY_FILE;

@@ -1,4 +1,4 @@
-/** What the nodes say of themselves over HTTP: whether they are ready, and their health. */
+/** Queries the launcher's nodes over HTTP, for their liveness, readiness and health. */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import * as http from 'node:http';
@@ -8,37 +8,43 @@ import { messageOf } from './broker/launch-error';
 import { retry } from './broker/retry';
 import type { NodePlan } from './node-plan';
 
-/** Between two questions to one node. */
+/** The pause between two polls of one node. */
 const ASK_EVERY_MS = 100;
-/** For one answer. */
+/** The timeout of one request. */
 const ANSWER_MS_MAX = 2_000;
 
-/**
- * The part of /health that is shown. Entries: `head` of a master, `applied` of a secondary. `log`:
- * an id; null: it belongs to none. `waitingFor`: what would end a master's recovery.
- */
+/** The fields of `/health` that the launcher uses. */
 export interface NodeHealth {
-  /** `master` or `secondary`: where any node may lead, what it is now. */
+  /** The current role, `master` or `secondary`. It can differ from the planned role if any node may lead. */
   readonly role?: string;
-  /** The first entry that is kept. */
+  /** The first retained seq. */
   readonly first?: number;
+  /** The last durable seq of a master. */
   readonly head?: number;
+  /** The last durable seq of a secondary. */
   readonly applied?: number;
+  /** The log id, or null if the node belongs to no log. */
   readonly log?: string | null;
+  /** A description of what a recovering master is waiting for. */
   readonly waitingFor?: string;
-  /** All members that a master knows, this start's or an earlier one's. */
+  /** All members that a master knows, including those that only an earlier start has run. */
   readonly secondaries?: readonly { readonly id: string }[];
 }
 
-/** Where a node is asked, and the files of its certificate when it speaks HTTPS. */
+/** The node to query: its URL, and the certificate to present if it speaks HTTPS. */
 interface Asked extends Pick<NodePlan, 'url' | 'certificate'> {
-  /** False: only another process could answer at its address. */
+  /**
+   * If this is false, no request is sent: the node does not listen yet, so an answer would come from another
+   * process.
+   */
   readonly isListening?: boolean;
 }
 
 /**
- * Returns null as soon as the node is ready, or, when the time is over or it was removed, why it is not.
- * @throws the signal's reason when aborted.
+ * Polls `/readyz`, and returns null as soon as the node is ready. Returns the reason why it is not ready
+ * after `boundMs`, or at once if the node was removed from the log.
+ *
+ * @throws the abort signal's reason
  */
 export async function awaitReady(node: Asked, boundMs: number, signal: AbortSignal): Promise<string | null> {
   try {
@@ -49,7 +55,9 @@ export async function awaitReady(node: Asked, boundMs: number, signal: AbortSign
   }
 }
 
-/** Returns as soon as the node answers at all, when the time is over, or when the signal aborts. */
+/**
+ * Polls `/livez` until the node gives any answer, `boundMs` has passed, or the signal aborts. Never rejects.
+ */
 export async function awaitAnswer(node: Asked, boundMs: number, signal: AbortSignal): Promise<void> {
   await retry(() => ask(node, '/livez'), { boundMs, everyMs: ASK_EVERY_MS, signal }).catch(() => undefined);
 }
@@ -58,19 +66,22 @@ export function isRemoved(notReady: string | null): boolean {
   return notReady?.startsWith('removed:') === true;
 }
 
-/** Resolves with null, or with a reason that waiting does not change. */
+/**
+ * Asks `/readyz` once. Returns null if the node is ready, and the reason if the node was removed, which
+ * waiting would not change. Throws in every other case, so that the caller retries.
+ */
 async function requireReady(node: Asked): Promise<string | null> {
   const { status, body } = await ask(node, '/readyz').catch((error) => {
     throw new Error(`does not answer (${error.code ?? error.message})`);
   });
-  // It is shown within a sentence.
+  // The reason is shown within a sentence, so its full stop is dropped.
   const reason = String((body as { readonly detail?: unknown }).detail ?? status).replace(/\.$/, '');
   if (status === 200) return null;
   if (isRemoved(reason)) return reason;
   throw new Error(reason);
 }
 
-/** null when it cannot be had. */
+/** Returns the node's `/health`, or null if the request fails or its status is not 200. */
 export async function readHealth(node: Asked, apiToken: string | null): Promise<NodeHealth | null> {
   return ask(node, '/health', apiToken === null ? {} : { authorization: `Bearer ${apiToken}` })
     .then(({ status, body }) => (status === 200 ? (body as NodeHealth) : null))
@@ -78,8 +89,9 @@ export async function readHealth(node: Asked, apiToken: string | null): Promise<
 }
 
 /**
- * Asks a node of our own. Its certificate is the one that we gave it, so it proves nothing; a node
- * that wants to see a client's is shown the same one.
+ * Sends a GET request to one of the launcher's nodes. The node's certificate is not verified, because the
+ * launcher has supplied that certificate itself. A node that requires a client certificate is shown
+ * `certificate`.
  */
 async function ask(
   { url, certificate, isListening }: Asked,

@@ -1,4 +1,7 @@
-/** Finds the default of `--secondaries` in the data folder: too few of a log's members cannot elect a master. */
+/**
+ * Derives the default of `--secondaries` from the log in the data folder. If a restart ran too few of the
+ * log's members, they could not elect a master.
+ */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readArguments } from '#process/cli/program';
@@ -12,17 +15,24 @@ import { DATA_DIR } from './commands';
 import { hasRunBefore } from './kept-log';
 import { PROGRAM, SECONDARIES_DEFAULT, SECONDARIES_MAX } from './options';
 
-/** Puts the default before the arguments, where a `--secondaries` among them overrides it. @throws UsageError */
+/**
+ * Returns `args` with the default in front, so that a `--secondaries` in `args` overrides it.
+ *
+ * @throws UsageError
+ */
 export async function withSavedSecondaries(args: readonly string[]): Promise<readonly string[]> {
-  // The relations between the options depend on the number.
+  // The relations between the options are checked later, because they depend on the number of secondaries.
   const values = readArguments({ ...PROGRAM, relations: [] }, args)?.values;
   if (values === undefined || values['--memory']) return args;
-  // The launcher explains a folder that cannot be read.
+  // If the folder is unreadable, `Launcher.start` reports that later.
   const count = await countSecondaries(values['--data'] ?? DATA_DIR).catch(() => SECONDARIES_DEFAULT);
   return [`--secondaries=${count}`, ...args];
 }
 
-/** A member may have lost its folder, and a removed one keeps it. */
+/**
+ * Returns how many secondaries to start so that every member of the log runs. The folders alone do not tell:
+ * a member may have lost its folder, and a removed node keeps its folder.
+ */
 async function countSecondaries(dataDir: string): Promise<number> {
   const present = (await readdir(dataDir)).filter((name) => secondaryNumber(name) > 0);
   const folders = ['master', ...present].map((name) => join(dataDir, name));
@@ -31,15 +41,18 @@ async function countSecondaries(dataDir: string): Promise<number> {
   return Math.max(0, ...[...nodes, ...present.filter((name) => !removed.includes(name))].map(secondaryNumber));
 }
 
-/** 0: the launcher gives no secondary this name. */
+/** Returns the N of `secondary-N`, or 0 if the launcher would not give a secondary this name. */
 function secondaryNumber(name: string): number {
   const number = Number(/^secondary-([1-9]\d*)$/.exec(name)?.[1] ?? 0);
   return number <= SECONDARIES_MAX ? number : 0;
 }
 
-/** Undefined: no store has saved one beside its log, as with a sole node, or before 0.5.0. */
+/**
+ * Returns the newest configuration that any store has saved beside its log. Returns undefined if there is
+ * none, as with a sole node or with stores written before release 0.5.0.
+ */
 async function newestConfiguration(folders: readonly string[]): Promise<MembersControl | undefined> {
-  // A damaged store is repaired by its node.
+  // A damaged store is skipped here. Its node will repair it.
   const saved = await Promise.all(folders.map((folder) => savedControls(folder).catch(() => [])));
   const newestFirst = saved.flat().sort((a, b) => b.index - a.index);
   return newestFirst.map(({ control }) => control).find((control) => control.control === 'members');

@@ -1,6 +1,7 @@
 /**
- * Runs an external command to its end, bounded in time. Arguments are always a list: nothing passes
- * through a shell. (execa, an ES module only, cannot be loaded by tsx or jest's global setup here.)
+ * Runs an external command to completion, with a timeout. The arguments are a list, and never pass through a
+ * shell. The execa package is not used because it is ESM only, and neither tsx nor jest's global setup can
+ * load it here.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,26 +9,29 @@ import { createInterface } from 'node:readline';
 import type { Environment } from '#process/settings';
 
 export interface CommandOptions {
-  /** The command is told to end when it has not ended by then. */
+  /** The time after which the command gets SIGTERM. */
   readonly timeoutMs: number;
   readonly env?: Environment | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** Each line of stdout, as it comes. */
+  /** Called with each line of stdout as it arrives. */
   readonly onLine?: ((line: string) => void) | undefined;
   readonly cwd?: string | undefined;
 }
 
 /**
- * Resolves with stdout. @throws Error with the end of what the command said, when it fails; with a
- * code such as ENOENT, when it cannot be started; the signal's reason when aborted.
+ * Runs the command and resolves with its stdout.
+ *
+ * @throws an Error with the last lines of stderr if the command fails, a system error such as ENOENT if it
+ * cannot be started, or the abort signal's reason
  */
 export async function runCommand(command: readonly string[], options: CommandOptions): Promise<string> {
   const { env = process.env, timeoutMs, signal, onLine, cwd } = options;
   const [program = '', ...args] = command;
   signal?.throwIfAborted();
-  // Ctrl-C at our terminal is for us alone.
+  // The child is detached, so that a Ctrl-C at the terminal reaches only this process.
   const child = spawn(program, args, { env, cwd, signal, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
-  // Not spawn's own timeout: that one goes on when the command cannot be started.
+  // The `timeout` option of `spawn` is not used, because its timer keeps running if the command cannot be
+  // started.
   const timer = setTimeout(() => child.kill(), timeoutMs);
   const said: Record<'stdout' | 'stderr', string[]> = { stdout: [], stderr: [] };
   for (const name of ['stdout', 'stderr'] as const)
@@ -46,7 +50,10 @@ export async function runCommand(command: readonly string[], options: CommandOpt
   }
 }
 
-/** As one word of a POSIX shell, and of PowerShell unless it has an apostrophe. */
+/**
+ * Quotes `word` as one argument for a POSIX shell. The result also works in PowerShell, unless `word` has an
+ * apostrophe.
+ */
 export function quoted(word: string): string {
   return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -1,7 +1,7 @@
 /**
- * RabbitMQ as a container, driven through the docker command. It is made anew at every start, with
- * the settings and ports of that start, and removed at every end. What it stores is in a volume of
- * its own, which stays unless the broker is temporary.
+ * Runs RabbitMQ in a container, through the `docker` command. Every start creates a new container with the
+ * current settings and ports, and every stop removes it. The broker's data lives in a named volume, which is
+ * kept unless the broker is temporary.
  */
 
 import { createHash } from 'node:crypto';
@@ -13,29 +13,35 @@ import type { Command } from './leash/leash';
 import { OwnBroker, type StartOptions } from './own-broker';
 import { SHARED_CONF } from './private-node';
 
-/** As in rabbitmq/Dockerfile: a minor version, because a volume cannot skip one or go back. */
+/**
+ * The image, which rabbitmq/Dockerfile uses too. The minor version is pinned, because the data in a volume can
+ * neither skip a minor version nor be downgraded.
+ */
 export const IMAGE = 'rabbitmq:4.4-management';
 
 const DEFINITIONS = '/etc/rabbitmq/definitions.json';
 
-/** An engine that runs answers within milliseconds. */
+/** The timeout of a query to the Docker engine. A running engine answers within milliseconds. */
 const ENGINE_MS = 3_000;
-/** Until the registry's first answer. */
+/** The timeout for the first line of output of a pull, which shows that the registry answers. */
 const REGISTRY_MS = 15_000;
-/** About 100 MB, over a slow line. */
+/** The timeout of a whole pull, which allows for about 100 MB over a slow connection. */
 const PULL_MS = 30 * 60_000;
 
 type DockerOptions = Pick<StartOptions, 'env' | 'log' | 'signal'>;
 
 /**
- * undefined once an engine of this machine has the image. An engine elsewhere does not count: it
- * would publish the broker's ports on that machine's loopback. @throws the signal's reason.
+ * Checks that a local Docker engine has the image, and pulls the image if necessary. Returns the reason why
+ * no container can run, or undefined if one can.
+ *
+ * @throws the abort signal's reason
  */
 export async function whyNoContainer(options: DockerOptions): Promise<string | undefined> {
   const { env, log, signal } = options;
   const docker = (...args: string[]) => runCommand(['docker', ...args], { env, signal, timeoutMs: ENGINE_MS });
   try {
     const host = await docker('context', 'inspect', '--format', '{{.Endpoints.docker.Host}}');
+    // A remote engine would publish the broker's ports on the loopback of its own machine.
     if (!/^(unix|npipe):|^tcp:\/\/(localhost|127\.)/.test(host)) return 'the engine is on another machine';
     if ((await docker('image', 'ls', '--quiet', IMAGE)) !== '') return undefined;
   } catch (error) {
@@ -47,7 +53,11 @@ export async function whyNoContainer(options: DockerOptions): Promise<string | u
   return failure && `${IMAGE} cannot be pulled: ${failure}`;
 }
 
-/** Returns why the image cannot be had; undefined: it is there. @throws the signal's reason. */
+/**
+ * Pulls the image. Returns the reason for a failure, or undefined on success.
+ *
+ * @throws the abort signal's reason
+ */
 export async function pullImage(options: DockerOptions, registryMs = REGISTRY_MS): Promise<string | undefined> {
   const { env, log, signal } = options;
   const silence = new AbortController();
@@ -72,7 +82,12 @@ function firstLine(error: unknown): string {
   return messageOf(error).split('\n')[0] ?? '';
 }
 
-/** Returns why there is none, also when it does not come up. @throws the signal's reason. */
+/**
+ * Starts a broker in a container. Returns the reason instead if Docker is unusable or the container does not
+ * come up.
+ *
+ * @throws the abort signal's reason
+ */
 export async function tryContainer(options: StartOptions): Promise<OwnBroker | string> {
   const refusal = await whyNoContainer(options);
   if (refusal !== undefined) return refusal;
@@ -87,7 +102,8 @@ export async function tryContainer(options: StartOptions): Promise<OwnBroker | s
 
 function startContainer(options: StartOptions): Promise<OwnBroker> {
   return OwnBroker.launch(options, ({ dataDir, ports, definitions }) => {
-    // Of this data folder: two checkouts must not take each other's container.
+    // The name includes a hash of the data folder, so that two checkouts do not take over each other's
+    // container.
     const name = `replicated-log-${options.name}-${createHash('sha256').update(dataDir).digest('hex').slice(0, 8)}`;
     const log = join(dataDir, 'log', 'container.log');
     const conf = `${readFileSync(SHARED_CONF, 'utf8')}\nload_definitions = ${DEFINITIONS}\n`;
@@ -107,7 +123,8 @@ function startContainer(options: StartOptions): Promise<OwnBroker> {
       files: {},
       prepare: [
         ['docker', ...createArguments({ name, ...ports })],
-        // Copied, not mounted: the engine need not see our folders, nor its user read them.
+        // The files are copied instead of mounted, because the engine may be unable to see or read this
+        // user's folders.
         copy('/etc/rabbitmq/conf.d/90-replicated-log.conf', conf),
         copy(DEFINITIONS, definitions),
       ],
@@ -122,9 +139,9 @@ function startContainer(options: StartOptions): Promise<OwnBroker> {
 export function createArguments(spec: { name: string; amqp: number; management: number }): string[] {
   return [
     ...['create', '--name', spec.name, '--label', 'replicated-log=broker'],
-    // RabbitMQ's node name, and with it the folder of its data, contains the host's name.
+    // The host name is fixed, because RabbitMQ derives its node name and the folder of its data from it.
     ...['--hostname', 'replicated-log', '--volume', `${spec.name}-data:/var/lib/rabbitmq`],
-    // Only for this machine.
+    // The ports are reachable only from this machine.
     ...['--publish', `127.0.0.1:${spec.amqp}:5672`, '--publish', `127.0.0.1:${spec.management}:15672`],
     IMAGE,
   ];

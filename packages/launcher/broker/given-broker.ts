@@ -1,7 +1,9 @@
 /**
- * Whether an AMQP broker serves an address, proven by AMQP's whole handshake, so user, password and
- * virtual host are right too. A TCP port that accepts proves less: a booting RabbitMQ's does, and
- * so does a proxy in front of nothing. A broker that AMQP_URL names is used and left as it is.
+ * Checks that a broker serves an address, and uses the *given* broker, the one that AMQP_URL names. The
+ * launcher neither starts nor stops a given broker.
+ *
+ * The check is a full AMQP handshake, which also verifies the user, password and virtual host. A TCP
+ * connection would prove less: a booting RabbitMQ accepts one, and so does a proxy without a backend.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from 'amqplib';
@@ -10,13 +12,16 @@ import { LaunchError, messageOf } from './launch-error';
 
 const HANDSHAKE_MS_MAX = 5_000;
 
-/** Returns the product and its version. @throws Error when the handshake does not succeed. */
+/**
+ * Opens and closes an AMQP connection, and returns the broker's product name and version. Throws if that
+ * fails or times out.
+ */
 export async function greet(url: string): Promise<string> {
   const late = delay(HANDSHAKE_MS_MAX, undefined, { ref: false }).then(() => {
     throw new Error(`the handshake took longer than ${HANDSHAKE_MS_MAX} ms`);
   });
   const connection = await Promise.race([connect(url, { timeout: HANDSHAKE_MS_MAX }), late]);
-  // What breaks while it is being closed is of no interest: the handshake was asked for.
+  // The handshake has succeeded, so an error event during the close is of no interest.
   connection.on('error', () => undefined);
   const { product, version } = connection.connection.serverProperties;
   await Promise.race([connection.close(), late]);
@@ -24,8 +29,11 @@ export async function greet(url: string): Promise<string> {
 }
 
 /**
- * `urls`: one or several, separated by commas; one that answers is enough. `management` is
- * MANAGEMENT_URL. @throws LaunchError `unreachable`; the signal's reason.
+ * Returns a handle for the given broker. Its `reachedUrl` is the first URL that answered, and its
+ * `management` is MANAGEMENT_URL.
+ *
+ * @param urls one or more URLs, separated by commas
+ * @throws LaunchError `unreachable` if no URL answers, or the abort signal's reason
  */
 export async function useGiven(urls: string, env: Environment, signal?: AbortSignal) {
   const failures: string[] = [];

@@ -19,20 +19,27 @@ import { findServer, foreignEnvironment, tryPrivateNode } from './private-node';
 
 type InstallOptions = Pick<StartOptions, 'env' | 'log' | 'signal'>;
 
-/** Up to 100 MB over a slow line. */
+/**
+ * The timeout of one command, and of the wait for the cache's lock. It allows for 100 MB over a slow
+ * connection.
+ */
 const STEP_MS = 15 * 60_000;
 const PROGRESS_MS = 15_000;
 const LOCK_POLL_MS = 250;
 
-/** Starts a private node from a download, or returns why there is none. @throws as `tryPrivateNode` */
+/**
+ * Downloads a server if necessary, and starts a private node (private-node.ts). Returns the reason instead if
+ * no server is available. Throws the same errors as `tryPrivateNode`.
+ */
 export async function tryInstall(options: StartOptions): Promise<OwnBroker | string> {
   return (await installServer(options)) ?? tryPrivateNode(options);
 }
 
 /**
- * Downloads a server unless `findServer` finds one; starts nothing.
- * @returns why there is no server; undefined when there is one
- * @throws the signal's reason
+ * Downloads a server unless `findServer` finds one. The server is not started.
+ *
+ * @returns the reason why no server is available, or undefined if one is
+ * @throws the abort signal's reason
  */
 export async function installServer(options: InstallOptions, find = findServer): Promise<string | undefined> {
   const { env, log, signal } = options;
@@ -45,6 +52,7 @@ export async function installServer(options: InstallOptions, find = findServer):
   try {
     const cache = createCache(env);
     lock = await awaitLock(cache, options);
+    // Another process may have completed the download while this process waited for the lock.
     return 'script' in find(env) ? undefined : await downloadFromAny(sources, cache, options);
   } catch (error) {
     signal?.throwIfAborted();
@@ -67,6 +75,10 @@ async function awaitLock(cache: string, { log, signal }: InstallOptions): Promis
   }
 }
 
+/**
+ * Empties the cache, and tries each source in turn. Returns undefined after the first success, or else all
+ * failures.
+ */
 async function downloadFromAny(sources: Source[], cache: string, options: InstallOptions): Promise<string | undefined> {
   const { log, signal } = options;
   const env = { ...foreignEnvironment(options.env), HOME: options.env.HOME ?? cache };
@@ -80,7 +92,7 @@ async function downloadFromAny(sources: Source[], cache: string, options: Instal
     try {
       const commands = join(folder, 'commands');
       writeCommands(commands, await unpack({ folder, run, log: (line) => log(`  ${line}`) }));
-      // Fails if a shared library is missing, or if the file system forbids running programs.
+      // This trial run fails if a shared library is missing, or if the file system forbids running programs.
       await run(join(commands, 'erl'), '-noshell', '-eval', 'crypto:strong_rand_bytes(1), halt().');
       symlinkSync(commands, join(cache, CURRENT));
       return undefined;

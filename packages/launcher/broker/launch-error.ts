@@ -1,18 +1,21 @@
 /**
- * `unreachable`: AMQP_URL is set and nothing usable answers there. `no-way`: no way to a broker
- * works on this machine. `start-failed`: our broker did not become ready. `port-taken`: another
- * process listens on its port. `refused`: options, ports or folders that cannot be used; a node
- * that cannot run.
+ * The reason for a failed launch:
+ *
+ * - `unreachable`: AMQP_URL is set, and no usable broker answers there.
+ * - `no-way`: none of the ways to provide a broker (provide.ts) works on this machine.
+ * - `start-failed`: the launcher's own broker did not become ready.
+ * - `port-taken`: another process listens on a port of that broker.
+ * - `refused`: an option, port or folder is unusable, or a node cannot run. This is the default.
  */
 type LaunchErrorCode = 'unreachable' | 'no-way' | 'start-failed' | 'port-taken' | 'refused';
 
 /**
- * Something could not be started, and the operator can fix it: `message` says how, and is shown without a
- * stack. A caller that aborts gets the reason of its own AbortSignal instead.
+ * A failure to start that the user can fix. The message says how, and is shown without a stack. An aborted
+ * start throws the reason of the caller's AbortSignal instead.
  */
 export class LaunchError extends Error {
   readonly code: LaunchErrorCode;
-  /** EX_UNAVAILABLE of sysexits.h unless another one is given. */
+  /** The exit code of the process. The default is EX_UNAVAILABLE of sysexits.h. */
   readonly exitCode: number;
 
   constructor(message: string, options: ErrorOptions & { code?: LaunchErrorCode; exitCode?: number } = {}) {
@@ -22,7 +25,7 @@ export class LaunchError extends Error {
   }
 }
 
-/** The sentence of anything that was thrown. */
+/** Returns the message of an Error, or any other thrown value as a string. */
 export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }

@@ -1,8 +1,9 @@
 /**
- * Defines the users of a broker that we start, as files that RabbitMQ imports at every boot.
+ * Defines the users of a broker that the launcher starts, as files that RabbitMQ imports at every boot.
  *
- * People use the documented login, which is the same on every such broker. The launcher and its nodes
- * use one that only this broker accepts, so they cannot reach another launcher's broker on its port.
+ * People use the *documented* login, which is the same on every such broker. The launcher and its nodes use a
+ * *private* login that only this broker accepts. They therefore cannot connect to another launcher's broker,
+ * even if that broker has taken over the port.
  */
 import { createHash, randomBytes } from 'node:crypto';
 
@@ -11,22 +12,34 @@ export interface Login {
   readonly password: string;
 }
 
-/** Not guest, whom RabbitMQ admits only from its own machine, which a container is. */
+/**
+ * The user is not `guest`, because RabbitMQ admits `guest` only from its own machine. For a broker in a
+ * container, the host is another machine.
+ */
 export const DOCUMENTED_LOGIN: Login = { user: 'rlog', password: 'rlog' };
 
-/** The brokers of a cluster share their users, so the user is named after its broker. */
+/**
+ * Returns a login with a random password. The brokers of a RabbitMQ cluster share their users, so the user is
+ * named after its broker.
+ */
 export function newPrivateLogin(broker: string): Login {
   return { user: `${broker}-nodes`, password: randomBytes(16).toString('hex') };
 }
 
-/** With definitions to import, RabbitMQ creates neither its default user nor its default vhost. */
+/**
+ * Returns the definitions to import, as JSON. They include the vhost `/`, because a RabbitMQ that imports
+ * definitions creates neither its default user nor its default vhost.
+ */
 export function renderDefinitions(privateLogin: Login): string {
   const users = [userDefinition(DOCUMENTED_LOGIN, ['administrator']), userDefinition(privateLogin, [])];
   const permissions = users.map(({ name }) => ({ user: name, vhost: '/', configure: '.*', write: '.*', read: '.*' }));
   return JSON.stringify({ vhosts: [{ name: '/' }], users, permissions });
 }
 
-/** The text of advanced.config. Unlike rabbitmq.conf, it can spell any path: as bytes. */
+/**
+ * Returns an advanced.config that imports the definitions. Unlike rabbitmq.conf, that file can express any
+ * path, as a list of bytes.
+ */
 export function renderImport(definitionsPath: string): string {
   return `[{rabbit, [{load_definitions, <<${Buffer.from(definitionsPath).join(',')}>>}]}].\n`;
 }

@@ -1,11 +1,13 @@
 /**
- * A broker that we started, as its owner sees it: an address that stays the same over restarts, and
- * the means to stop it and to hurt it.
+ * Controls a broker that this process has started, either a container (docker.ts) or a private node
+ * (private-node.ts). The broker keeps its address across restarts, and tests can halt, kill and wipe it.
  *
- * up   → down  by halt(), kill() or by dying (which is reported once, to onDied)
- * down → up    by start(), which returns when AMQP is served
- * any  → over  by stop(); afterwards nothing of it is left but the data, and of a temporary one
- *              nothing at all
+ * The broker runs under a *leash* (leash/leash.ts), a small child process that stops the broker when this
+ * process exits.
+ *
+ *   up   → down  halt() or kill() is called, or the broker dies, which is reported once to `onDied`.
+ *   down → up    start() is called, which resolves once the broker serves AMQP.
+ *   any  → over  stop() is called. Only the broker's data remains, and nothing remains of a temporary broker.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -23,65 +25,82 @@ import { findRefused, freePorts, LOOPBACK } from './ports';
 import { retry } from './retry';
 
 export interface StartOptions {
-  /** Keeps the data from start to start. Absent: a temporary folder, deleted with the broker. */
+  /**
+   * The folder that keeps the broker's data between starts. Without it the broker is *temporary*: it gets a
+   * temporary folder, which is deleted when the broker stops.
+   */
   readonly dataDir?: string | undefined;
-  /** Of the broker, for people; letters, digits, `-` and `_`. Keep it the same for one dataDir. */
+  /**
+   * The broker's name, made of letters, digits, `-` and `_`. Use the same name at every start with one
+   * `dataDir`.
+   */
   readonly name: string;
   readonly log: (line: string) => void;
-  /** Read: AMQP_URL, MANAGEMENT_URL, PATH, DOCKER_*. */
+  /**
+   * The environment in which a broker is looked for and run, with variables such as AMQP_URL, PATH and
+   * DOCKER_*.
+   */
   readonly env: Environment;
-  /** Taken when they are free. */
+  /** The preferred ports. A port that is taken or not specified is replaced by a random free port. */
   readonly ports?: { readonly amqp?: number; readonly management?: number } | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** The broker died without having been told to. */
+  /** Called if the broker exits without having been told to. `how` is the leash's exit code or signal. */
   readonly onDied?: ((how: string) => void) | undefined;
 }
 
 /** `distribution` and `epmd` are Erlang's, and only a private node listens on them. */
 export type Ports = Readonly<Record<'amqp' | 'management' | 'distribution' | 'epmd', number>>;
 
-/** What one attempt to launch a broker is given. */
+/** The folder, ports and users of one attempt to launch a broker. */
 interface BrokerSetup {
   readonly dataDir: string;
   readonly ports: Ports;
-  /** Its users, as JSON. */
+  /** The broker's users, as RabbitMQ definitions in JSON (logins.ts). */
   readonly definitions: string;
 }
 
+/** The commands and files that run one kind of broker. */
 export interface BrokerSpec extends Omit<Leash, 'folder' | 'orphaned'> {
   readonly title: string;
   readonly env: Environment;
-  /** Files whose ends explain a failed start. */
+  /** The log files whose last lines are shown after a failed start. */
   readonly logs: readonly string[];
-  /** Delete all that it stored, outside the data folder too. */
+  /** The commands that delete everything the broker has stored, including data outside its folder. */
   readonly wipe: readonly Command[];
 }
 
-/** RabbitMQ listens seconds after its ports were chosen, and another launcher may have chosen the same. */
+/**
+ * The number of attempts to launch, each with new ports. RabbitMQ binds its ports seconds after they were
+ * chosen, and another launcher may have chosen the same ports in between.
+ */
 const LAUNCHES_MAX = 3;
 /**
- * A cold start takes 3–4 s on a laptop, and over a minute on two busy cores. A broker that exits is noticed
- * at once. More frequent questions are noise in its log.
+ * The wait for the broker to serve AMQP. A cold start takes 3–4 s on a laptop, and over a minute on two busy
+ * cores. An exit of the broker ends the wait at once. More frequent polls would clutter the broker's log.
  */
 const READY_WAIT = { boundMs: 180_000, everyMs: 200 };
-/** A full disk of queues takes a second. */
+/** The timeout of a wipe command. Deleting a full disk of queues takes a second. */
 const WIPE_MS = 20_000;
-/** Of each log, shown when a start fails. */
+/** The number of lines shown from each log file after a failed start. */
 const TAIL_LINES = 15;
-/** A freshly killed server's files can still appear while they are being deleted. */
+/**
+ * The options for deleting a folder. They retry, because files of a server that was just killed can still
+ * appear during the deletion.
+ */
 export const DELETE = { recursive: true, force: true, maxRetries: 5, retryDelay: 100 } as const;
-/** Windows has no `rm`. */
+/** A script for `node -e` that deletes a folder. Windows has no `rm`. */
 const REMOVE_FOLDER = `fs.rmSync(process.argv[1], ${JSON.stringify(DELETE)})`;
 
 export class OwnBroker {
+  /** The broker's URL with the documented login (logins.ts). */
   readonly amqpUrl: string;
-  /** Like `amqpUrl`, with a login that no other broker accepts. */
+  /** The broker's URL with a login that no other broker accepts. */
   readonly privateUrl: string;
   /** URL of the management API, with the login in it. */
   readonly management: string;
-  /** Its leash (leash/leash.ts); undefined: it is down. */
+  /** The leash process, or undefined if the broker is down or has been told to stop. */
   private child: ChildProcess | undefined;
-  /** How the last leash ended. */
+  /** Resolves with the exit code or signal of the latest leash. It is undefined before the first start. */
   private ended: Promise<string> | undefined;
   private isOver = false;
   private product = 'RabbitMQ';
@@ -99,8 +118,11 @@ export class OwnBroker {
   }
 
   /**
-   * In a data folder that exists. @throws LaunchError, as `start` does; the signal's reason. In both
-   * cases nothing is left running, and no temporary folder.
+   * Starts a new broker, and retries with other ports if another process takes one of its ports. A failed
+   * launch leaves no process running and no temporary folder behind.
+   *
+   * @param specify returns the commands for one attempt; the data folder exists by then
+   * @throws a LaunchError of `start`, or the abort signal's reason
    */
   static async launch(options: StartOptions, specify: (setup: BrokerSetup) => BrokerSpec): Promise<OwnBroker> {
     const login = newPrivateLogin(options.name);
@@ -125,12 +147,17 @@ export class OwnBroker {
     return this.options.name;
   }
 
-  /** "RabbitMQ 4.3.6, container …" */
+  /** Returns a description such as "RabbitMQ 4.3.6, container …". */
   describe(): string {
     return `${this.product}, ${this.spec.title}`;
   }
 
-  /** Returns when AMQP is served. @throws LaunchError `port-taken`, or `start-failed` with its log. */
+  /**
+   * Starts the broker, and resolves once it serves AMQP.
+   *
+   * @throws LaunchError `port-taken`, LaunchError `start-failed` with the end of the logs, or the abort
+   * signal's reason
+   */
   async start(signal = new AbortController().signal): Promise<void> {
     signal.throwIfAborted();
     const hasOldData = this.ended === undefined && existsSync(this.spec.log);
@@ -141,13 +168,15 @@ export class OwnBroker {
     this.ended = ended;
     void ended.then((how) => death.abort(new Error(`it ended: ${how}`)));
     try {
-      // Before it, the server that answers may be one that a killed leash has left.
+      // The leash sends a message once it has removed any server that a killed leash left behind. Until then,
+      // that old server might answer the handshake.
       await Promise.race([once(child, 'message'), ended]);
       const either = AbortSignal.any([signal, death.signal]);
       this.product = await retry(() => greet(this.privateUrl), { ...READY_WAIT, signal: either });
     } catch (cause) {
       const logs = this.spec.logs.filter((path) => existsSync(path)).map(tail);
-      // Half booted, an orderly stop can take long, and is worth nothing.
+      // The broker is killed, because a graceful shutdown of a half-booted broker can take long and saves
+      // nothing.
       await this.end('SIGUSR2');
       signal.throwIfAborted();
       await this.requireFreePorts();
@@ -155,32 +184,34 @@ export class OwnBroker {
       if (hasOldData) logs.push(resetAdvice(this.spec.wipe));
       throw new LaunchError(logs.join('\n'), { code: 'start-failed', cause });
     }
-    // An owner that exits without a word is not held up, and its broker stops all the same.
+    // The leash must not keep this process alive. If this process exits without calling `stop`, the leash
+    // still stops the broker.
     child.unref();
     child.channel?.unref();
     void ended.then((how) => {
+      // `end` clears `child` first, so an exit that was requested is not reported.
       if (this.child !== child) return;
       this.child = undefined;
       this.options.onDied?.(how);
     });
   }
 
-  /** Orderly; returns when it is gone. */
+  /** Shuts the broker down gracefully, and resolves once it has exited. */
   halt(): Promise<void> {
     return this.end('SIGTERM');
   }
 
-  /** As by a power cut; returns when it is gone. */
+  /** Kills the broker without a shutdown, and resolves once it has exited. */
   kill(): Promise<void> {
     return this.end('SIGUSR2');
   }
 
-  /** Deletes all its queues, messages, users; only while it is down. */
+  /** Deletes all of the broker's queues, messages and users. Call it only while the broker is down. */
   async wipe(): Promise<void> {
     for (const command of this.spec.wipe) await runCommand(command, { env: this.spec.env, timeoutMs: WIPE_MS });
   }
 
-  /** Ends it for good; a second call does nothing. */
+  /** Stops the broker for good, and deletes the data of a temporary broker. A second call does nothing. */
   async stop(): Promise<void> {
     if (this.isOver) return;
     this.isOver = true;
@@ -190,9 +221,12 @@ export class OwnBroker {
     await rm(this.setup.dataDir, DELETE);
   }
 
-  /** Called while it is down, so a listener on one of its ports is another process. */
+  /**
+   * Throws `port-taken` if one of the broker's ports is in use. The broker must be down, so that any listener
+   * is another process.
+   */
   private async requireFreePorts(): Promise<void> {
-    // Not epmd: our own may still be exiting.
+    // The port of epmd is skipped, because the broker's own epmd may still be exiting.
     const { epmd: _, ...ports } = this.setup.ports;
     const wanted = Object.entries(ports).map(([name, port]) => ({ name, port }));
     const refused = await findRefused(LOOPBACK, wanted);
@@ -200,6 +234,7 @@ export class OwnBroker {
       throw new LaunchError(['another process has taken its port:', ...refused].join('\n'), { code: 'port-taken' });
   }
 
+  /** Starts the leash, which starts the broker. */
   private spawn(): ChildProcess {
     const { spec, options } = this;
     const { dataDir } = this.setup;
@@ -208,19 +243,23 @@ export class OwnBroker {
     const { files, prepare, command, halt, log, clear } = spec;
     const leash: Leash = { folder: dataDir, files, prepare, command, halt, log, clear, orphaned };
     const extension = extname(__filename);
-    // The sources need a loader, the compiled scripts none.
+    // TypeScript sources need a loader, whereas the compiled scripts do not.
     const loader = extension === '.ts' ? ['--require', require.resolve('tsx/cjs')] : [];
     const script = (name: string) => join(__dirname, 'leash', name + extension);
     const args = [...loader, '--require', script('end-with-parent'), script('leash'), JSON.stringify(leash)];
     const output = openSync(log, 'a');
-    // Detached: it decides itself when it ends, and Ctrl-C at our terminal is for us alone.
+    // The leash is detached, so that it can outlive this process to clean up, and so that a Ctrl-C at the
+    // terminal does not reach it.
     const stdio = ['ignore', 'ignore', output, 'ipc'] as const;
     const child = spawn(process.execPath, args, { env: spec.env, stdio: [...stdio], detached: true });
     closeSync(output);
     return child;
   }
 
-  /** SIGTERM: it stops in order, within the leash's bound. SIGUSR2: at once. */
+  /**
+   * Signals the leash and waits for its exit. SIGTERM shuts the broker down gracefully, within the leash's
+   * grace period. SIGUSR2 kills the broker at once.
+   */
   private async end(signal: 'SIGTERM' | 'SIGUSR2'): Promise<void> {
     const { child } = this;
     this.child = undefined;

@@ -1,10 +1,11 @@
 /**
- * Free TCP ports, looked for before anything is started. Another program may still take a port
- * before it is used; then the one that wanted to listen says so.
+ * Finds free TCP ports, and checks given ports, before the servers that need them are started. Another
+ * program can still take a port in between, and the server then reports the conflict itself.
  *
- * Ports are drawn from 20000–29999. Listening on 0 would give one of the range for outgoing
- * connections: a client that reconnects while the broker is down could get the very port it calls,
- * connect to itself (TCP's simultaneous open), and keep the broker from ever coming back.
+ * Free ports are drawn at random from `RANGE`. Listening on port 0 would yield an ephemeral port instead,
+ * from the range of outgoing connections. A client that reconnects while the broker is down could then get
+ * the broker's port as its source port. It would connect to itself (TCP simultaneous open), and keep the
+ * broker from ever coming back.
  */
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
@@ -21,7 +22,10 @@ const REASONS: Readonly<Record<string, string>> = {
   ENOTFOUND: 'not an address of this machine (HTTP_HOST)',
 };
 
-/** Distinct free ports on loopback, one per preference (undefined: any). */
+/**
+ * Returns distinct free ports on loopback, one for each preference. A preference that is undefined or
+ * unavailable yields a random port.
+ */
 export async function freePorts(preferences: readonly (number | undefined)[]): Promise<number[]> {
   const taken: number[] = [];
   for (const preferred of preferences) {
@@ -36,7 +40,7 @@ async function drawPort(taken: readonly number[]): Promise<number> {
   let code: string | null = null;
   for (let draws = 0; draws < DRAWS_MAX; draws += 1) {
     const port = randomInt(RANGE.from, RANGE.to);
-    // Locked first, so that the probe never binds a port that another caller is about to use.
+    // The lock comes first, so that the check never binds a port that another caller is about to use.
     code = taken.includes(port) || !(await tryLock(port)) ? 'EADDRINUSE' : await whyNotFree(LOOPBACK, port);
     if (code === null) return port;
   }
@@ -44,7 +48,9 @@ async function drawPort(taken: readonly number[]): Promise<number> {
 }
 
 /**
- * A port is unbound while its server starts or restarts, so the UDP port of the same number serves as a
+ * Reserves a TCP port against other callers of this module, and returns false if it is reserved already.
+ *
+ * The TCP port is unbound while its server starts or restarts, so the UDP port of the same number serves as a
  * lock until this process exits. Where UDP is forbidden, the port is used without a lock.
  */
 async function tryLock(port: number): Promise<boolean> {
@@ -59,7 +65,10 @@ async function tryLock(port: number): Promise<boolean> {
   }
 }
 
-/** Each of the ports that cannot be had, for whom, and why; empty: all are free. */
+/**
+ * Returns a line of text for each wanted port that is unavailable, with its purpose and the reason. An empty
+ * list means that all are free.
+ */
 export async function findRefused(host: string, wanted: readonly { name: string; port: number }[]): Promise<string[]> {
   const refused: string[] = [];
   for (const { name, port } of wanted) {
@@ -69,7 +78,7 @@ export async function findRefused(host: string, wanted: readonly { name: string;
   return refused;
 }
 
-/** null: it is free. */
+/** Tries to listen on the port. Returns the error code, or null if the port is free. */
 async function whyNotFree(host: string, port: number): Promise<string | null> {
   const server = createServer().listen({ host, port, exclusive: true });
   try {

@@ -1,10 +1,12 @@
 /**
- * A private RabbitMQ node from an installed or downloaded package. It shares nothing with one that the
- * machine may have: all that RabbitMQ would take from the system (/etc/rabbitmq, /var/lib/rabbitmq,
- * ~/.erlang.cookie, epmd's port 4369, the distribution port 25672) is given here.
- * Its name and folders are the same at every start, so the next start finds the queues.
+ * Runs a *private node*: a RabbitMQ server from an installed or downloaded package, which shares no state
+ * with any other RabbitMQ on the machine. In this file, "node" means a RabbitMQ node.
  *
- * Source: rabbitmq.com/docs/configure (environment variables), rabbitmq-env(7), the server script.
+ * Everything that RabbitMQ would take from the system is overridden: /etc/rabbitmq, /var/lib/rabbitmq,
+ * ~/.erlang.cookie, the port 4369 of epmd (Erlang's name service), and the distribution port 25672. The
+ * node's name and folders are the same at every start, so the next start finds the queues.
+ *
+ * Sources: rabbitmq.com/docs/configure (environment variables), rabbitmq-env(7), and the server script.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
@@ -15,23 +17,32 @@ import type { Command } from './leash/leash';
 import { DOCUMENTED_LOGIN, renderImport } from './logins';
 import { OwnBroker, type Ports, type StartOptions } from './own-broker';
 
-/** Of the checkout or the package. */
+/** The root folder of the checkout or of the installed package. */
 export const ROOT = join(__dirname, extname(__filename) === '.ts' ? '../../..' : '../../../..');
-/** What every RabbitMQ of this project is told; in the checkout, dist/ has no copy. */
+/**
+ * The settings that every RabbitMQ of this project uses. The path starts at `ROOT`, because dist/ has no
+ * copy.
+ */
 export const SHARED_CONF = join(ROOT, 'rabbitmq/rabbitmq.conf');
 
-/** Where packages put servers; not on every user's PATH. */
+/** The folders in which packages install `rabbitmq-server`. They are not on every user's PATH. */
 const SERVER_FOLDERS = ['/usr/sbin', '/usr/local/sbin', '/opt/homebrew/sbin', '/home/linuxbrew/.linuxbrew/sbin'];
 /**
- * Debian's and Red Hat's packages put a wrapper on the PATH which changes to the user rabbitmq. The
- * server's own script, which runs as whoever starts it, is here.
+ * The server's own script in Debian's and Red Hat's packages, which runs as the user who starts it. On the
+ * PATH, these packages put a wrapper that switches to the user rabbitmq.
  */
 const INNER_SCRIPT = '/usr/lib/rabbitmq/bin/rabbitmq-server';
 
-/** Where the wrapper is. A server that comes before it on the PATH is the one that the user wants. */
+/**
+ * The folders that may hold that wrapper. A server that is found in any other folder is the user's choice,
+ * and takes precedence over `INNER_SCRIPT`.
+ */
 const WRAPPER_FOLDERS = ['/usr/sbin', '/usr/bin', '/sbin', '/bin'];
 
-/** Paths of the server's script and of Erlang's name service, or why no server can be started. */
+/**
+ * Returns the paths of the server's script and of epmd, or the reason why no server can be started. An
+ * installed server takes precedence over a downloaded one.
+ */
 export function findServer(
   env: Environment,
   innerScript = INNER_SCRIPT,
@@ -62,30 +73,35 @@ function ownPathOf(script: string): string[] {
   }
 }
 
-/** Its path, in the folders of the PATH or in `more`. */
+/**
+ * Returns the path of the first file called `name` in the folders of the PATH and then in `more`, or
+ * undefined.
+ */
 export function findExecutable(name: string, env: Environment, more: readonly string[]): string | undefined {
   const folders = [...(env.PATH ?? '').split(delimiter), ...more].filter((folder) => folder !== '');
   return folders.map((folder) => join(folder, name)).find(existsSync);
 }
 
-/** What the nodes of a cluster have in common. */
+/** The settings that the nodes of a RabbitMQ cluster share. */
 export interface NodeCluster {
-  /** The secret by which they let each other in. */
+  /** The Erlang cookie, with which the nodes authenticate each other. */
   readonly cookie: string;
-  /** Port of one name service for all of them. */
+  /** The port of the epmd that all nodes share. */
   readonly epmd: number;
-  /** Names of the nodes that run already, which this one joins at its first start. */
+  /** The names of the running nodes, which the new node joins at its first start. */
   readonly peers: readonly string[];
 }
 
 interface NodeOptions extends StartOptions {
-  /** Absent: the node is alone. */
+  /** The cluster to join. Without it, the node runs alone. */
   readonly cluster?: NodeCluster | undefined;
 }
 
 /**
- * Returns why no server can be started; `found` may name another one. @throws LaunchError
- * `start-failed`; the signal's reason.
+ * Starts a private node. Returns the reason instead if no server is available.
+ *
+ * @param found the server to run
+ * @throws LaunchError `start-failed` or `port-taken`, or the abort signal's reason
  */
 export async function tryPrivateNode(
   options: NodeOptions,
@@ -105,7 +121,8 @@ export async function tryPrivateNode(
       ...(cluster && { RABBITMQ_ERLANG_COOKIE: cluster.cookie }),
     };
     const log = join(dataDir, 'log', 'console.log');
-    // Erlang ignores a flag that it does not know: this one makes the process recognizable as ours.
+    // Erlang ignores unknown flags. This flag marks the server's command line, so that `END_LEFTOVER`
+    // recognizes it.
     const mark = `replicated_log_node ${nodeName}`;
     options.log(`starting a private RabbitMQ node, ${nodeName}, in ${dataDir}`);
     mkdirSync(env.HOME, { recursive: true });
@@ -127,7 +144,7 @@ export async function tryPrivateNode(
       log,
       clear: [
         ['sh', '-c', END_LEFTOVER, 'sh', env.RABBITMQ_PID_FILE, mark],
-        // The server starts it, and leaves it running. It refuses while another node uses it.
+        // The server starts epmd and leaves it running. epmd refuses to exit while another node uses it.
         [epmd, '-kill'],
         ...link.remove,
       ],
@@ -136,8 +153,11 @@ export async function tryPrivateNode(
 }
 
 /**
+ * Returns a path to `folder` without special characters. If that takes a symbolic link in the cache, the
+ * result also has the commands that create and remove the link.
+ *
  * RabbitMQ passes its database folder to `df` through a shell, unquoted, and never finishes booting below a
- * folder such as "Ann's". It gets such a folder as a link with a plain name.
+ * folder such as "Ann's".
  */
 function plainLink(folder: string, env: Environment): { path: string; create: Command[]; remove: Command[] } {
   if (/^[\p{L}\w./@+-]+$/u.test(folder)) return { path: folder, create: [], remove: [] };
@@ -145,13 +165,20 @@ function plainLink(folder: string, env: Environment): { path: string; create: Co
   return { path, create: [['ln', '-s', folder, path]], remove: [['rm', '-f', path]] };
 }
 
-/** For a server whose leash was killed. A pid may be used again: its command line tells. */
+/**
+ * A shell script that kills a server that has outlived its killed leash. Its arguments are the pid file and
+ * the marker flag. The pid may have been reused, so the script kills only a process whose command line has
+ * that marker.
+ */
 const END_LEFTOVER = `
 pid=$(cat "$1") || exit
 command_line() { tr '\\0' ' ' <"/proc/$pid/cmdline" || ps -ww -o args= -p "$pid"; }
 while command_line 2>/dev/null | grep -qF "$2"; do kill -KILL "$pid"; sleep 0.1; done`;
 
-/** A private node listens on loopback alone, so that its user is nobody else's. */
+/**
+ * Returns the node's rabbitmq.conf. The node listens only on loopback, so that its documented login is
+ * useless from other machines.
+ */
 export function renderConf({ amqp, management }: Pick<Ports, 'amqp' | 'management'>): string {
   return `# Written at every start: changes made here are lost.
 listeners.tcp.local = 127.0.0.1:${amqp}
@@ -168,7 +195,10 @@ log.file.rotation.count = 2
 ${readFileSync(SHARED_CONF, 'utf8')}`;
 }
 
-/** As in rabbitmq/container.conf, which has the reasons, and container-entrypoint.sh. */
+/**
+ * Returns the cluster settings for rabbitmq.conf. They follow rabbitmq/container.conf, which explains them,
+ * and rabbitmq/container-entrypoint.sh.
+ */
 function renderClusterConf(names: readonly string[]): string {
   const nodes = names.map((name, at) => `cluster_formation.classic_config.nodes.${at + 1} = ${name}@localhost\n`);
   return `
@@ -179,14 +209,15 @@ ${nodes.join('')}`;
 }
 
 /**
- * Without settings for another RabbitMQ or Erlang, and without the locale: under UTF-8 the server
- * does not boot in a folder whose path is not ASCII.
+ * Returns `env` without the variables meant for another RabbitMQ or Erlang, and without the locale. Under a
+ * UTF-8 locale, the server does not boot in a folder whose path is not ASCII.
  */
 export function foreignEnvironment(env: Environment): Environment {
   const theirs = /^(RABBITMQ_|ERL_|ERLANG_|XDG_|LC_|LANG$|LANGUAGE$|NOTIFY_SOCKET$|SYS_PREFIX$)/;
   return Object.fromEntries(Object.entries(env).filter(([name]) => !theirs.test(name)));
 }
 
+/** Returns the variables that confine the node to `dataDir` and to its own ports. */
 export function nodeEnvironment(dataDir: string, nodeName: string, ports: Ports) {
   const below = (...parts: string[]) => join(dataDir, ...parts);
   return {
@@ -203,14 +234,15 @@ export function nodeEnvironment(dataDir: string, nodeName: string, ports: Ports)
     RABBITMQ_LOGS: below('log', 'rabbit.log'),
     RABBITMQ_PID_FILE: below('rabbitmq.pid'),
     RABBITMQ_DIST_PORT: String(ports.distribution),
-    // For this machine alone. Unquoted: the scripts split it at spaces, nothing else.
+    // Erlang distribution listens only on loopback. The tuple has no quotes, because the scripts only split
+    // the value at spaces.
     RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '-kernel inet_dist_use_interface {127,0,0,1}',
     ERL_EPMD_PORT: String(ports.epmd),
     ERL_EPMD_ADDRESS: '127.0.0.1',
     ERL_CRASH_DUMP: below('log', 'erl_crash.dump'),
-    // Where Erlang keeps the cookie.
+    // Erlang keeps its cookie in HOME.
     HOME: below('home'),
-    // The script replaces itself by the server, so that signals arrive there.
+    // This makes the script `exec` the server, so that signals reach the server itself.
     RUNNING_UNDER_SYSTEMD: 'true',
   };
 }

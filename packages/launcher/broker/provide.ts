@@ -1,11 +1,13 @@
 /**
- * Provides a RabbitMQ to the project or its tests, whatever the machine has: the first of
+ * Provides a RabbitMQ for the launcher, the demo, the benchmarks and the tests. The first of these that
+ * applies is used:
  *
- *   1. AMQP_URL names one: that one, or an error
- *   2. a Docker engine that has the image, or can pull it: a container
- *   3. rabbitmq-server is installed: a private node, apart from the system's in every respect
- *   4. apt-get or conda can download it into the user's cache: then 3
- *   5. an error which shows the ways out
+ * 1. The broker that AMQP_URL names. If that broker does not answer, nothing else is tried.
+ * 2. A container, if a Docker engine has the image or can pull it.
+ * 3. A private node of an installed `rabbitmq-server`, which is isolated from the system's broker.
+ * 4. A private node of a server that apt-get or conda downloads into the user's cache.
+ *
+ * If none applies, the error tells the user what to install.
  */
 import type { Environment } from '#process/settings';
 import { LAB } from '../commands';
@@ -16,23 +18,26 @@ import { LaunchError } from './launch-error';
 import type { OwnBroker, StartOptions } from './own-broker';
 import { findExecutable, tryPrivateNode } from './private-node';
 
-/** In the order in which they are tried. */
+/** The ways to start a broker, in the order in which they are tried. */
 export const WAYS = ['container', 'private-node', 'install'] as const;
 export type Way = (typeof WAYS)[number];
 
 const ATTEMPTS = { container: tryContainer, 'private-node': tryPrivateNode, install: tryInstall };
 
 export interface ProvideOptions extends StartOptions {
-  /** Only these may be used; absent: all. A broker that is given by AMQP_URL is always used. */
+  /**
+   * The ways that may be tried; the default is all of them. A broker that AMQP_URL names is used regardless.
+   */
   readonly ways?: readonly Way[] | undefined;
 }
 
-/** One that AMQP_URL names, or an `OwnBroker`. */
+/** A broker that AMQP_URL names, or one that this process has started. */
 export type ProvidedBroker = Awaited<ReturnType<typeof useGiven>> | OwnBroker;
 
 /**
- * Returns when AMQP is served. @throws LaunchError; the signal's reason when aborted. In both cases
- * nothing that was started is left running.
+ * Resolves with a broker that serves AMQP. After a failure, nothing that was started is left running.
+ *
+ * @throws LaunchError, or the abort signal's reason
  */
 export async function provideBroker(options: ProvideOptions): Promise<ProvidedBroker> {
   const { env, signal, ways = WAYS } = options;
@@ -49,7 +54,9 @@ export async function provideBroker(options: ProvideOptions): Promise<ProvidedBr
   throw new LaunchError(explainWaysOut(refusals, env), { code: 'no-way' });
 }
 
-/** By the package manager that the machine has. */
+/**
+ * The command that installs RabbitMQ, by package manager. The first manager found on the PATH is suggested.
+ */
 const INSTALL_COMMANDS = {
   brew: 'brew install rabbitmq',
   'apt-get': 'sudo apt-get install rabbitmq-server',
@@ -61,7 +68,7 @@ const INSTALL_COMMANDS = {
 
 const EXAMPLE_URL = 'amqp://user:password@host:5672';
 
-/** For each way why it did not apply, and what helps. */
+/** Returns the error message that says why each way failed, and what the user can do. */
 export function explainWaysOut(refusals: Readonly<Record<Way, string>>, env: Environment): string {
   const install = Object.entries(INSTALL_COMMANDS).find(([manager]) => findExecutable(manager, env, []))?.[1];
   return `No RabbitMQ is available on this machine.

@@ -1,8 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
 /**
- * Attempts every `everyMs` until one succeeds or `boundMs` is over; 0: one attempt.
- * @throws the last attempt's error; the signal's reason when aborted.
+ * Calls `attempt` until it succeeds or `boundMs` has passed, and waits `everyMs` after each failure. With a
+ * `boundMs` of 0 there is a single attempt. A running attempt is not interrupted.
+ *
+ * @throws the last attempt's error, or the abort signal's reason
  */
 export async function retry<T>(
   attempt: () => Promise<T>,

@@ -11,14 +11,14 @@ export const CURRENT = 'current';
 /** RabbitMQ's scripts do not quote their own path, so they fail below a folder such as "Jo Doe". */
 const PLAIN_PATH = /^\/[\w./@+-]+$/;
 
-/** Folders that may hold `rabbitmq-server` and `epmd`. Creates nothing. */
+/** Returns the folders that may hold a downloaded `rabbitmq-server` and `epmd`. It creates no folder. */
 export function cachedCommandFolders(env: Environment): string[] {
   return candidates(env)
     .filter((folder) => isUsable(folder, { create: false }))
     .map((folder) => join(folder, CURRENT));
 }
 
-/** @throws Error when no candidate can be used */
+/** Returns the first usable cache folder, which it creates if necessary. Throws if no folder is usable. */
 export function createCache(env: Environment): string {
   const folder = candidates(env).find((candidate) => isUsable(candidate, { create: true }));
   if (folder !== undefined) return folder;
@@ -33,14 +33,20 @@ function candidates({ XDG_CACHE_HOME, HOME, TMPDIR }: Environment): string[] {
   ].filter((folder) => PLAIN_PATH.test(folder));
 }
 
-/** Such as `debian-12`. A download relies on the system's libraries, so each release has its own. */
+/**
+ * Returns the name of the operating system's release, such as `debian-12`. A download relies on the system's
+ * libraries, so each release has its own cache.
+ */
 function systemName(): string {
   const release = existsSync('/etc/os-release') ? readFileSync('/etc/os-release', 'utf8') : '';
   const field = (name: string): readonly string[] => release.match(RegExp(`(?<=^${name}="?)[\\w.]+`, 'm')) ?? [];
   return [...field('ID'), ...field('VERSION_ID')].join('-') || process.platform;
 }
 
-/** Programs are run from the folder, so only this user may be able to write to it. */
+/**
+ * Returns whether the folder is accessible, belongs to this user, and is writable by nobody else. Programs
+ * are run from the folder, so other users must not be able to replace them.
+ */
 function isUsable(folder: string, { create }: { readonly create: boolean }): boolean {
   try {
     if (create) mkdirSync(folder, { recursive: true, mode: 0o700 });

@@ -8,7 +8,9 @@ import { findExecutable } from '../private-node';
 const PACKAGE = 'rabbitmq-server';
 
 export interface Workspace {
-  /** Empty at first, and never moved. */
+  /**
+   * The folder to unpack into. It starts empty and is never moved, so unpacked files may contain its path.
+   */
   readonly folder: string;
   /** Runs a command in `folder` and resolves with its stdout. */
   readonly run: (...command: string[]) => Promise<string>;
@@ -29,7 +31,7 @@ export interface Source {
   readonly unpack: (workspace: Workspace) => Promise<Unpacked>;
 }
 
-/** The sources of this machine, the smallest download first. */
+/** Returns the package managers that this machine has, the one with the smallest download first. */
 export function findSources(env: Environment): Source[] {
   const find = (name: string): string | undefined => findExecutable(name, env, []);
   // An initialized shell has conda as a function, and names the program in a variable.
@@ -57,7 +59,8 @@ async function fromApt(workspace: Workspace): Promise<Unpacked> {
   const erlang = join(folder, 'usr/lib/erlang');
   const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' });
   const find = (pattern: RegExp): string[] => paths.filter((at) => pattern.test(at)).map((at) => join(folder, at));
-  // Debian's scripts have the path built in and ignore ERL_ROOTDIR. RabbitMQ starts epmd with the one in erts-*.
+  // Debian's `erl` scripts have their root path built in and ignore ERL_ROOTDIR, so the path is rewritten.
+  // That includes the script in erts-*, with which RabbitMQ starts epmd.
   for (const erl of find(/^usr\/lib\/erlang\/(erts-[\d.]+\/)?bin\/erl$/))
     writeFileSync(erl, readFileSync(erl, 'utf8').replaceAll(/(?<=ROOTDIR="?)\/usr\/lib\/erlang/g, erlang));
   const home = join(realpathSync(join(folder, 'usr/lib/rabbitmq/bin', PACKAGE)), '../..');
@@ -90,8 +93,12 @@ async function downloadDebs({ folder, run, log }: Workspace): Promise<void> {
 }
 
 /**
- * Keeps the system's repositories, keys and proxy. The lists are private because the system's may be
- * empty or stale; the empty status makes apt name every dependency; update hooks would change the system.
+ * Returns an apt configuration that keeps the system's repositories, keys and proxy, but stores its state in
+ * `state`.
+ *
+ * - The package lists are private, because the system's lists may be empty or stale.
+ * - The dpkg status is empty, so that apt names every dependency.
+ * - The update hooks are cleared, because they would change the system.
  */
 function aptConf(state: string): string {
   return `#clear APT::Update;

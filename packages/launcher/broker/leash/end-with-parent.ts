@@ -1,7 +1,10 @@
 /**
- * Loaded (--require) by a Node process that must not outlive its parent. The system closes the IPC
- * channel however the parent ends, SIGKILL included: then this process gets SIGTERM. The parent also
- * sends signals over the channel, by name, because Windows has no signal for a graceful shutdown.
+ * Makes a child process shut down when its parent exits. The nodes and the leash load this file with
+ * `--require`.
+ *
+ * The operating system closes the IPC channel however the parent exits, even after SIGKILL. This process then
+ * raises SIGTERM. The parent also sends signals over the channel, by name, because Windows has no signal for
+ * a graceful shutdown.
  */
 import { raise } from '#process/raise';
 

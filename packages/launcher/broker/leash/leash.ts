@@ -1,13 +1,15 @@
 /**
- * A process between ours and a foreign program (RabbitMQ's server, the docker command), which knows
- * nothing of our IPC channel; this one does (end-with-parent.ts), and takes the program along.
+ * The *leash* is a small process that runs an external program (RabbitMQ's server or the `docker` command),
+ * and stops that program when the parent exits. The program cannot watch the parent's IPC channel, so the
+ * leash does that for it (end-with-parent.ts). `OwnBroker` starts the leash, with a `Leash` in JSON as its
+ * argument.
  *
- *   SIGTERM          the program is told to stop, and gets SIGKILL when the bound is reached
- *   SIGUSR2          the program gets SIGKILL
- *   the program ends what is left of it is cleared away, then this process ends with its exit code
+ * - On SIGTERM, the leash asks the program to stop, and kills it after `GRACE_MS`.
+ * - On SIGUSR2, the leash kills the program at once.
+ * - When the program exits, the leash cleans up and exits with the program's exit code.
  *
- * While it runs it holds the lock of the data folder: the next one on the folder waits until the
- * program of a killed owner has stopped.
+ * The leash holds the lock of the broker's data folder while it runs. After the parent has been killed, the
+ * next leash on that folder therefore waits until the old program has stopped.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,28 +23,40 @@ import { retry } from '../retry';
 export type Command = readonly [program: string, ...args: string[]];
 
 export interface Leash {
-  /** Locked as long as the program runs. */
+  /** The folder that is locked while the program runs. */
   readonly folder: string;
-  /** Texts by path, written before the program starts: never under one that has the folder. */
+  /**
+   * The files to write before the program starts, as contents by path. They are written under the lock, so
+   * that a second start cannot change the settings of a running program.
+   */
   readonly files: Readonly<Record<string, string>>;
-  /** Run before the program; one that fails ends the start. */
+  /** The commands to run before the program. If one fails, the program is not started. */
   readonly prepare: readonly Command[];
   readonly command: Command;
-  /** In place of SIGTERM: the docker command ends by it, and leaves its container running. */
+  /**
+   * The command that stops the program in place of SIGTERM. On SIGTERM, the `docker` command would exit and
+   * leave its container running.
+   */
   readonly halt?: Command | undefined;
-  /** stdout and stderr of the program are appended to it. */
+  /** The file to which the program's stdout and stderr are appended. */
   readonly log: string;
-  /** Remove what a program leaves: run first, for one whose leash was killed, and at its end. */
+  /**
+   * The commands that remove what the program leaves behind. They run after the program exits. They also run
+   * before it starts, in case an earlier leash was killed.
+   */
   readonly clear: readonly Command[];
-  /** Run too when the parent is gone and will not clear up. */
+  /** Further commands that run at the end if the parent has exited and so cannot clean up itself. */
   readonly orphaned: readonly Command[];
 }
 
-/** An orderly stop of RabbitMQ takes 1 to 6 s. */
+/** The time between the request to stop and SIGKILL. A graceful shutdown of RabbitMQ takes 1 to 6 s. */
 const GRACE_MS = 8_000;
-/** What an earlier leash on the folder may still need: its grace, and its commands. */
+/**
+ * The wait for the folder's lock. An earlier leash may still need its grace period and the time for its
+ * cleanup.
+ */
 const LOCK_WAIT = { boundMs: 12_000, everyMs: 50 };
-/** Making a container from an image takes a busy engine seconds. */
+/** The timeout of each helper command. A busy Docker engine takes seconds to create a container. */
 const COMMAND_MS = 20_000;
 
 const ending = new AbortController();
@@ -52,6 +66,7 @@ async function main(leash: Leash): Promise<number> {
   process.on('SIGTERM', () => end('SIGTERM', leash.halt)).on('SIGUSR2', () => end('SIGKILL'));
   const lock = await retry(() => takeStoreLock(leash.folder), { ...LOCK_WAIT, signal: ending.signal });
   await runAll(leash.clear);
+  // This tells the parent that no earlier server is left, so that it can begin to poll the port.
   process.send?.('alone', () => undefined);
   try {
     return await run(leash);
@@ -61,6 +76,10 @@ async function main(leash: Leash): Promise<number> {
   }
 }
 
+/**
+ * Stops the program with `command`, or with `signal` if there is no command. A program that has not started
+ * yet will not start.
+ */
 function end(signal: NodeJS.Signals, command?: Command): void {
   ending.abort();
   if (command !== undefined && program !== undefined) void runAll([command]);
@@ -78,7 +97,10 @@ async function run({ files, prepare, command: [file, ...args], log }: Leash): Pr
   return code ?? 128 + constants.signals[signal ?? 'SIGKILL'];
 }
 
-/** Whatever comes of them: where nothing is left to clear away, they fail. */
+/**
+ * Runs the commands in order and ignores their failures, because a cleanup command fails if there is nothing
+ * to remove.
+ */
 async function runAll(commands: readonly Command[]): Promise<void> {
   for (const command of commands) await runCommand(command, { timeoutMs: COMMAND_MS }).catch(() => undefined);
 }
