@@ -113,26 +113,26 @@ export class Control {
     const given = Buffer.from(headers.authorization ?? '');
     const expected = Buffer.from(`Bearer ${this.token}`);
     if (given.length === expected.length && timingSafeEqual(given, expected)) return;
-    const how = { 'WWW-Authenticate': 'Bearer' };
-    throw new Refusal(401, 'A token is needed', 'send the password of CONTROL_URL as a bearer token', how);
+    const challenge = { 'WWW-Authenticate': 'Bearer' };
+    throw new Refusal(401, 'A token is needed', 'send the password of CONTROL_URL as a bearer token', challenge);
   }
 
   private async handle({ method, url = '' }: IncomingMessage): Promise<unknown> {
-    const [, room, id, name = '', ...more] = url.split('/');
+    const [, resource, id, name = '', ...more] = url.split('/');
     const action = Object.hasOwn(ACTIONS, name) ? ACTIONS[name] : undefined;
     const isList = url === '/nodes';
-    if (!isList && (room !== 'nodes' || action === undefined || more.length > 0))
+    if (!isList && (resource !== 'nodes' || action === undefined || more.length > 0))
       throw new Refusal(404, 'There is nothing here', 'ask GET /nodes or POST /nodes/<id>/stop|start|pause|resume');
     const allowed = isList ? 'GET' : 'POST';
     if (method !== allowed) throw new Refusal(405, 'Not this method', `use ${allowed}`, { Allow: allowed });
-    if (action === undefined) return this.nodes().map(shown);
+    if (action === undefined) return this.nodes().map(describeNode);
     const node = this.nodes().find((each) => each.name === id);
     if (node === undefined) {
       const names = this.nodes().map((each) => each.name);
       throw new Refusal(404, 'There is no such node', `the nodes are ${names.join(', ')}`);
     }
     await this.inTurn(node, action);
-    return shown(node);
+    return describeNode(node);
   }
 
   /** Runs `action` after the node's earlier actions, and then updates the paused pids in the control file. */
@@ -154,7 +154,7 @@ function setPaused(node: ControlledNode, isPaused: boolean): void {
     throw new Refusal(409, 'The node is stopped', `${nodeLabel(node.name)} is stopped: start it first`);
 }
 
-function shown({ name, url, state, pid }: ControlledNode) {
+function describeNode({ name, url, state, pid }: ControlledNode) {
   return { id: name, url, state, pid };
 }
 

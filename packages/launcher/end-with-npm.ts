@@ -7,7 +7,8 @@
  *
  * No event reports the exit of the parent, so the parent's pid is polled.
  */
-const LOOK_MS = 500;
+
+const POLL_MS = 500;
 
 /** Starts to watch the parent process. The watch never keeps this process alive. */
 export function endWithNpm(): void {
@@ -19,6 +20,6 @@ export function endWithNpm(): void {
     if (process.ppid === parent) return;
     clearInterval(timer);
     process.kill(process.pid, 'SIGTERM');
-  }, LOOK_MS);
+  }, POLL_MS);
   timer.unref();
 }

@@ -40,7 +40,7 @@ export interface GreetingFacts {
 
 export function renderGreeting(facts: GreetingFacts): string {
   const { nodes, broker, dataDir, logsDir, isAllPromotable, rlog } = facts;
-  const [master, first] = nodes;
+  const [master, firstSecondary] = nodes;
   const examples = facts.isWindows ? rlogExamples(facts.token) : curlExamples(facts.token, isAllPromotable);
   const table = renderTable([
     ['node', 'URL', 'state'],
@@ -52,27 +52,27 @@ export function renderGreeting(facts: GreetingFacts): string {
     ['log files', logsDir, 'one for each node'],
   ]);
   const leader = nodes.find(({ health }) => health?.role === 'master') ?? master;
-  const succession = `
+  const failover = `
 Try a failover: kill the master, append at any other node, and restart it:
   ${examples.kill} ${leader.pid ?? 'PID'}
   ${rlog(`start ${leader.plan.name}`)}
 Transfer leadership:
   ${examples.transfer(leader.plan)}`;
   const faults =
-    first &&
+    firstSecondary &&
     `
 Inject faults into a secondary (delayMs, failRate, dropRate, duplicateRate, reorderRate, paused):
-  ${examples.delay(first.plan)}
+  ${examples.delay(firstSecondary.plan)}
 Stop one, and start it again:
-  ${rlog(`stop ${first.plan.name}`)}
-  ${rlog(`start ${first.plan.name}`)}`;
+  ${rlog(`stop ${firstSecondary.plan.name}`)}
+  ${rlog(`start ${firstSecondary.plan.name}`)}`;
   return `
 ${table}
 
 ${waitingNote(facts)}${removedNote(facts)}${absentNote(facts, examples)}Watch it in a browser:  ${master.plan.url}
 Try it:
   ${examples.append(master.plan)}
-  ${examples.list((nodes.at(-1) ?? master).plan)}${faults ?? ''}${isAllPromotable ? succession : ''}${master.plan.certificate === null ? '' : examples.trust}
+  ${examples.list((nodes.at(-1) ?? master).plan)}${faults ?? ''}${isAllPromotable ? failover : ''}${master.plan.certificate === null ? '' : examples.trust}
 
 Ctrl-C stops everything.`;
 }

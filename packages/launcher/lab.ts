@@ -61,13 +61,19 @@ type Values = ValuesOf<typeof PROGRAM>;
  * replay.
  */
 export function labPath(values: Omit<Values, '--port' | '--out'>): string {
-  const { '--seed': seed, '--schedule': schedule, '--wild': isWild, '--tame': isTame, '--promotable': any } = values;
+  const {
+    '--seed': seed,
+    '--schedule': schedule,
+    '--wild': isWild,
+    '--tame': isTame,
+    '--promotable': isPromotable,
+  } = values;
   if (seed === null) return '/#lab';
   const query = new URLSearchParams({
     run: `${seed}`,
     ...(schedule !== null && { schedule }),
     ...((isWild || isTame) && { wild: `${isWild}` }),
-    ...(any && { promotable: 'true' }),
+    ...(isPromotable && { promotable: 'true' }),
   });
   return `/#lab?${query}`;
 }

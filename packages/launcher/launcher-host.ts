@@ -28,15 +28,15 @@ export class LauncherHost implements ProcessHost {
   constructor(private readonly host: Pick<NodeJS.Process, 'on' | 'exit'> = process) {}
 
   on(event: Parameters<ProcessHost['on']>[0], listener: (cause: unknown) => void): void {
-    const take = () => {
+    const onSignal = () => {
       const at = performance.now();
       if (this.interruptedAt !== null && at - this.interruptedAt < SAME_SIGNAL_MS) return;
       this.interruptedAt ??= at;
       this.interruption.abort();
       listener(event);
     };
-    this.host.on(event, event === 'SIGTERM' || event === 'SIGINT' ? take : listener);
-    if (event === 'SIGTERM') this.host.on('SIGHUP', take);
+    this.host.on(event, event === 'SIGTERM' || event === 'SIGINT' ? onSignal : listener);
+    if (event === 'SIGTERM') this.host.on('SIGHUP', onSignal);
   }
 
   exit(code: number): void {

@@ -152,7 +152,7 @@ export class Launcher {
    */
   async stop(): Promise<void> {
     const { say, settings, broker } = this;
-    const late = delay(STOP_MS_MAX, false, { ref: false });
+    const timeout = delay(STOP_MS_MAX, false, { ref: false });
     const isOwn = broker instanceof OwnBroker;
     this.control?.close();
     if (this.nodes.length > 0) {
@@ -163,7 +163,7 @@ export class Launcher {
       );
     }
     await this.logNameLock?.release();
-    const isStopped = await Promise.race([broker?.stop().then(() => true), late]);
+    const isStopped = await Promise.race([broker?.stop().then(() => true), timeout]);
     if (isOwn) say(isStopped ? '  RabbitMQ has stopped' : '  RabbitMQ is still shutting down');
     await this.lock?.release();
     if (this.nodes.length === 0) return;
@@ -246,12 +246,12 @@ export class Launcher {
    */
   private async awaitNodes(present: readonly Node[]): Promise<GreetingFacts['nodes']> {
     const signal = AbortSignal.any([this.signal, this.startFailed.signal]);
-    const look = async (node: Node): Promise<GreetedNode> => {
+    const awaitNode = async (node: Node): Promise<GreetedNode> => {
       const notReady = await awaitReady(node, READY_MS_MAX, signal);
       const health = await readHealth(node, this.settings.token?.value ?? null);
       return { plan: node.plan, pid: node.pid, notReady, health };
     };
-    const nodes = await Promise.all(present.map(look));
+    const nodes = await Promise.all(present.map(awaitNode));
     for (const node of this.nodes) node.endStart();
     return nodes as [GreetedNode, ...GreetedNode[]];
   }

@@ -66,11 +66,12 @@ export class NodeLog {
     const { level = null, event } = fields ?? {};
     this.hasListened ||= event === 'http.listening';
     const isReplication = fields?.event?.startsWith('replication.') === true;
-    const readable = fields === null ? line : isReplication ? timed(fields) : pretty(line).trimEnd();
+    const readable = readableOf(line, fields, isReplication);
     this.recent = [...this.recent, readable].slice(-TAIL_LINES);
     const isSevere = level === null || level >= (pino.levels.values[this.level] ?? Number.POSITIVE_INFINITY);
     // A member's first sign of life also logs `member.healthy`, with `silentMs` null. That is not a recovery.
-    const isNews = isReplication || (RECOVERIES.some((each) => each === event) && fields?.silentMs !== null);
+    const isRecovery = RECOVERIES.some((each) => each === event) && fields?.silentMs !== null;
+    const isNews = isReplication || isRecovery;
     const isMistyped = MISTYPED.some((each) => each === event) && this.level !== 'silent';
     if (isSevere || isMistyped || (isNews && this.level === 'warn')) this.show(prefixed(`${this.node} | `, readable));
   }
@@ -109,6 +110,11 @@ export class NodeLog {
       this.show(`${this.path} cannot be written: ${messageOf(error)}`);
     }
   }
+}
+
+function readableOf(line: string, fields: LogLine | null, isReplication: boolean): string {
+  if (fields === null) return line;
+  return isReplication ? timed(fields) : pretty(line).trimEnd();
 }
 
 /** Formats a line compactly, after its local time with milliseconds. */

@@ -27,8 +27,7 @@ export interface NodePlan {
 /** Returns the plans of all nodes, the master first. */
 export function planNodes(settings: LauncherSettings): readonly [NodePlan, ...NodePlan[]] {
   const { host, dataDir, memory, certificate } = settings;
-  // A client cannot connect to a wildcard address.
-  const reachable = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host.includes(':') ? `[${host}]` : host;
+  const reachable = urlHostOf(host);
   const plan = (role: NodePlan['role'], index: number): NodePlan => {
     const name = index === 0 ? role : `${role}-${index}`;
     const port = settings.port + index;
@@ -36,6 +35,13 @@ export function planNodes(settings: LauncherSettings): readonly [NodePlan, ...No
     return { name, role, port, url, certificate, dataDir: memory ? null : join(dataDir, name) };
   };
   return [plan('master', 0), ...Array.from({ length: settings.secondaries }, (_, at) => plan('secondary', at + 1))];
+}
+
+/** Returns the host part of a URL that reaches a server listening on `host`. */
+function urlHostOf(host: string): string {
+  // A client cannot connect to a wildcard address.
+  if (host === '0.0.0.0' || host === '::') return '127.0.0.1';
+  return host.includes(':') ? `[${host}]` : host;
 }
 
 /**

@@ -37,7 +37,7 @@ const STOP_MS_MAX = 6_000;
 /** The longest wait for a new process to answer HTTP requests. */
 const LISTEN_MS_MAX = 10_000;
 /** A crash after this much uptime counts as a first crash, which resets the backoff. */
-const PROVEN_MS = 60_000;
+const STABLE_UPTIME_MS = 60_000;
 /**
  * The folder in which Node 22.1 and later cache compiled code, which saves a sixth of the CPU time of a
  * start. It lies beside the code, because in a shared folder other users could replace the cached code.
@@ -229,7 +229,7 @@ export class Node {
     this.isPaused = false;
     if (this.isOver) return;
     if (this.isHalted) this.crashes = 0;
-    else this.crashes = performance.now() - startedAt >= PROVEN_MS ? 1 : this.crashes + 1;
+    else this.crashes = performance.now() - startedAt >= STABLE_UPTIME_MS ? 1 : this.crashes + 1;
     const how = signal === null ? `exit code ${code}` : `killed by ${signal}`;
     this.noteEnd(code, `${this.plan.name} (pid ${child.pid}) ended: ${how}.`);
   }
@@ -243,12 +243,13 @@ export class Node {
     if (!staysDown && !isHopeless) this.restart = setTimeout(() => this.start(), delayMs);
     if (signal.aborted) return;
     const tail = `Its last lines, from ${relative(process.cwd(), this.log.path)}:\n${this.log.tail()}`;
-    const again = this.options.rlog(`start ${this.name}`);
-    const soFar = `${what} The other nodes keep running.`;
+    const startCommand = this.options.rlog(`start ${this.name}`);
+    const summary = `${what} The other nodes keep running.`;
     if (isHopeless && this.isStarting) onHopeless(new LaunchError(`${what} ${tail}`, { exitCode: code ?? 1 }));
-    else if (isHopeless) say(`${soFar} ${tail}\nIt is not restarted automatically: fix this first, then: ${again}`);
-    else if (staysDown) say(`${soFar} It stays down until you start it again: ${again}`);
-    else say(`${soFar} ${tail}\nIt restarts in ${delayMs / 1000} s; at once with: ${again}`);
+    else if (isHopeless)
+      say(`${summary} ${tail}\nIt is not restarted automatically: fix this first, then: ${startCommand}`);
+    else if (staysDown) say(`${summary} It stays down until you start it again: ${startCommand}`);
+    else say(`${summary} ${tail}\nIt restarts in ${delayMs / 1000} s; at once with: ${startCommand}`);
   }
 
   /** Reports a restart on the terminal, and later whether the node has become ready. */

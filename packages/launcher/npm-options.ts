@@ -15,20 +15,20 @@ import { EXIT_USAGE, PROGRAM } from './options';
  * @throws LaunchError if several options were separated from their values, because the pairs are then unknown
  */
 export function withNpmOptions(args: readonly string[], environment: Environment): readonly string[] {
-  const whole: string[] = [];
+  const complete: string[] = [];
   const withoutValue: { readonly name: string; readonly shows: string }[] = [];
   for (const [name, { shows }] of Object.entries(PROGRAM.options)) {
     const taken = environment[`npm_config_${name.replace(/^--(no-)?/, '').replaceAll('-', '_')}`];
     // npm separates the values of a repeated option by an empty line, and writes false as an empty text.
     for (const value of taken?.split('\n\n') ?? []) {
       if (shows !== null && value === 'true') withoutValue.push({ name, shows });
-      else if (shows !== null) whole.push(`${name}=${value}`);
-      else if (value === (name.startsWith('--no-') ? '' : 'true')) whole.push(name);
+      else if (shows !== null) complete.push(`${name}=${value}`);
+      else if (value === (name.startsWith('--no-') ? '' : 'true')) complete.push(name);
     }
   }
   // A single option without a value goes last, so that its value in `args` follows it.
-  if (withoutValue.length <= 1) return [...whole, ...withoutValue.map(({ name }) => name), ...args];
-  const options = [...whole, ...withoutValue.map(({ name, shows }) => `${name}=${shows}`)].join(' ');
+  if (withoutValue.length <= 1) return [...complete, ...withoutValue.map(({ name }) => name), ...args];
+  const options = [...complete, ...withoutValue.map(({ name, shows }) => `${name}=${shows}`)].join(' ');
   const cause =
     'npm has separated options from their values, because the "--" is missing or PowerShell has removed it.';
   throw new LaunchError(`${cause}\nThis form works in every shell:\n  npm start -- ${options}`, {

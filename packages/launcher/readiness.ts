@@ -9,7 +9,7 @@ import { retry } from './broker/retry';
 import type { NodePlan } from './node-plan';
 
 /** The pause between two polls of one node. */
-const ASK_EVERY_MS = 100;
+const POLL_MS = 100;
 /** The timeout of one request. */
 const ANSWER_MS_MAX = 2_000;
 
@@ -32,7 +32,7 @@ export interface NodeHealth {
 }
 
 /** The node to query: its URL, and the certificate to present if it speaks HTTPS. */
-interface Asked extends Pick<NodePlan, 'url' | 'certificate'> {
+interface QueriedNode extends Pick<NodePlan, 'url' | 'certificate'> {
   /**
    * If this is false, no request is sent: the node does not listen yet, so an answer would come from another
    * process.
@@ -46,9 +46,9 @@ interface Asked extends Pick<NodePlan, 'url' | 'certificate'> {
  *
  * @throws the abort signal's reason
  */
-export async function awaitReady(node: Asked, boundMs: number, signal: AbortSignal): Promise<string | null> {
+export async function awaitReady(node: QueriedNode, boundMs: number, signal: AbortSignal): Promise<string | null> {
   try {
-    return await retry(() => requireReady(node), { boundMs, everyMs: ASK_EVERY_MS, signal });
+    return await retry(() => requireReady(node), { boundMs, everyMs: POLL_MS, signal });
   } catch (error) {
     signal.throwIfAborted();
     return messageOf(error);
@@ -58,8 +58,8 @@ export async function awaitReady(node: Asked, boundMs: number, signal: AbortSign
 /**
  * Polls `/livez` until the node gives any answer, `boundMs` has passed, or the signal aborts. Never rejects.
  */
-export async function awaitAnswer(node: Asked, boundMs: number, signal: AbortSignal): Promise<void> {
-  await retry(() => ask(node, '/livez'), { boundMs, everyMs: ASK_EVERY_MS, signal }).catch(() => undefined);
+export async function awaitAnswer(node: QueriedNode, boundMs: number, signal: AbortSignal): Promise<void> {
+  await retry(() => ask(node, '/livez'), { boundMs, everyMs: POLL_MS, signal }).catch(() => undefined);
 }
 
 export function isRemoved(notReady: string | null): boolean {
@@ -70,7 +70,7 @@ export function isRemoved(notReady: string | null): boolean {
  * Asks `/readyz` once. Returns null if the node is ready, and the reason if the node was removed, which
  * waiting would not change. Throws in every other case, so that the caller retries.
  */
-async function requireReady(node: Asked): Promise<string | null> {
+async function requireReady(node: QueriedNode): Promise<string | null> {
   const { status, body } = await ask(node, '/readyz').catch((error) => {
     throw new Error(`does not answer (${error.code ?? error.message})`);
   });
@@ -82,7 +82,7 @@ async function requireReady(node: Asked): Promise<string | null> {
 }
 
 /** Returns the node's `/health`, or null if the request fails or its status is not 200. */
-export async function readHealth(node: Asked, apiToken: string | null): Promise<NodeHealth | null> {
+export async function readHealth(node: QueriedNode, apiToken: string | null): Promise<NodeHealth | null> {
   return ask(node, '/health', apiToken === null ? {} : { authorization: `Bearer ${apiToken}` })
     .then(({ status, body }) => (status === 200 ? (body as NodeHealth) : null))
     .catch(() => null);
@@ -94,7 +94,7 @@ export async function readHealth(node: Asked, apiToken: string | null): Promise<
  * `certificate`.
  */
 async function ask(
-  { url, certificate, isListening }: Asked,
+  { url, certificate, isListening }: QueriedNode,
   path: string,
   headers = {},
 ): Promise<{ status: number; body: unknown }> {
@@ -108,6 +108,9 @@ async function ask(
   return { status: response.statusCode ?? 0, body: await json(response) };
 }
 
-async function readPair({ cert, key }: NonNullable<Asked['certificate']>): Promise<{ cert: Buffer; key: Buffer }> {
+async function readPair({
+  cert,
+  key,
+}: NonNullable<QueriedNode['certificate']>): Promise<{ cert: Buffer; key: Buffer }> {
   return { cert: await readFile(cert), key: await readFile(key) };
 }

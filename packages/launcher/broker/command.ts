@@ -33,15 +33,15 @@ export async function runCommand(command: readonly string[], options: CommandOpt
   // The `timeout` option of `spawn` is not used, because its timer keeps running if the command cannot be
   // started.
   const timer = setTimeout(() => child.kill(), timeoutMs);
-  const said: Record<'stdout' | 'stderr', string[]> = { stdout: [], stderr: [] };
+  const output: Record<'stdout' | 'stderr', string[]> = { stdout: [], stderr: [] };
   for (const name of ['stdout', 'stderr'] as const)
-    createInterface({ input: child[name] }).on('line', (line) => said[name].push(line));
+    createInterface({ input: child[name] }).on('line', (line) => output[name].push(line));
   if (onLine) createInterface({ input: child.stdout }).on('line', onLine);
   try {
     const [code, killedBy] = (await once(child, 'close')) as [number | null, string | null];
-    if (code === 0) return said.stdout.join('\n');
-    const end = [`${command.join(' ')}: ended by ${killedBy ?? `exit code ${code}`}`];
-    throw new Error((said.stderr.length > 0 ? said.stderr : end).slice(-5).join('\n  '));
+    if (code === 0) return output.stdout.join('\n');
+    const exitNote = [`${command.join(' ')}: ended by ${killedBy ?? `exit code ${code}`}`];
+    throw new Error((output.stderr.length > 0 ? output.stderr : exitNote).slice(-5).join('\n  '));
   } catch (error) {
     signal?.throwIfAborted();
     throw error;

@@ -17,14 +17,14 @@ const HANDSHAKE_MS_MAX = 5_000;
  * fails or times out.
  */
 export async function greet(url: string): Promise<string> {
-  const late = delay(HANDSHAKE_MS_MAX, undefined, { ref: false }).then(() => {
+  const timeout = delay(HANDSHAKE_MS_MAX, undefined, { ref: false }).then(() => {
     throw new Error(`the handshake took longer than ${HANDSHAKE_MS_MAX} ms`);
   });
-  const connection = await Promise.race([connect(url, { timeout: HANDSHAKE_MS_MAX }), late]);
+  const connection = await Promise.race([connect(url, { timeout: HANDSHAKE_MS_MAX }), timeout]);
   // The handshake has succeeded, so an error event during the close is of no interest.
   connection.on('error', () => undefined);
   const { product, version } = connection.connection.serverProperties;
-  await Promise.race([connection.close(), late]);
+  await Promise.race([connection.close(), timeout]);
   return `${product} ${version}`;
 }
 

@@ -213,8 +213,8 @@ ${nodes.join('')}`;
  * UTF-8 locale, the server does not boot in a folder whose path is not ASCII.
  */
 export function foreignEnvironment(env: Environment): Environment {
-  const theirs = /^(RABBITMQ_|ERL_|ERLANG_|XDG_|LC_|LANG$|LANGUAGE$|NOTIFY_SOCKET$|SYS_PREFIX$)/;
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !theirs.test(name)));
+  const unwanted = /^(RABBITMQ_|ERL_|ERLANG_|XDG_|LC_|LANG$|LANGUAGE$|NOTIFY_SOCKET$|SYS_PREFIX$)/;
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !unwanted.test(name)));
 }
 
 /** Returns the variables that confine the node to `dataDir` and to its own ports. */
