@@ -14,8 +14,8 @@ import { OwnBroker, type StartOptions } from './own-broker';
 import { SHARED_CONF } from './private-node';
 
 /**
- * The image, which rabbitmq/Dockerfile uses too. The minor version is pinned, because the data in a volume can
- * neither skip a minor version nor be downgraded.
+ * The image, which rabbitmq/Dockerfile uses too. The minor version is pinned, because the data in a volume
+ * can neither skip a minor version nor be downgraded.
  */
 export const IMAGE = 'rabbitmq:4.4-management';
 
