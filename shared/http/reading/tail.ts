@@ -277,16 +277,19 @@ function timeOf({ start, end }: SliceEntry, { bytes }: Slice): number {
 
 /**
  * Returns the cached result for the scan, or calls `read` and caches its result. The oldest results are
- * evicted.
+ * evicted. A failed read is forgotten, because the tails that retry would otherwise fail too.
  */
 function shared<Result>(
-  recent: Map<string, Result>,
+  recent: Map<string, Promise<Result>>,
   { stream, from, to, limit }: EntryScan,
-  read: () => Result,
-): Result {
+  read: () => Promise<Result>,
+): Promise<Result> {
   const key = `${from}-${to}-${limit}-${stream ?? ''}`;
-  const result = recent.get(key) ?? read();
+  const cached = recent.get(key);
+  if (cached !== undefined) return cached;
+  const result = read();
   recent.set(key, result);
+  result.catch(() => recent.delete(key));
   for (const oldest of recent.keys()) {
     if (recent.size <= CHUNKS_KEPT) break;
     recent.delete(oldest);

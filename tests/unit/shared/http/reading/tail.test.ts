@@ -86,6 +86,27 @@ describe('following the log as events', () => {
     events.socket.destroy();
   });
 
+  it.each(['', '&positions=false'])(
+    'reads again after a failed read, while another tail waits: "%s"',
+    async (filter) => {
+      await start();
+      log.moveHead(2);
+      const idle = await follow('?from=3');
+      jest.spyOn(log, 'readJoined').mockRejectedValueOnce(new Error('too many open files'));
+      const seqsOfTail = async () => {
+        const socket = await service.connect();
+        const events = new Events(socket);
+        const headers = 'Host: x\r\nAccept: text/event-stream\r\nConnection: close';
+        socket.write(`GET /messages?limit=2${filter} HTTP/1.1\r\n${headers}\r\n\r\n`);
+        await once(socket, 'close');
+        return events.ids;
+      };
+      expect(await seqsOfTail()).toEqual([]);
+      expect(await seqsOfTail()).toEqual([1, 2]);
+      idle.socket.destroy();
+    },
+  );
+
   it('sends the bytes of a message as they are, whatever the alphabet', async () => {
     await start();
     const messages = ['', 'é ü', '日本語', '😀'];
