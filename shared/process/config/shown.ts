@@ -51,6 +51,8 @@ function shownValue(variable: string, value: unknown): unknown {
   // The parsed value of a credential file includes the secret, so only its path is shown.
   if (typeof value === 'object' && value !== null && variable.endsWith('_FILE') && 'file' in value) return value.file;
   if (Array.isArray(value)) return value.map((each) => shownValue(variable, each)).join(',');
+  if (typeof value === 'object' && value !== null)
+    return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, shownValue(variable, each)]));
   return typeof value === 'string' ? withoutPassword(value) : value;
 }
 

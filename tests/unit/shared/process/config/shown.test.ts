@@ -34,3 +34,8 @@ test.each(['--help', '--print-confi', 'start'])('%s is refused, and starts no no
 test('without arguments nothing is printed, and the node starts', () => {
   expect(printsConfig(() => ({}), [])).toBe(false);
 });
+
+test("the password in a peer's URL is masked", () => {
+  const PEER_URLS = { one: 'http://user:secret@one:8001', two: 'http://two:8002' };
+  expect(shown({ PEER_URLS })).toEqual({ PEER_URLS: { ...PEER_URLS, one: 'http://user:***@one:8001' } });
+});
