@@ -1,4 +1,8 @@
-/** Reads the LIST of `rlog restore --erase`. No error quotes a line, which may hold the secret. */
+/**
+ * Reads the LIST of `rlog restore --erase`: an NDJSON file that names the entries to erase, and optionally a
+ * *mask* for each, which is a replacement message or headers. No error quotes a line, because the line may
+ * hold the secret that is being erased.
+ */
 
 import { RlogError } from '#client/errors';
 import { parseBoundedJson } from '#protocol/bounded-json';
@@ -11,10 +15,13 @@ import type { Host } from '../host';
 import { jsonValuesIn } from '../input/json-values';
 import { InputError, type Line } from '../input/lines';
 
-/** The list is held in memory. This is about a million lines without masks. */
+/** The size limit of the list, which is held in memory. It allows about a million lines without masks. */
 const LIST_MIB_MAX = 64;
 
-/** By seq; the last line for a seq counts. @throws RlogError */
+/**
+ * Returns the replacements by seq. If several lines name the same seq, the last one wins.
+ * @throws RlogError if the list is unreadable, invalid, too large or empty
+ */
 export async function readEraseList(path: string, host: Host): Promise<Map<number, Replacement>> {
   const listed = new Map<number, Replacement>();
   let bytes = 0;
@@ -31,12 +38,15 @@ export async function readEraseList(path: string, host: Host): Promise<Map<numbe
   } catch (error) {
     throw error instanceof InputError ? new RlogError(`${sourceName(path)}: ${error.message}`, false) : error;
   }
-  // A failed `rlog list` in a pipe leaves such a file.
+  // An empty list is an error, because a pipeline whose `rlog list` has failed produces one.
   if (listed.size === 0) throw new RlogError(`${sourceName(path)} lists no entry to erase`, false);
   return listed;
 }
 
-/** Null counts as absent, because jq writes it for a member that an entry lacks. */
+/**
+ * Parses and validates one line. A null `message` or `headers` counts as absent, because jq writes null for a
+ * member that an entry lacks.
+ */
 function replacementIn({ line, text }: Line): [number, Replacement] {
   const refuse = (fault: string): never => {
     throw new InputError(line, fault);

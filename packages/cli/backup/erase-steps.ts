@@ -2,7 +2,11 @@
 import { topologyOf } from '#protocol/topology';
 import type { Restored } from '#storage/backup/restore';
 
-/** @param formerName LOG_NAME of the log in the backups. That log stays if the copy has another name. */
+/**
+ * Returns the remaining steps, numbered.
+ * @param formerName the LOG_NAME in the backups. If the restored log has another name, it is a copy beside
+ * the original log, and the steps leave the original alone.
+ */
 export function eraseSteps({ log, logName, formerMembers }: Restored, formerName: string, node: string): string[] {
   const names = topologyOf(logName);
   const queues = [

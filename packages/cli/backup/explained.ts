@@ -1,4 +1,7 @@
-/** Turns what can go wrong with files into errors of `rlog`: a line, and exit code 1. */
+/**
+ * Converts file, backup and storage errors into an `RlogError`, which `rlog` prints as one line with exit
+ * code 1.
+ */
 
 import { RlogError } from '#client/errors';
 import { asFileError, FileError } from '#process/file-error';
@@ -6,8 +9,8 @@ import { BackupError } from '#storage/backup/file';
 import { StorageError } from '#storage/log-store';
 
 /**
- * Resolves as `work` does. Rejects with an `RlogError` where the cause is a file, and as `work` does otherwise.
- * @param path the file or folder that is meant where the system names none
+ * Awaits `work`, and converts its failure with `fileFailure`.
+ * @param path the file or folder to name in the message if the system error names none
  */
 export async function explained<Result>(path: string, work: Promise<Result>): Promise<Result> {
   try {
@@ -17,7 +20,7 @@ export async function explained<Result>(path: string, work: Promise<Result>): Pr
   }
 }
 
-/** An `RlogError` if a file is the cause, otherwise `cause` itself. */
+/** Returns an `RlogError` if `cause` is a file, backup or storage error, and otherwise `cause` itself. */
 export function fileFailure(path: string, cause: unknown): unknown {
   const error = asFileError(Object(cause).path ?? path, cause);
   const isKnown = error instanceof BackupError || error instanceof StorageError || error instanceof FileError;

@@ -1,6 +1,9 @@
 /**
- * Decides whether a backup or export may begin. Only a master that a quorum confirms knows what is
- * committed; any other node may lack entries without knowing it.
+ * Decides whether a backup or export may begin, and finds the nodes that can supply it.
+ *
+ * A copy must hold everything that was committed before the command began. Only a master that a quorum
+ * confirms knows what is committed; any other node may lack entries without knowing it. Without such a master
+ * the command fails, unless `--allow-stale` permits a *stale* copy from a surviving node.
  */
 import { RefusedError, RlogError, TimeoutError, UnreachableError } from '#client/errors';
 import { isRetriable } from '#client/transport/retries';
@@ -16,8 +19,9 @@ export const ALLOW_STALE = flag('without a quorum, copy from a surviving node; c
 type Confirm<Result> = (retryMs: number) => Promise<Result>;
 
 /**
- * Resolves as `confirm` does; with null and a warning if it fails and a stale copy is allowed.
- * @throws RlogError
+ * Runs `confirm`, and resolves with its result. If no master with a quorum answers and `allowStale` is set,
+ * it prints a warning and resolves with null.
+ * @throws RlogError if the confirmation fails otherwise
  */
 export async function confirmed<Result>(
   confirm: Confirm<Result>,
@@ -29,8 +33,11 @@ export async function confirmed<Result>(
   } catch (cause) {
     if (!(cause instanceof RlogError)) throw cause;
     if (isDenial(cause)) throw cause;
-    // A proxy's page or redirect says nothing about the quorum.
+    // A response without a problem kind, such as a proxy's error page or redirect, says nothing about the
+    // quorum.
     if (cause instanceof RefusedError && cause.kind === '' && !isRetriable(cause)) throw cause;
+    // `lost` means that the index of trimmed entries is damaged. A full backup needs that index, but an
+    // export does not.
     if (cause instanceof RefusedError && cause.kind === 'lost')
       throw new RlogError(`${cause.message}. Nothing was written; rlog export still copies the entries`, false, {
         cause,
@@ -47,7 +54,11 @@ export async function confirmed<Result>(
   }
 }
 
-/** Uses the long retry budget only if a node answers, so that a wrong address fails quickly. */
+/**
+ * Runs `confirm` with the short retry budget, and after a transient failure with the rest of the long one,
+ * which outlasts a failover. The second attempt is made only if some node answers, so that a wrong address
+ * fails quickly.
+ */
 async function acrossFailover<Result>(confirm: Confirm<Result>, context: Context): Promise<Result> {
   const { retryMs, bulkRetryMs, host, output } = context;
   try {
@@ -63,20 +74,27 @@ async function acrossFailover<Result>(confirm: Confirm<Result>, context: Context
   }
 }
 
-/** Further sentences, without the last full stop: a node that has lost records is no voter any more. */
+/**
+ * Returns the corruption that the nodes report, which may be the real cause of a failure. The text is
+ * appended to a message, so each sentence begins with ". " and has no full stop of its own.
+ */
 function lossesOf(nodes: readonly SeenNode[]): string {
   return nodes.flatMap(({ name, health }) => health?.losses?.map((loss) => `. ${name}: ${loss}`) ?? []).join('');
 }
 
 interface Holder extends SeenNode {
-  /** The last seq that the node knows to be committed; 0: none, or it does not say. */
+  /**
+   * The last seq that the node knows to be committed. It is 0 if there is none, or if the node does not
+   * answer.
+   */
   readonly commit: number;
 }
 
 /**
- * The reachable nodes that hold the log, highest commit first.
- * @param isStale no master has confirmed the commit, so a node that refuses the token may be the best one
- * @throws RlogError if there is none
+ * Returns the reachable nodes that hold the log, highest commit first.
+ * @param isStale no master has confirmed the commit. A node that refuses the token is then an error, because
+ * it may be the most up-to-date node.
+ * @throws RlogError if no such node is reachable, or a node refuses the token
  */
 export async function holdersOfLog(context: Context, isStale: boolean): Promise<readonly [Holder, ...Holder[]]> {
   const seen = await findNodes(context);

@@ -1,6 +1,7 @@
 /**
- * Writes a file that has its name only once it is complete and durable. Until then it has another
- * name in the same folder, and is removed when the work fails or the process is ended by a signal.
+ * Writes the file of a backup or export atomically. The data goes to a temporary file in the same folder,
+ * which is renamed once it is complete and synced. The temporary file is removed if the work fails, or if
+ * SIGINT, SIGTERM or SIGHUP ends the process.
  */
 import { randomBytes } from 'node:crypto';
 import { type FileHandle, open, readlink, realpath, rename, stat } from 'node:fs/promises';
@@ -10,12 +11,12 @@ import { FileError } from '#process/file-error';
 import { errorCode, nodeFileSystem } from '#storage/disk/io/file-system';
 import { removedAfter } from '../files/temporary';
 
-/** Only its user may read it: it has every message of the log. */
+/** Only the owner may read the file, because it can hold every message of the log. */
 const MODE = 0o600;
 
 export interface NewFile {
   readonly path: string;
-  /** A file of this name may be replaced. */
+  /** An existing file of this name may be replaced. */
   readonly overwrite: boolean;
 }
 
@@ -26,8 +27,8 @@ export interface Unfinished {
 }
 
 /**
- * Resolves with what `write` does, once the file is durable under its name. Rejects as `write` does,
- * with an `RlogError` when the name is taken, with a `FileError` or a system error.
+ * Calls `write` to fill the file, and resolves with its result once the file is durable under its final name.
+ * @throws RlogError if the name is taken; otherwise a `FileError`, a system error, or whatever `write` throws
  */
 export async function writeNewFile<Result>(
   wanted: NewFile,
@@ -50,7 +51,10 @@ export async function writeNewFile<Result>(
   }).finally(() => file.close());
 }
 
-/** Follows symbolic links, also to a file that does not exist yet. */
+/**
+ * Returns the path to write, and rejects an existing file that must not be replaced. It follows symbolic
+ * links, even to a file that does not exist yet.
+ */
 async function targetOf({ path, overwrite }: NewFile): Promise<string> {
   const found = await stat(path).catch((error: unknown) => {
     if (errorCode(error) === 'ELOOP') throw error;
@@ -66,7 +70,10 @@ async function targetOf({ path, overwrite }: NewFile): Promise<string> {
   return realpath(path);
 }
 
-/** Makes an empty file of this name, which no other process can then do. */
+/**
+ * Reserves the name by creating an empty file exclusively. `rename` alone would replace a file that another
+ * process has created since the check in `targetOf`.
+ */
 async function take(path: string): Promise<void> {
   try {
     await (await open(path, 'wx', MODE)).close();

@@ -1,4 +1,7 @@
-/** Requests backups and commit positions with the client's retry and liveness rules. */
+/**
+ * Requests backups and commit positions from nodes. It uses the client's transport directly, so the client's
+ * rules for retries and silent nodes apply.
+ */
 
 import { cutOffError, RefusedError, RlogError } from '#client/errors';
 import { baseUrlsOf } from '#client/transport/address';
@@ -10,34 +13,48 @@ import { type BackupHeader, decodeHeader, LINE_BYTES_MAX, SIZE_HEADER } from '#s
 import type { Context } from '../command';
 import { isDenial } from '../outcome';
 
-/** Time for a master to confirm its quorum, which it stops trying after UNHEALTHY_AFTER_MS. */
+/**
+ * The time that a request allows a master to confirm its quorum. The master itself gives up after
+ * UNHEALTHY_AFTER_MS.
+ */
 export const CONFIRM_MS = 15_000;
-/** Waits for that confirmation. It reads no entry, so every grant permits it. */
+/**
+ * A read that is answered once a quorum has confirmed the master. It returns no entry, so every grant permits
+ * it.
+ */
 export const CONFIRMING_READ = `/messages?linearizable=true&from=${Number.MAX_SAFE_INTEGER}`;
 
-/** For its headers. Every grant permits it too. */
+/** A read that is sent only for its response headers. It returns no entry, so every grant permits it. */
 const EMPTY_READ = { path: '/messages', query: { from: Number.MAX_SAFE_INTEGER } };
 
 /** A backup whose header has arrived. */
 export interface Download {
   readonly header: BackupHeader;
-  /** An estimate, in bytes. */
+  /** The node's estimate of the backup's size, in bytes. */
   readonly size: number;
   /** The bytes that were read to decode the header. */
   readonly start: Buffer;
-  /** Read it to its end or call `return`: it holds the connection. */
+  /**
+   * The remaining bytes. The caller must read them to the end or call `return`, which releases the
+   * connection.
+   */
   readonly rest: AsyncGenerator<Uint8Array, void>;
 }
 
-/** @throws RlogError */
+/**
+ * Starts to download a backup from one node, and resolves when its header has arrived.
+ * @param since the position after which an incremental backup begins, or undefined for a full backup
+ * @throws RlogError
+ */
 export async function download(url: string, since: string | undefined, context: Context): Promise<Download> {
   return opened(await nodesAt([url], context).exchange({ path: '/backup', query: { since } }, new Attempt()));
 }
 
 /**
- * The header of a backup that ends with the last committed record, from the master.
- * @param since where an increment begins, which needs no snapshot
- * @throws RlogError without a master that a quorum confirms
+ * Learns the last committed record from the master. It starts a backup, returns the header, which names that
+ * record, and discards the rest.
+ * @param since the position after which the caller's incremental backup begins, if any
+ * @throws RlogError if no master with a quorum answers
  */
 export async function committedHeader(context: Context, retryMs: number, since?: string): Promise<BackupHeader> {
   const nodes = nodesAt(context.urls, { ...context, retryMs });
@@ -53,14 +70,21 @@ export async function committedHeader(context: Context, retryMs: number, since?:
     if (error instanceof RefusedError && error.kind === kind) return headerFor(query);
     throw error;
   };
-  // A master up to 0.4.0 has to begin a full backup. One without `linearizable` was confirmed by the read.
+  // `since=commit` asks for a backup without records. The fallbacks are, in order:
+  // - A master up to release 0.4.0 rejects `since=commit`, and has to begin a full backup.
+  // - A master that also rejects `linearizable` here was confirmed by the read above.
+  // - A master with a damaged snapshot (`lost`) cannot begin a full backup, but an incremental one needs no
+  //   snapshot.
   return headerFor({ linearizable: true, since: 'commit' })
     .catch(orElse('invalid-request', { linearizable: true }))
     .catch(orElse('invalid-request', {}))
     .catch(orElse('lost', { linearizable: true, since }));
 }
 
-/** The last seq that a node knows to be committed; 0 if it does not answer. @throws RefusedError for the token */
+/**
+ * Returns the last seq that a node knows to be committed, or 0 if the request fails.
+ * @throws RefusedError if the node refuses the token
+ */
 export async function commitAt(url: string, context: Context): Promise<number> {
   try {
     const reply = await nodesAt([url], context).exchange(EMPTY_READ, new Attempt());
@@ -82,6 +106,7 @@ async function* headerIn(reply: Reply): AsyncGenerator<BackupHeader> {
   yield header;
 }
 
+/** Reads the response until the backup's header can be decoded. */
 async function opened(reply: Reply): Promise<Download> {
   const rest = reply.chunks();
   for (let start = Buffer.alloc(0); start.length < LINE_BYTES_MAX; ) {

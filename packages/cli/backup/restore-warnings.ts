@@ -1,4 +1,7 @@
-/** Tells the operator how the result of `rlog restore` differs from the log at `--until`, or from the list to erase. */
+/**
+ * Words the warnings of `rlog restore`. They say where the restored log differs from the log as it was at
+ * `--until`, and where an erasure did not have the effect that the operator may expect.
+ */
 import { keptEntries } from '#protocol/entry';
 import type { Control } from '#protocol/record';
 import type { Restored } from '#storage/backup/restore';
@@ -11,7 +14,7 @@ const CHANGES: Readonly<Record<Control['control'], string>> = {
   epoch: 'an election',
 };
 
-/** One sentence for each difference. */
+/** Returns one warning for each difference. */
 export function restoreWarnings({ last, omitted, deviations, erased }: Restored): readonly string[] {
   const { trimmed = 0, beyond = 0, sameMessage = 0, unblanked = 0 } = erased ?? {};
   const { missing, idsFrom, undonePurge, undated, backupEnd } = deviations;

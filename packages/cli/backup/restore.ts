@@ -1,4 +1,7 @@
-/** Makes the data folder of a node from backups, for `rlog restore`. */
+/**
+ * Builds a node's data folder from backups, for `rlog restore`. This file reads the inputs and reports
+ * progress, and shared/storage/backup/restore.ts writes the store.
+ */
 import { RlogError } from '#client/errors';
 import { Erasure } from '#storage/backup/erasure';
 import { type BackupFile, readBackups } from '#storage/backup/file';
@@ -10,20 +13,25 @@ import type { Host } from '../host';
 import { readEraseList } from './erase-list';
 
 interface Wanted {
-  /** A backup of the whole log, and increments in their order. */
+  /** The paths of a full backup and of its incremental backups, in order. */
   readonly files: readonly string[];
   readonly directory: string;
   readonly node: string;
-  /** Null: that of the backup. */
+  /** The LOG_NAME of the restored log, or null to keep the name in the backup. */
   readonly logName: string | null;
   readonly until: Until | null;
   readonly sameLog: boolean;
-  /** The path of a list of entries, and the streams, to erase; null: none. */
+  /** The path of the list of entries to erase, or null if there is none. */
   readonly list: string | null;
+  /** The streams to erase, or null if there are none. */
   readonly streams: readonly string[] | null;
 }
 
-/** Resolves when the folder is complete; `source` is the last backup. Rejects with an `RlogError`, or like `restoreStore`. */
+/**
+ * Resolves when the folder is complete. `source` is the header of the last backup.
+ * @throws RlogError if the list is invalid or the restore is refused. File, backup and storage errors pass
+ * through.
+ */
 export async function restore(
   { files, list, streams, ...wanted }: Wanted,
   host: Host,

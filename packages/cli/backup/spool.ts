@@ -1,4 +1,7 @@
-/** Passes backups from and to pipes through a temporary file, because verification needs to seek. */
+/**
+ * Passes a backup that comes from a pipe, or goes to one, through a temporary file, because verification
+ * needs to seek.
+ */
 import { stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { decodeHeader, LINE_BYTES_MAX } from '#storage/backup/format';
@@ -11,7 +14,10 @@ import { sizeOf } from '../output';
 import { explained } from './explained';
 import type { Unfinished } from './new-file';
 
-/** Sends what `fill` has written, and nothing if it rejects. */
+/**
+ * Lets `fill` write a temporary file, and then copies that file to `write`. Nothing is sent if `fill`
+ * rejects.
+ */
 export function spoolTo<Result>(
   write: Write,
   host: Host,
@@ -24,13 +30,16 @@ export function spoolTo<Result>(
   });
 }
 
-/** @throws WrongUse */
+/** Throws `WrongUse` if more than one of the paths names standard input. */
 export function checkReadOnce(paths: readonly string[]): void {
   if (paths.filter(isStandardInput).length > 1)
     throw new WrongUse('standard input (-) can hold only one backup or list');
 }
 
-/** Calls `use` with `path`, or with a copy if that is a stream. Errors name the original. */
+/**
+ * Calls `use` with `path` if that is a file or a folder, and otherwise with a temporary copy of its content.
+ * Errors name the original path instead of the copy.
+ */
 export async function withSeekable<Result>(
   path: string,
   host: Host,
@@ -47,6 +56,7 @@ export async function withSeekable<Result>(
   });
 }
 
+/** Applies `withSeekable` to each path, and calls `use` once with all the results. */
 export function withAllSeekable<Result>(
   [first, ...others]: readonly string[],
   host: Host,
@@ -56,7 +66,10 @@ export function withAllSeekable<Result>(
   return withSeekable(first, host, (path) => withAllSeekable(others, host, (paths) => use([path, ...paths])));
 }
 
-/** Stops early without a backup header, so that a wrong or endless input cannot fill the disk. */
+/**
+ * Passes the bytes on, and reports progress. It stops early if the input does not begin with a backup header,
+ * so that a wrong or endless input cannot fill the disk.
+ */
 async function* backupBytes(source: AsyncIterable<Uint8Array>, host: Host): AsyncGenerator<Uint8Array> {
   let start = Buffer.alloc(0);
   let size = 0;

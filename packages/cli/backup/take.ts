@@ -1,10 +1,13 @@
 /**
- * Downloads a backup into a file and verifies it there.
+ * Downloads a backup into a file and verifies it there, for `rlog backup`.
  *
- * The master names the last committed record, and a node's backup is accepted only if it reaches
- * that record. Indexes are compared, not seqs, because trims and configurations have no seq.
- * Secondaries are tried first, to spare the master. After a failure the next node is tried from
- * the beginning.
+ * The master names the last committed record, and a node's backup is accepted only if it reaches that record.
+ * Indexes are compared instead of seqs, because trims and configurations have no seq. Healthy secondaries are
+ * tried first, to spare the master. After a failure, the download starts again from the beginning at the next
+ * node.
+ *
+ * A stale backup (see freshness.ts) has no record to reach, and comes from the node with the highest commit
+ * that can send one.
  */
 import { realpath } from 'node:fs/promises';
 import { RefusedError, RlogError } from '#client/errors';
@@ -22,31 +25,43 @@ import { type Unfinished, writeNewFile } from './new-file';
 import { committedHeader, type Download, download } from './remote';
 import { spoolTo, withSeekable } from './spool';
 
-/** A healthy secondary learns of a commit within a heartbeat. */
+/**
+ * The time that a node gets to reach the required record. A healthy secondary learns of a commit within a
+ * heartbeat.
+ */
 const CATCH_UP_MS = 2_000;
 const POLL_MS = 200;
-/** Each one restarts the download, so a master that keeps crashing must not be waited for. */
+/**
+ * The number of failovers that a backup survives. Each failover restarts the download, so a master that keeps
+ * crashing would otherwise keep the command running forever.
+ */
 const FAILOVERS_MAX = 3;
 
 interface Wanted {
   readonly path: string;
   readonly overwrite: boolean;
   readonly allowStale: boolean;
-  /** An earlier backup, after which this one begins; null: the whole log. */
+  /** The path of the earlier backup that this one continues, or null for a full backup. */
   readonly since: string | null;
-  /** Null: unlimited. */
+  /** The limit on the download rate, or null if there is none. */
   readonly bytesPerSecond: number | null;
 }
 
 interface Task {
   readonly wanted: Wanted;
+  /** The backup that `wanted.since` names, or null for a full backup. */
   readonly before: BackupFile | null;
-  /** The backup must reach the last record of this header; null: it may be stale. */
+  /**
+   * The master's header, whose last record the backup must reach. Null means that the backup may be stale.
+   */
   readonly required: BackupHeader | null;
   readonly context: Context;
 }
 
-/** Resolves with the backup, under its name. Rejects with an `RlogError` or a system error. */
+/**
+ * Takes the backup, and resolves with its description once it is verified and written to `wanted.path`.
+ * @throws RlogError, or a file, backup or system error
+ */
 export async function takeBackup(wanted: Wanted, context: Context): Promise<BackupFile & { readonly stale: boolean }> {
   const { path, since, allowStale } = wanted;
   const { host } = context;
@@ -74,7 +89,10 @@ async function baseAt(path: string, { host }: Context): Promise<BackupFile> {
   return { ...(await withSeekable(path, host, (file) => readBackup(nodeFileSystem, file))), path };
 }
 
-/** A failover or restart cuts downloads and stalls the secondaries, so a new epoch gets another try. */
+/**
+ * Takes the backup, and tries again if it failed while the epoch changed. A failover or a restart of the
+ * master aborts downloads and stalls the secondaries.
+ */
 async function takeAcrossFailovers(unfinished: Unfinished, task: Task, left = FAILOVERS_MAX): Promise<BackupFile> {
   const { required, context } = task;
   try {
@@ -87,6 +105,7 @@ async function takeAcrossFailovers(unfinished: Unfinished, task: Task, left = FA
   }
 }
 
+/** Tries one node after another until one delivers a valid backup. Throws the last failure if none does. */
 async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFile> {
   const { required, context } = task;
   const holders = await holdersOfLog(context, required === null);
@@ -107,12 +126,16 @@ async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFi
   throw failure;
 }
 
-/** Healthy secondaries, then the master, then the others. */
+/** Ranks a node as a source, lowest first: healthy secondaries, then the master, then the others. */
 function rankOf({ health }: SeenNode): number {
   if (health?.role === 'secondary') return health.status === 'ok' ? 0 : 2;
   return health?.status === 'standby' ? 2 : 1;
 }
 
+/**
+ * Starts a download that reaches the required record. A node that is behind or not ready is polled for
+ * `CATCH_UP_MS`.
+ */
 async function currentDownload({ url }: SeenNode, { before, required, context }: Task): Promise<Download> {
   const deadline = performance.now() + CATCH_UP_MS;
   for (;;) {
@@ -130,7 +153,7 @@ async function currentDownload({ url }: SeenNode, { before, required, context }:
   }
 }
 
-/** Null: a backup with this header holds all that is required. */
+/** Returns why a backup with this header does not reach the required record, or null if it is acceptable. */
 function shortfall({ log, last }: BackupHeader, required: BackupHeader | null): RlogError | null {
   if (required === null) return null;
   if (log !== required.log) return new RlogError(`it holds log ${log}, and the master holds ${required.log}`, false);
@@ -138,6 +161,7 @@ function shortfall({ log, last }: BackupHeader, required: BackupHeader | null): 
   return new RlogError(`its commit index is ${last.index}, and the master's is ${required.last.index}`, false);
 }
 
+/** Writes the download to the file, and pauses as needed to stay within the rate limit. */
 async function save({ size, start, rest }: Download, { file }: Unfinished, { wanted, context }: Task): Promise<void> {
   const startedAt = performance.now();
   let bytes = 0;

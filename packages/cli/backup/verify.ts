@@ -1,4 +1,4 @@
-/** Reads every record of backups, or in the folders of nodes, for `rlog verify FILE`. */
+/** Checks every record of backup files or of nodes' data folders, for `rlog verify FILE…`. */
 import { stat } from 'node:fs/promises';
 import { RlogError } from '#client/errors';
 import { BackupError, readBackup, scanBackup } from '#storage/backup/file';
@@ -9,16 +9,17 @@ import { EXIT } from '../outcome';
 import { explained } from './explained';
 import { checkReadOnce, withSeekable } from './spool';
 
-/** A file or a folder that is whole. */
+/** The result for an intact file or folder. */
 interface Whole {
   readonly file: string;
   readonly log: string | null;
   readonly node: string | null;
-  /** Time at which a backup was made. */
+  /** The time at which the backup was made. A folder has none. */
   readonly madeAt?: string;
   readonly entries: number;
-  /** Seqs of the first entry and of the last one. */
+  /** The seq of the first entry. */
   readonly first: number;
+  /** The seq of the last entry. */
   readonly seq: number;
   readonly fault: null;
 }
@@ -28,7 +29,10 @@ interface Damaged {
   readonly fault: string;
 }
 
-/** Resolves with the exit code. Rejects with an `RlogError` for what cannot be read. */
+/**
+ * Verifies each path, prints a row for it, and resolves with the exit code.
+ * @throws RlogError if a path cannot be read
+ */
 export async function verifyBackups(paths: readonly string[], { host, output }: Local): Promise<number> {
   checkReadOnce(paths);
   let isSound = true;
@@ -70,7 +74,7 @@ async function verify(path: string, onProgress: (percent: number) => void): Prom
   return { file: path, log, node, madeAt, entries, first: after.seq + 1, seq: end.seq, fault: null };
 }
 
-/** The folder of a node, which may be running. */
+/** Verifies the data folder of a node, which may be running. */
 async function verifyFolder(path: string): Promise<Whole | Damaged> {
   const found = await inspectStore(nodeFileSystem, path);
   if (found === null) throw new RlogError(`there is no store in ${path}`, false);

@@ -1,4 +1,7 @@
-/** `rlog append`: one message, or each line of standard input. */
+/**
+ * Defines `rlog append`, which appends one message, or each line of standard input. The lines are separate
+ * appends (see ../produce.ts), unless `--bulk` makes them one atomic append.
+ */
 import type { Receipt } from '#client/answers';
 import type { AppendOptions } from '#client/append/pending-append';
 import { copyOf, isRefusal, RlogError } from '#client/errors';
@@ -18,10 +21,14 @@ import { logArgsIn, rerunAdvice } from '../rerun';
 import { Waits } from '../waits';
 
 const ONE_MESSAGE = 'one message at most: put it in quotes';
-/** A line that waits for a disk or a quorum may be missing from a read, and still be committed later. */
+/**
+ * Advice for an append whose outcome is unknown. An entry that waits for a disk or a quorum may be missing
+ * from a read and still be committed later, so an immediate check could mislead.
+ */
 const SETTLE_AND_CHECK = 'wait until the log commits again, then check';
 
 const UTF_16_MARK = /^(?:\xff\xfe|\xfe\xff)/;
+/** Matches the first line of a pretty-printed JSON object or array. */
 const INDENTED_JSON = /^\s*(?:\[|\{|\[\s*\{)\s*$/;
 const SPLITS_JSON =
   'The input looks like indented JSON, but each line becomes an entry. rlog import --raw stores one entry per event.';
@@ -76,7 +83,8 @@ async function appendOne(
   const { log, host } = context;
   let isSent = false;
   const append = async (signal: AbortSignal): Promise<Receipt> => {
-    // With a given id the client reports every outage as "may be stored", even if it sent nothing.
+    // If the caller supplies the id, the client reports every outage as "may be stored", even if it has sent
+    // nothing. This request detects an unreachable log before the append is attempted.
     if (id !== null) await log.call('GET', '/livez', undefined, { signal });
     isSent = true;
     return new Waits(context).explained(log.append(message, { ...options, ...given({ id }), signal }), given({ id }));
@@ -114,13 +122,17 @@ function rowOf(receipt: Receipt, { output }: Context): string {
   return output.rowText(receipt, cells, `Entry ${seq}${place} ${fate}.`);
 }
 
-/** A receipt that cannot be printed must not look like a refused append. */
+/**
+ * Returns a handler for a failure to print a receipt. The handler rethrows the error with `stored: true`, so
+ * that the failure does not look like a refused append.
+ */
 function asStored(ids: readonly string[]): (error: unknown) => never {
   return (error) => {
     throw error instanceof RlogError ? error.withStored(true, ids) : error;
   };
 }
 
+/** Appends all lines of standard input atomically (`--bulk`). */
 async function appendAll(fields: EntryFields, options: AppendOptions, context: Context): Promise<number> {
   const { host, log, output } = context;
   const unit = new PendingUnit();
@@ -129,7 +141,7 @@ async function appendAll(fields: EntryFields, options: AppendOptions, context: C
   const messages = unit.take().flat().map(withoutLine);
   if (messages.length === 0) throw new WrongUse('standard input is empty');
   const receipt = await new Waits(context).explained(log.appendMany(messages, options)).catch((error: unknown) => {
-    // A condition makes the command safe to repeat: if the lines are stored, it then fails.
+    // A condition makes the command safe to repeat: if the lines are already stored, the repetition fails.
     const isConditional = (options.expectedSeq ?? fields.expectedVersion) !== undefined;
     if (!(error instanceof RlogError) || error.stored === false || isConditional) throw error;
     // The master advises a retry with the same ids, but every run of this command generates new ones.
@@ -148,7 +160,9 @@ async function appendAll(fields: EntryFields, options: AppendOptions, context: C
   return EXIT.done;
 }
 
+/** Appends each line of standard input as an entry of its own, in order, and stops at the first failure. */
 async function appendLines(fields: EntryFields, options: AppendOptions, context: Context): Promise<number> {
+  // The first bytes of the input show whether it is UTF-16, which changes the advice on how to resume.
   let start = '';
   async function* input(): Bytes {
     for await (const chunk of bytesFrom('-', context.host)) {
@@ -165,6 +179,7 @@ async function appendLines(fields: EntryFields, options: AppendOptions, context:
   return code;
 }
 
+/** Splits the input into lines, and warns if it looks like pretty-printed JSON. */
 function messagesIn(input: Bytes, { host }: Context): Batches<Line> {
   return mapBatches(linesIn(input), (line) => {
     if (line.line === 1 && INDENTED_JSON.test(line.text)) host.complain(SPLITS_JSON);
@@ -183,17 +198,21 @@ interface LinesRun {
   readonly isUtf16: boolean;
 }
 
+/**
+ * Returns advice on how to resume after a failure. `line` is the line at which to resume, or null if that is
+ * unknown.
+ */
 function adviceFor(line: number | null, error: RlogError, { fields, args, isUtf16 }: LinesRun): string {
   if (line === null) return checkAdvice(`Before you resume, ${SETTLE_AND_CHECK}`, fields, args);
   if (fields.expectedVersion !== undefined) return checkAdvice('Before you resume, check', fields, args);
   const isBadLine = error instanceof InputError || isRefusal(error, 'too-large');
   const lead = isBadLine ? 'Fix that, then resume at that line' : 'To resume at that line';
-  // tail would cut UTF-16 inside a character, and drop its byte order mark.
+  // On UTF-16 input, `tail` would cut inside a character and drop the byte order mark.
   const rest = isUtf16 ? `iconv -f UTF-16 -t UTF-8 FILE | tail -n +${line}` : `tail -n +${line} FILE`;
   return rerunAdvice({ lead, command: `${rest} | rlog append`, args });
 }
 
-/** Names the command that shows which of the lines the log holds. */
+/** Returns advice with the `rlog tail` command that shows which of the lines the log holds. */
 function checkAdvice(lead: string, { stream }: EntryFields, args: readonly string[]): string {
   const filter = stream === undefined ? [] : ['--stream', stream];
   return rerunAdvice({ lead, command: 'rlog tail', args: [...filter, ...logArgsIn(args)] });

@@ -1,4 +1,7 @@
-/** `rlog backup`, `rlog restore`: a copy of the log in a file, and the folder of a node made of it. */
+/**
+ * Defines `rlog backup`, which copies the log into a file, and `rlog restore`, which builds a node's data
+ * folder from such files. The modules in ../backup do the work.
+ */
 
 import { defineProgram, flag, option, selector } from '#process/cli/program';
 import { nameField, pathField, textField } from '#process/setting-fields';
@@ -118,7 +121,7 @@ Examples:
     if (sameLog && (list ?? streams) !== null)
       throw new WrongUse('--same-log cannot erase: a member that returns would still serve the entries');
     checkReadOnce([...paths, list ?? '']);
-    // The store and its logger are loaded for this command alone.
+    // This module loads the store and its logger, so it is loaded only when the command runs.
     const { restore } = require('../backup/restore') as typeof import('../backup/restore');
     const restored = await explained(
       directory,

@@ -1,4 +1,6 @@
-/** `rlog begin`: writes the one-time permission to bootstrap a log into a node's data folder. */
+/**
+ * Defines `rlog begin`, which writes the one-time permission to bootstrap a log into a node's data folder.
+ */
 import { RlogError } from '#client/errors';
 import { defineProgram } from '#process/cli/program';
 import { asFileError } from '#process/file-error';
@@ -18,7 +20,7 @@ Example:
   rlog begin data/master`,
   }),
   async ({ operands: [directory = ''] }, { output }) => {
-    // The store is loaded for this command alone.
+    // This module loads the store, so it is imported only when the command runs.
     const { writeBeginPermission } = await import('#storage/write-begin-permission');
     await writeBeginPermission(directory).catch((cause: unknown) => {
       const error = asFileError(directory, cause);

@@ -1,4 +1,7 @@
-/** `rlog bench`: how many appends the log takes, and how long they take. */
+/**
+ * Defines `rlog bench`, which measures the throughput and latency of appends. ../bench/load.ts generates the
+ * load.
+ */
 import { defineProgram, option } from '#process/cli/program';
 import { quantityOf } from '#process/config/quantities';
 import { wholeNumberField, wrong } from '#process/setting-fields';
@@ -11,6 +14,7 @@ import { EXIT, WrongUse } from '../outcome';
 const PROGRESS_MS = 1_000;
 const PERCENTILES = { p50: 50, p90: 90, p99: 99, p999: 99.9, max: 100 };
 
+/** Parses a plain number of seconds, or a duration with a unit, into seconds. */
 const secondsField = settingField<number>((text) => {
   const value = /^[0-9.]+$/.test(text) ? Number(text) : quantityOf(text, 'ms') / 1_000;
   return value > 0 ? { value } : wrong(text, 'must be a number above 0, or a duration such as 30s');
@@ -62,6 +66,7 @@ export const BENCH = defineCommand(PROGRAM, async ({ values }, context) => {
   return load.failures === 0 && load.latencies.count > 0 ? EXIT.done : EXIT.refused;
 });
 
+/** Runs the load, and reports its progress every second. */
 async function withProgress(load: Load, { durationMs }: Pick<LoadOptions, 'durationMs'>, { host }: Context) {
   let before = 0;
   const timer = setInterval(() => {

@@ -1,12 +1,15 @@
 /**
- * `rlog completion`: scripts for bash, zsh and fish. All are made from the commands themselves, so they
- * know every option. Files are offered where nothing else fits.
+ * Defines `rlog completion`, which prints a completion script for bash, zsh or fish. The scripts are
+ * generated from the definitions of the commands, and complete file names where nothing else matches.
  */
 import { defineProgram } from '#process/cli/program';
 import { type Command, defineLocal, type Local } from '../command';
 import { EXIT, WrongUse } from '../outcome';
 
-/** What is completed behind a command; a program of its own says nothing of it. */
+/**
+ * The parts of a command that completion uses. The separate programs in ../programs.ts, such as `rlog up`,
+ * declare no options or words.
+ */
 interface Known {
   readonly does: string;
   readonly options?: Command['options'];
@@ -15,7 +18,7 @@ interface Known {
 
 type Commands = readonly (readonly [string, Known])[];
 
-/** The script by the name of its shell. */
+/** The generator of the script for each shell. */
 const SCRIPTS: Readonly<Record<string, (commands: Commands) => string>> = {
   bash: (commands) => `# bash completion of rlog: source <(rlog completion bash)
 _rlog() {
@@ -55,7 +58,10 @@ ${commands.flatMap(([name, command]) => fishLines(name, command)).join('\n')}
 
 const SHELLS = Object.keys(SCRIPTS);
 
-/** @param commands all of them, this one too */
+/**
+ * Creates the `completion` command.
+ * @param commands returns all commands. It is a function because the list includes this command.
+ */
 export function completionOf(commands: () => Commands): Command {
   const program = defineProgram({
     does: 'Prints a shell completion script.',
@@ -80,7 +86,7 @@ function candidatesOf({ words = [], options = [] }: Known): readonly string[] {
   return [...words, ...options.map(({ name }) => name)];
 }
 
-/** For zsh: a colon ends the word. */
+/** Returns the candidates in the form that zsh's `_describe` takes: `word` or `word:description`. */
 function described({ words = [], options = [] }: Known): readonly string[] {
   return [...words, ...options.map(({ name, help }) => `${name}:${firstLine(help)}`)];
 }
@@ -101,7 +107,7 @@ function firstLine(text: string): string {
   return text.split('\n')[0] ?? '';
 }
 
-/** For all three shells. */
+/** Quotes text for any of the three shells. Apostrophes become typographic ones, which need no escaping. */
 function quoted(text: string): string {
   return `'${text.replaceAll("'", '’')}'`;
 }

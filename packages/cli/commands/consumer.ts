@@ -1,4 +1,7 @@
-/** `rlog consumer`, `rlog consumers`: show, rewind and retire consumers. */
+/**
+ * Defines `rlog consumer`, which shows, rewinds or retires one consumer, and `rlog consumers`, which lists
+ * them all. The modules in ../consumer read and change what the log stores for a consumer.
+ */
 import type { ConsumerInfo } from '#client/answers';
 import { inputOfMessage, storedForm } from '#client/consume/input';
 import { isRefusal, RefusedError, UnreachableError } from '#client/errors';
@@ -86,7 +89,10 @@ Example:
   },
 );
 
-/** Only the master knows which consumers are active, but any node knows the rest. */
+/**
+ * Lists the consumers from the master, or from any node if no master with a quorum answers. Only the master
+ * knows which consumers are active, but any node knows the other fields.
+ */
 async function consumersAtBestNode(context: Context): Promise<ConsumerInfo[]> {
   const { host, log } = context;
   const onProgress = (left: number): void => host.progress(`rlog: searching ${entryCount(left)} for consumers`);
@@ -126,6 +132,7 @@ async function retireNow(name: string, context: Context): Promise<void> {
   await context.output.row({ consumer: name, position, retired: true }, [name, position], sentence);
 }
 
+/** Parses the operands `[ACTION] NAME`. The default action is `show`. */
 function requestIn([first = '', second]: readonly string[]): { readonly action: string; readonly name: string } {
   if (second === undefined && ACTIONS.includes(first)) throw new WrongUse('the name of a consumer is needed');
   const [action, name] = second === undefined ? ['show', first] : [first, second];
@@ -135,7 +142,10 @@ function requestIn([first = '', second]: readonly string[]): { readonly action: 
   return { action, name };
 }
 
-/** The stored input may be wider than the caller's grant. */
+/**
+ * Turns a missing permission into null, because a consumer's input may include entries that the caller's
+ * grant does not cover.
+ */
 function nullIfDenied(error: unknown): null {
   if (isRefusal(error, 'not-permitted')) return null;
   throw error;
@@ -172,6 +182,7 @@ async function show(name: string, { log, output }: Context): Promise<void> {
   );
 }
 
+/** Describes a consumer's input by the command-line options that would select it. */
 function inputText(input: ConsumerInput): string {
   const { stream, types = [] } = input;
   const flags = [

@@ -1,4 +1,7 @@
-/** `rlog context`: names for logs, so that nodes and tokens need not be typed. */
+/**
+ * Defines `rlog context`, which manages saved contexts. A context is a name for the node URLs and the token
+ * of a log, so that other commands can omit them.
+ */
 
 import { resolve } from 'node:path';
 import { urlOf, withoutCredentials } from '#client/transport/address';
@@ -11,7 +14,7 @@ import { ADDRESS_OPTIONS, type AddressValues, readToken } from '../target';
 
 interface Change {
   readonly saved: Contexts;
-  /** What the context is now. */
+  /** The state of the named context after the change, as it is printed. */
   readonly state: 'saved' | 'saved and in use' | 'in use' | 'removed';
 }
 
@@ -83,6 +86,7 @@ async function list({ current, contexts }: Contexts, output: Output): Promise<nu
 function contextIn(values: AddressValues): SavedContext {
   const { '--url': urls, '--token': token, '--token-file': file } = values;
   if (urls === null) throw new WrongUse('--url is needed: the nodes of the log');
+  // The file is read only to reject an unusable one early. The context stores its path.
   if (file !== null) readToken(file);
   return { urls, ...(token !== null && { token }), ...(file !== null && { tokenFile: resolve(file) }) };
 }

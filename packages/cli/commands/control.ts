@@ -1,4 +1,7 @@
-/** `rlog stop`, `start`, `pause`, `resume`: nodes of a cluster that `rlog up` or `npm start` runs here. */
+/**
+ * Defines `rlog stop`, `start`, `pause` and `resume`. They control the nodes of a local cluster through the
+ * API of its launcher, which is the process of `rlog up` or `npm start`.
+ */
 
 import { defineProgram, option } from '#process/cli/program';
 import { textField } from '#process/setting-fields';
@@ -14,7 +17,10 @@ interface Words {
   readonly does: string;
   readonly synopsis: string;
   readonly example: string;
-  /** Which nodes are meant when none is named, and what is said if there are none; left out: one has to be named. */
+  /**
+   * If the user names no node, the command applies to all nodes in `state`, and prints `none` if there are
+   * none. Without this field, the user must name a node.
+   */
   readonly unnamed?: { readonly state: LaunchedNode['state']; readonly none: string };
 }
 
@@ -32,7 +38,7 @@ function defineControl(action: 'stop' | 'start' | 'pause' | 'resume', words: Wor
     const isMeant = ({ state }: LaunchedNode) => state === unnamed?.state;
     const names = operands.length > 0 ? operands : (await launcher.nodes()).filter(isMeant).map(({ id }) => id);
     if (names.length === 0 && unnamed !== undefined) await output.say(unnamed.none);
-    // What was done is shown, also if another node failed.
+    // The successful changes are printed even if the request for another node fails.
     const results = await Promise.allSettled(names.map((name) => launcher.tell(name, action)));
     for (const result of results) {
       if (result.status === 'rejected') continue;

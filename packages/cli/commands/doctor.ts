@@ -1,4 +1,7 @@
-/** `rlog doctor`: looks for what is wrong, or soon will be. */
+/**
+ * Defines `rlog doctor`, which checks a cluster for present and imminent problems, and prints a table of
+ * findings. The checks are in ../doctor.
+ */
 
 import { readFile } from 'node:fs/promises';
 import { defineProgram, option } from '#process/cli/program';
@@ -50,8 +53,10 @@ async function askBroker(amqp: string, ca: string | null, nodes: readonly Examin
   const authorities = ca === null ? null : await readFile(ca).catch(() => null);
   if (ca !== null && authorities === null) throw new WrongUse(`--amqp-ca ${ca} cannot be read`);
   const isDenied = nodes.some((node) => node.isDenied || node.denial !== undefined);
+  // If no node has reported its LOG_NAME, the default name is assumed. But if a node has refused the token,
+  // the name stays unknown (null), and the queues are not checked.
   const logName = nodes.find((node) => node.logName !== null)?.logName ?? (isDenied ? null : 'rlog');
-  // Most commands have no use for AMQP, and it takes time to load.
+  // The AMQP library takes time to load, and most commands do not need it.
   const { examineBrokers } = await import('#cli/doctor/broker');
   return examineBrokers({ urls, ca: authorities, logName, members: secondariesOf(nodes).map(({ id }) => id) });
 }

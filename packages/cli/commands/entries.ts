@@ -1,4 +1,4 @@
-/** `rlog list`, `rlog get`, `rlog tail`: read the log. */
+/** Defines the commands that print entries: `rlog list`, `rlog get` and `rlog tail`. */
 
 import type { Entry } from '#client/answers';
 import { isFiltering } from '#client/read/filter';
@@ -12,9 +12,9 @@ import { EXIT, WrongUse } from '../outcome';
 import { inOneLine, notify } from '../output';
 import { SELECTION_OPTIONS, type Selection, selectionIn, startOfLast } from '../selection';
 
-/** As `tail` of the shell. */
+/** The default number of entries for `rlog tail`, which is also the default of Unix `tail`. */
 const LAST = 10;
-/** A tail survives the restart of a node. */
+/** `rlog tail -f` retries for this long, so that it survives the restart of a node. */
 const TAIL_RETRY_MS = 60_000;
 
 export const LIST = defineCommand(
@@ -46,6 +46,8 @@ Examples:
     if (order !== null && selection.fromTime !== undefined)
       throw new WrongUse('--reverse and --from-time are mutually exclusive');
     const count = await print(context.log.read({ ...given({ limit, order }), ...selection }), context);
+    // With --reverse, `from` is the upper bound. Such a read has reached the start of the log unless the
+    // limit has stopped it.
     const { from: _, ...unbounded } = selection;
     if (order === null) await explainGaps(selection, count, context);
     else if (count !== limit) await explainGaps(unbounded, count, context);
@@ -120,7 +122,10 @@ Examples:
   },
 );
 
-/** In a pipe the message is always the second column. */
+/**
+ * Returns the columns of an entry's row. A terminal gets the labels before the message. In a pipe, the
+ * message is always the second column.
+ */
 function cellsOf(entry: Entry, isTerminal: boolean): (string | number)[] {
   const { seq, stream, version, type } = entry;
   const message = withBackslashesEscaped(entry.message);
@@ -133,12 +138,18 @@ function cellsOf(entry: Entry, isTerminal: boolean): (string | number)[] {
   return [seq, `[${labels.join(' ')}]`, message];
 }
 
-/** Control characters are printed as escapes, which must differ from the same text in a message. */
+/**
+ * Doubles backslashes. Control characters are printed as escapes such as `\n`, which would otherwise look
+ * like the same two characters in a message.
+ */
 function withBackslashesEscaped(message: string): string {
   return message.replaceAll('\\', '\\\\');
 }
 
-/** Says why a read that has reached the start of the log may show less than a person expects. */
+/**
+ * Tells the user why a read may have shown fewer entries than expected: the stream does not exist, or entries
+ * were trimmed.
+ */
 async function explainGaps(selection: Selection, count: number, context: Context): Promise<void> {
   const { host, log } = context;
   const { stream, from, fromTime } = selection;
@@ -154,7 +165,7 @@ async function explainGaps(selection: Selection, count: number, context: Context
   }
 }
 
-/** @returns the number of entries */
+/** Prints the entries until they end or standard output is closed, and returns their number. */
 async function print(entries: AsyncIterable<Entry>, { host, output }: Local): Promise<number> {
   let count = 0;
   for await (const entry of entries) {

@@ -1,4 +1,7 @@
-/** `rlog await` and `rlog history`: what becomes of an entry, and what has. */
+/**
+ * Defines `rlog await`, which waits until an entry meets a write concern, and `rlog history`, which shows the
+ * timeline of an entry's replication.
+ */
 import { defineProgram } from '#process/cli/program';
 import { CONCERN, defineCommand, given } from '../command';
 import { entryIn, IDENTITY } from '../entry-ref';
@@ -30,7 +33,7 @@ Example:
   },
 );
 
-/** After every time in ms. */
+/** The sort key of a step that has no time yet, which puts it after all other steps. */
 const NOT_YET = Number.MAX_SAFE_INTEGER;
 
 export const HISTORY = defineCommand(

@@ -1,4 +1,7 @@
-/** `rlog export`: the committed entries as NDJSON, for other programs and other logs. */
+/**
+ * Defines `rlog export`, which writes the committed entries as NDJSON, for other programs or for
+ * `rlog import`.
+ */
 import type { Entry } from '#client/answers';
 import type { ReadOptions } from '#client/read/read';
 import { defineProgram, flag, selector } from '#process/cli/program';
@@ -13,7 +16,7 @@ import { EXIT } from '../outcome';
 import { entryCount } from '../output';
 import { startIn } from '../selection';
 
-/** Characters that are written at once. */
+/** Output is buffered until it has at least this many characters. */
 const WRITE_LENGTH = 256 * 1024;
 
 export const EXPORT = defineCommand(
@@ -51,6 +54,10 @@ Example:
   },
 );
 
+/**
+ * Starts a linearizable read of the selection. If no master with a quorum answers and `allowStale` is set, it
+ * reads from the reachable node with the highest commit instead.
+ */
 async function entriesFrom(
   selection: Pick<ReadOptions, 'from' | 'fromVersion' | 'stream'>,
   allowStale: boolean,
@@ -68,6 +75,7 @@ async function entriesFrom(
   return connect([survivor.url], bulkRetryMs).read({ ...selection, committed: true });
 }
 
+/** Serialises the entries as NDJSON, and yields the text in chunks of whole lines. */
 async function* linesOf(entries: AsyncIterable<Entry>, isWholeLog: boolean, { host }: Context): AsyncGenerator<string> {
   let text = '';
   let count = 0;

@@ -1,4 +1,4 @@
-/** `rlog faults`: shows and changes the faults that a secondary injects. */
+/** Defines `rlog faults`, which shows and changes the faults that secondaries inject. */
 
 import type { RlogClient } from '#client/client';
 import { RefusedError, RlogError, UnreachableError } from '#client/errors';
@@ -30,7 +30,7 @@ Examples:
     const isOff = operands.includes('off');
     if (isOff && settings.length > 0) throw new WrongUse('give either off or NAME=VALUE');
     const change = Object.fromEntries(settings.map(settingIn));
-    // Of several nodes, another one may answer each time.
+    // With several URLs and no node name, each request might reach a different node.
     if (names.length === 0 && context.urls.length > 1) throw await whichNode('Several nodes are given', context);
     const clients = names.length === 0 ? [context.log] : await clientsOf(names, context);
     // Every node is checked before any is changed.
@@ -53,10 +53,11 @@ Examples:
   ['off'],
 );
 
+/** Returns a client for each named node, which talks to that node alone. */
 async function clientsOf(names: readonly string[], context: Context): Promise<RlogClient[]> {
   const nodes = await findNodes(context);
   return names.map((name) => {
-    // A given URL that does not answer may be that of the node.
+    // A node that does not answer may be known only by its URL, and could be the one that the user means.
     const node = nodes.find((each) => each.name === name) ?? nodes.find((each) => each.name === each.url);
     if (node === undefined) {
       const known = nodes.map((each) => each.name).join(', ');
@@ -69,7 +70,10 @@ async function clientsOf(names: readonly string[], context: Context): Promise<Rl
   });
 }
 
-/** @throws RlogError that names the secondaries, if the master is asked */
+/**
+ * Returns the node's current fault settings.
+ * @throws RlogError if the node is the master, or has fault injection disabled
+ */
 async function faultsOf(log: RlogClient, context: Context): Promise<Faults> {
   try {
     return await log.call<Faults>('GET', '/faults');
@@ -83,6 +87,7 @@ async function faultsOf(log: RlogClient, context: Context): Promise<Faults> {
   }
 }
 
+/** Returns an error that asks the user to name a secondary, and lists those that are running. */
 async function whichNode(reason: string, context: Context): Promise<RlogError> {
   const secondaries = (await findNodes(context)).filter(({ health }) => health?.role === 'secondary');
   const names = secondaries.map(({ name }) => name);
@@ -96,7 +101,7 @@ function noneOf(faults: Faults): Faults {
   );
 }
 
-/** The node checks names and ranges. */
+/** Parses a `NAME=VALUE` operand. The node validates the name and the range of the value. */
 function settingIn(text: string): [string, number | boolean] {
   const [, name = '', value = ''] = /^([A-Za-z]+)=(.*)$/.exec(text) ?? [];
   if (value === 'true' || value === 'false') return [name, value === 'true'];

@@ -1,4 +1,7 @@
-/** `rlog force`, also reachable as `rlog members force`. */
+/**
+ * Defines `rlog force`, with which an operator continues a log that has lost its majority, or every copy of
+ * an entry. `rlog members force` is an alias. The exchange with the master is in ../force.ts.
+ */
 import { defineProgram, flag, option } from '#process/cli/program';
 import { type Context, defineCommand, given, numberField } from '../command';
 import { confirm, YES } from '../consent';
@@ -42,9 +45,10 @@ Examples:
 );
 
 interface Wanted {
-  /** LOG_NAME, or `new`, which stands for `isNew`. */
+  /** The LOG_NAME that the user gave, if any. The word `new` in its place has the same effect as `isNew`. */
   readonly name: string | undefined;
   readonly isNew?: boolean;
+  /** The user passed `--yes`, so the command does not ask for confirmation. */
   readonly isSure: boolean;
   readonly timeoutS?: number;
 }
@@ -60,7 +64,8 @@ export async function forceLog(
 ): Promise<void> {
   const { urls, connect, retryMs, host, output } = context;
   const target = name === 'new' ? { log: null, isNew: true } : { log: name ?? null, isNew };
-  // A secondary that sets its entries aside forgets where the master is.
+  // The command finds all nodes before it begins, because a secondary that sets its entries aside during the
+  // force forgets where the master is.
   const found = (await findNodes(context)).flatMap(({ url, health }) => (health === null ? [] : url));
   const clients = [...new Set([...found, ...urls])].map((url) => connect([url], 0));
   const forced = await force({ ...target, timeoutMs: 1_000 * timeoutS, retryMs }, clients, {

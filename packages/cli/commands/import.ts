@@ -1,6 +1,9 @@
 /**
- * `rlog import`: appends exported entries, or another system's events. An exported entry gets a new seq,
- * epoch and time, and keeps the rest.
+ * Defines `rlog import`, which appends the entries of an export, or another system's events. An exported
+ * entry gets a new seq, epoch and time, and keeps its other fields unless an option changes them.
+ *
+ * The modules in ../input parse the input into *units*: the entries that are appended together or not at all.
+ * ../produce.ts appends the units in order.
  */
 import { isPlainContent } from '#protocol/entry';
 import { CONFIRM_MS, CONFIRMING_READ } from '../backup/remote';
@@ -26,10 +29,16 @@ import { entryCount, inOneLine } from '../output';
 import { type InputUnit, type Produced, produce } from '../produce';
 import { logArgsIn, rerunAdvice } from '../rerun';
 
-/** Different members that are named as dropped, and streams as changed. Input can have any number. */
+/**
+ * The limit on warnings about dropped JSON members, and likewise on those about renamed or skipped streams.
+ * Each name is reported once, but the input can contain any number of names.
+ */
 const NAMES_MAX = 100;
 
-/** Entries of the input that were left out on request: those of consumers, and of skipped streams. */
+/**
+ * Counts the entries that were left out on request: `omitted` for the bookkeeping of consumers, and `skipped`
+ * for the entries of skipped streams.
+ */
 interface LeftOut {
   omitted: number;
   skipped: number;
@@ -50,7 +59,8 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
       ({ stream }) => stream === SKIPPED,
       () => (left.skipped += 1),
     );
-  // With --renumber their versions are unknown. A consumer without entries starts over too.
+  // A position entry can be appended only with an expected version, which is unknown with --renumber. So the
+  // consumers' entries are then omitted: a consumer without entries starts over too.
   if (values['--drop-positions'])
     units = values['--renumber']
       ? without(units, isOfConsumer, () => (left.omitted += 1))
@@ -73,7 +83,8 @@ function report(
   if (skipped > 0) host.complain(`Omitted ${entryCount(skipped)} of skipped streams.`);
   if (omitted > 0) host.complain(`Omitted ${entryCount(omitted)} of consumers, which start over.`);
   else if (entries + skipped === 0) host.complain('The input has no entries.');
-  // The other forms of the result have this number.
+  // The terminal and JSON forms of the result include the number of repeated entries, but the row for a pipe
+  // does not.
   if (repeated > 0 && !host.isTerminal && !output.isJson)
     host.complain(`Skipped ${entryCount(repeated)} that the log already had, by id; added ${entries - repeated}.`);
   const counts = `${entries - repeated} new and ${repeated} already in the log, up to entry ${last}.`;
@@ -85,7 +96,10 @@ function report(
   );
 }
 
-/** Names each stream that is changed, once. */
+/**
+ * Returns the function that maps a stream name of the input to the name to store. It warns once about each
+ * stream that it renames or skips.
+ */
 function streamsBy(values: ImportValues, host: Context['host']): StreamOf {
   const named = new Set<string>();
   return (name, line) => {
@@ -112,6 +126,10 @@ function exportedUnitsIn(input: Bytes, values: ImportValues, context: Context): 
   return unitsIn(entriesIn(input, changes, context), values['--allow-partial']);
 }
 
+/**
+ * Parses exported entries. It warns if the input begins late or has a gap, and about JSON members that are
+ * not stored.
+ */
 function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<ExportedEntry> {
   let isFirst = true;
   let [lastSeq, hasGap] = [0, false];
@@ -140,7 +158,13 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
   });
 }
 
-/** A log of format 2 would accept a unit of plain entries, but would not keep it atomic. */
+/**
+ * Returns a check that rejects a unit if it needs format 3 and the log has format 2. The check returns null
+ * if it has nothing to ask the log.
+ *
+ * The command cannot leave this to the master. A log of format 2 would accept several plain entries as a
+ * unit, but would not keep them atomic.
+ */
 function formatCheck(context: Context): (unit: InputUnit) => Promise<void> | null {
   let isUpgraded = false;
   const check = async (unit: InputUnit): Promise<void> => {
@@ -156,7 +180,8 @@ function formatCheck(context: Context): (unit: InputUnit) => Promise<void> | nul
 async function hasFormat3(context: Context): Promise<boolean> {
   const { log, urls, connect, bulkRetryMs } = context;
   if ((await log.health()).format === 3) return true;
-  // That node may lag, or the log may be bootstrapping. A linearizable read waits for a master.
+  // The node that answered may lag, or the log may be bootstrapping. A linearizable read waits for a master,
+  // and then all nodes are asked.
   const timeoutMs = bulkRetryMs + CONFIRM_MS;
   await connect(urls, bulkRetryMs).call('GET', CONFIRMING_READ, undefined, { timeoutMs });
   const nodes = await findNodes(context);

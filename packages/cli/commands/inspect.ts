@@ -1,4 +1,7 @@
-/** `rlog inspect`: prints what a node's data folder holds. */
+/**
+ * Defines `rlog inspect`, which prints what a node's data folder holds. It reads the files, and needs no
+ * running node.
+ */
 import { RlogError } from '#client/errors';
 import { defineProgram, flag } from '#process/cli/program';
 import { fileReason } from '#process/file-error';
@@ -42,6 +45,7 @@ Examples:
   },
 );
 
+/** Returns the error message for a folder without a store. */
 async function nothingIn(directory: string): Promise<string> {
   const isPermitted = await hasBeginPermission({ fileSystem: nodeFileSystem, directory });
   const permission = isPermitted ? ' Its node may bootstrap a new log, once.' : '';

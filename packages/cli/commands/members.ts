@@ -1,4 +1,7 @@
-/** `rlog members`: shows and changes who belongs to the log, and who leads. */
+/**
+ * Defines `rlog members`, which lists, adds and removes members, and transfers leadership. It also predicts
+ * the effect of losing nodes (`what-if`), and has an alias of `rlog force`.
+ */
 
 import type { Member } from '#client/answers';
 import type { WhatIf } from '#master/core/members/what-if';

@@ -1,4 +1,7 @@
-/** `rlog relay`: publishes committed entries to a RabbitMQ topic exchange. */
+/**
+ * Defines `rlog relay`, which publishes committed entries to a RabbitMQ topic exchange. This file checks the
+ * options, and ../relay/relay.ts runs the relay.
+ */
 import { BrokerAddresses } from '#amqp/addresses';
 import { Authorities } from '#amqp/authorities';
 import { isShortString } from '#master/broker/short-string';
@@ -73,7 +76,7 @@ Example:
     const report = new RelayReport(context);
     const broker = { brokers: new BrokerAddresses(urls, urlsFile), authorities: new Authorities(caFile, report.trace) };
     await context.host.interruptible(async (signal) => {
-      // Most commands have no use for AMQP, and it takes time to load.
+      // The AMQP library takes time to load, and most commands do not need it.
       const { Relay } = await import('#cli/relay/relay');
       const relay = new Relay({ name, exchange, input, ...publishing, ...broker }, context, report, signal);
       await relay.run().finally(() => report.sayDropped());

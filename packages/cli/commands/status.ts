@@ -1,4 +1,7 @@
-/** `rlog status`: a row for each node, and what the master says of the log. */
+/**
+ * Defines `rlog status`, which prints a row for each node. A row combines the node's own health with what the
+ * master knows about that node.
+ */
 
 import { pause } from '#client/transport/retries';
 import { defineProgram, flag } from '#process/cli/program';
@@ -8,6 +11,7 @@ import { exitCodeWithout, findNodes, type KnownSecondary, type SeenNode, seconda
 import { EXIT } from '../outcome';
 
 const WATCH_MS = 1_000;
+/** The ANSI sequence that moves the cursor home and clears the screen. */
 const CLEAR = '\u001b[H\u001b[2J';
 const TITLES = ['node', 'role', 'state', 'head', 'commit', 'lag', 'exposed', 'queue(batches)', 'url'];
 
@@ -63,7 +67,8 @@ function absenceOf(denial: SeenNode['denial']): string {
 function rowOf(node: SeenNode, known: KnownSecondary | undefined): (string | number)[] {
   const { name, url, health, trouble, denial } = node;
   const queue = known?.queue?.messages ?? '-';
-  // A node that is stopped or disconnected cannot know its own lag.
+  // A stopped or disconnected node cannot know its own lag. So the master's figure is preferred, unless the
+  // master considers the node healthy.
   const knownLag = known?.status === 'Unknown' ? undefined : known?.lag;
   if (health === null) return [name, '-', absenceOf(denial), '-', '-', knownLag ?? '?', '-', queue, trouble];
   const { role, status, head, applied, commit, lag, exposure } = health;

@@ -1,4 +1,7 @@
-/** `rlog stream`, `rlog streams`: the version of a stream, and the position of a consumer. */
+/**
+ * Defines `rlog stream`, which shows a stream's version or a consumer's position, and `rlog streams`, which
+ * lists the streams.
+ */
 import type { StreamInfo } from '#client/answers';
 import { defineProgram, flag, option } from '#process/cli/program';
 import { streamNameFault } from '#protocol/stream';
@@ -8,7 +11,10 @@ import { EXIT, WrongUse } from '../outcome';
 import { entryCount, notify } from '../output';
 
 const TITLES = ['stream', 'version', 'seq', 'first version', 'position'];
-/** A terminal shows a longer list as several tables, so that the memory is bounded. */
+/**
+ * On a terminal, a list with more rows is printed as several tables, so that the rows held in memory are
+ * bounded.
+ */
 const TABLE_ROWS = 1_000;
 const LINEARIZABLE = flag('ask the master, so that the answer includes every committed append');
 

@@ -1,4 +1,4 @@
-/** `rlog trim`: gives up the beginning of the log. */
+/** Defines `rlog trim`, which deletes the entries before a seq on all nodes. */
 import { defineProgram, flag } from '#process/cli/program';
 import { defineCommand, seqIn } from '../command';
 import { confirmChange, YES } from '../consent';
@@ -27,7 +27,8 @@ Examples:
   async ({ operands, values }, context) => {
     const { host, log, output } = context;
     const before = seqIn(operands[0]);
-    // They say whether a trim can end the damage. The trim itself reports a node that does not answer.
+    // A node's `losses` describe its corruption, and say whether a trim can remove it. If no node answers
+    // here, the trim request below reports the failure.
     const health = await context
       .connect(context.urls, 0)
       .health({ timeoutMs: 1_000 })

@@ -1,4 +1,4 @@
-/** `rlog upgrade`: moves an existing log to the newest format. */
+/** Defines `rlog upgrade`, which moves an existing log to the newest format. */
 import { defineProgram, flag } from '#process/cli/program';
 import { defineCommand } from '../command';
 import { EXIT } from '../outcome';

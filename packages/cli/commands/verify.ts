@@ -1,6 +1,7 @@
 /**
- * `rlog verify`: reads all nodes side by side and says whether they hold the same log; with files or folders,
- * whether these are whole.
+ * Defines `rlog verify`, which reads all nodes side by side and checks that they hold the same log (see
+ * ../compare.ts). With operands, it checks backup files or data folders for damage instead (see
+ * ../backup/verify.ts).
  */
 import { defineProgram, flag } from '#process/cli/program';
 import { verifyBackups } from '../backup/verify';
@@ -9,7 +10,7 @@ import { type Compared, compareLogs } from '../compare';
 import { findNodes, masterOf, type SeenNode } from '../nodes';
 import { EXIT } from '../outcome';
 
-/** Entries between two progress reports. */
+/** The number of entries between two progress reports. */
 const PROGRESS_EVERY = 256;
 
 export const VERIFY = defineCommand(
@@ -42,7 +43,8 @@ Examples:
       })),
       progressOf(nodes, context),
     );
-    // A node can only cut its response at a damaged entry, and names the cause in its health.
+    // A node that meets a damaged entry just aborts its response, and reports the cause under `losses` in its
+    // health. So a failed read from a node with losses counts as a fault.
     const compared = read.map((node, at) => {
       const loss = node.trouble === '' ? undefined : nodes[at]?.health?.losses?.[0];
       return { ...node, fault: node.fault ?? loss ?? null };
@@ -68,7 +70,7 @@ function soundness(count: number): string {
   return `${what} in one order, without a gap or a duplicate.`;
 }
 
-/** Why the nodes that were read are not known to be all. */
+/** Explains why the comparison may not have covered every node. */
 function shortfall(unread: readonly string[], count: number): string {
   if (unread.length === 0) return 'No master listed the members: other nodes may not have been compared.';
   return `Only ${count - unread.length} of ${count} nodes were compared. Not read: ${unread.join(', ')}.`;

@@ -1,4 +1,7 @@
-/** Takes an inactive consumer off the list, by a fence that leaves its position as it is. */
+/**
+ * Takes an inactive consumer off the list of consumers, for `rlog consumer retire`. It appends a fence entry
+ * with the message `RETIRED`, which leaves the position unchanged.
+ */
 import { randomName } from '#client/append/appender';
 import type { RlogClient } from '#client/client';
 import { CLAIM_INTERVAL_MS } from '#client/consume/lease';
@@ -7,10 +10,17 @@ import { pause } from '#client/transport/retries';
 import { FENCE_TYPE, RETIRED } from '#protocol/bookkeeping';
 import { storedConsumer } from './stored-consumer';
 
-/** They outlast the lease of an instance that has just died, and the first lease period of a new master. */
+/**
+ * The number of attempts to claim the lease. Together they outlast the lease of an instance that has just
+ * died, or the first lease period of a new master, during which claims are denied.
+ */
 const CLAIMS_MAX = 9;
 
-/** The lease tells whether an instance runs, also where the list lacks the name. @returns the position @throws RlogError */
+/**
+ * Retires the consumer, and returns its position. It first claims the consumer's lease, because the lease
+ * shows whether an instance runs even if the list of consumers lacks the name.
+ * @throws RlogError if an instance is active, or the name is not a consumer's
+ */
 export async function retire(log: RlogClient, name: string): Promise<number> {
   const { position, version } = await storedConsumer(log, name);
   const [path, holder] = [`/leases/${encodeURIComponent(name)}`, randomName()];
@@ -32,7 +42,7 @@ export async function retire(log: RlogClient, name: string): Promise<number> {
   } catch (error) {
     throw error instanceof ConflictError ? active : error;
   } finally {
-    // Otherwise it expires.
+    // Release the lease. A failure is ignored, because the lease then expires.
     await log
       .call('DELETE', `${path}?holder=${holder}`, undefined, { timeoutMs: CLAIM_INTERVAL_MS })
       .catch(() => undefined);

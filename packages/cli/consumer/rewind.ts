@@ -1,6 +1,9 @@
 /**
- * Moves a consumer's position back, by appending a position entry as a new instance would. The append
- * expects the version that was checked. An instance that commits too often to be overtaken is fenced.
+ * Moves a consumer's position back, for `rlog consumer rewind`.
+ *
+ * A rewind appends a position entry to the consumer's stream, as a new instance would. The append expects the
+ * version at which the rewind was checked, so it conflicts if a running instance commits in between. The
+ * rewind then appends an unconditional fence entry, which stops that instance, and tries again.
  */
 import type { RlogClient } from '#client/client';
 import { hasOldestStart, inputJson, inputOfMessage, withOldestStart } from '#client/consume/input';
@@ -9,7 +12,10 @@ import { ATTEMPTS } from '#client/streams/stream-log';
 import { FENCE_TYPE } from '#protocol/bookkeeping';
 import { inputStart, isBeyondEnd, keptInput, nextInput, type StoredConsumer, storedConsumer } from './stored-consumer';
 
-/** A position, or the one before the oldest entry that is retained when the consumer next starts. */
+/**
+ * The new position. With `oldest`, the consumer continues at the oldest entry that is retained when it next
+ * starts.
+ */
 export type Target = number | 'oldest';
 
 const TO_OLDEST = 'to continue with the retained entries, use --to oldest';
@@ -19,10 +25,14 @@ function notRewound(name: string, cause: string): RlogError {
 }
 
 /**
- * Resolves what the user has asked for. A consumer need not store its position over entries that are no
- * input, so a point beyond the position can still lie before all input that the consumer has yet to commit.
- * @returns the target, or the position of a consumer that has had no input since and needs no rewind
- * @throws RlogError for a time that would skip input, and for a seq beyond the end of the log
+ * Converts the seq or time that the user has asked for into a target.
+ *
+ * A consumer need not store its position when it passes entries that are not its input. A point beyond the
+ * stored position is therefore acceptable if no input lies between the two.
+ * @returns the target, or `idleAt` with the current position if no input follows it, so that there is nothing
+ * to repeat
+ * @throws RlogError for a time that would skip input or may be trimmed, and for a seq beyond the end of the
+ * log
  */
 export async function resolveTarget(
   log: RlogClient,
@@ -38,20 +48,25 @@ export async function resolveTarget(
   const input = message === null ? await keptInput(log, name) : inputOfMessage(message);
   const next = await nextInput(log, input ?? {}, position);
   if (next === null) return { idleAt: position };
-  // An instance may be handling that input now. A rewind to its position fences it, so the input is repeated.
+  // The next input lies after the requested point, and an instance may be handling it now. A rewind to the
+  // current position fences that instance, so the input is repeated.
   if (next > to) return position;
   if (asked instanceof Date)
     throw notRewound(name, `${asked.toISOString()} is after entry ${to}, and so ahead of its position ${position}`);
-  // `rewindable` refuses this seq, and says how to skip entries.
+  // This seq would skip input. `rewindable` refuses it, and tells the user how to skip entries.
   return to;
 }
 
-/** The position before the first entry from this time on. @throws RlogError if that entry may be trimmed */
+/**
+ * Returns the position just before the first entry at or after `time`.
+ * @throws RlogError if that entry may have been trimmed
+ */
 async function positionAtTime(log: RlogClient, name: string, time: Date): Promise<number> {
   const { position, message } = await storedConsumer(log, name);
   if (message === null) throw notRewound(name, `the log is trimmed beyond its position ${position}; ${TO_OLDEST}`);
   const input = inputOfMessage(message);
-  // A subscription hands out the token of its start before any entry.
+  // A subscription finds the position for a time, and reports it as a resume token before it delivers any
+  // entry. The token begins with the seq.
   let to = 0;
   const started = new AbortController();
   const onProgress = (token: string): void => {
@@ -67,7 +82,12 @@ async function positionAtTime(log: RlogClient, name: string, time: Date): Promis
   return to;
 }
 
-/** The consumer, and the position entry that rewinds it. @throws RlogError */
+/**
+ * Checks that the consumer can be rewound to `to`, and changes nothing. It returns the consumer's current
+ * position and version, with the `message` and the position (`to`) of the entry to append. `isInputKnown` is
+ * false if the consumer's input cannot be found, and the message then names the whole log.
+ * @throws RlogError if the rewind would skip entries, or needs entries that were trimmed
+ */
 export async function rewindable(
   log: RlogClient,
   name: string,
@@ -90,7 +110,10 @@ export async function rewindable(
   return { ...stored, message: hasOldestStart(message) ? inputJson(input) : message, to };
 }
 
-/** @returns the new position, and the one that it replaces @throws RlogError */
+/**
+ * Rewinds the consumer, and returns the new position and the previous one.
+ * @throws RlogError if `rewindable` refuses the target, or the append fails
+ */
 export async function rewind(
   log: RlogClient,
   name: string,

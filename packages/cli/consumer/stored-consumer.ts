@@ -1,4 +1,10 @@
-/** Reads what the log stores of a consumer, and measures the input that follows a position. */
+/**
+ * Reads what the log stores about a consumer, and measures its lag, for `rlog consumer`.
+ *
+ * A consumer stores its position in the stream of its name. The message of each position entry describes the
+ * consumer's *input*: the stream, prefixes or types that it reads. Position and fence entries are
+ * *bookkeeping*, which never counts as input.
+ */
 
 import type { ConsumerInfo, Entry, StreamInfo } from '#client/answers';
 import type { RlogClient } from '#client/client';
@@ -7,28 +13,37 @@ import { isInputTrimmed } from '#client/consume/steps';
 import { isRefusal, type RefusedError, RlogError } from '#client/errors';
 import { isBookkeeping } from '#protocol/bookkeeping';
 
-/** Fences and foreign entries that may follow the last position entry. */
+/**
+ * The number of entries at the end of a consumer's stream that are searched for its last position entry.
+ * Fences and other writers' entries may follow that entry.
+ */
 const SEARCHED_MAX = 100;
-/** Counting downloads the entries, so it stops at this many entries or characters. */
+/** Counting the lag downloads the entries, so it stops after this many entries or message characters. */
 const COUNTED_MAX = { entries: 100_000, length: 64 * 2 ** 20 };
 
 export interface StoredConsumer {
   readonly position: number;
-  /** Of the consumer's stream. */
+  /** The version of the consumer's stream. */
   readonly version: number;
-  /** The message of its last position entry, which names the input; null: that entry was trimmed. */
+  /**
+   * The message of the last position entry, which describes the input. It is null if that entry was trimmed,
+   * or is not among the last `SEARCHED_MAX` entries of the stream.
+   */
   readonly message: string | null;
 }
 
 export interface Lag {
   readonly entries: number;
-  /** False: `entries` is a lower bound. */
+  /** If false, the count stopped early, and `entries` is a lower bound. */
   readonly isExact: boolean;
-  /** The time of the first of them. */
+  /** The timestamp of the oldest unprocessed entry, or undefined if there is none. */
   readonly oldest: string | undefined;
 }
 
-/** @throws RlogError if the name is no consumer's */
+/**
+ * Reads a consumer's state from the master.
+ * @throws RlogError if the name is not a consumer's
+ */
 export async function storedConsumer(log: RlogClient, name: string): Promise<StoredConsumer> {
   const info = await log.streamInfo(name, { linearizable: true });
   const { version, position } = info;
@@ -46,8 +61,9 @@ async function lastPositionMessage(log: RlogClient, stream: string, info: Stream
 }
 
 /**
- * Where the input after `position` can be read. Trimmed bookkeeping is no loss.
- * @returns `isLost` if input was trimmed; `from` is then the first retained seq
+ * Returns the seq from which the input after `position` can be read, which is the first retained seq if the
+ * entries right after `position` were trimmed. `isLost` is true if input may have been trimmed. Trimmed
+ * bookkeeping is no loss.
  */
 export async function inputStart(
   log: RlogClient,
@@ -65,8 +81,8 @@ export async function inputStart(
 }
 
 /**
- * The seq of the first input after the position, or null if there is none. If that input may have been
- * trimmed, or the token may not read it, the very next seq counts as input.
+ * Returns the seq of the first input entry after `position`, or null if there is none. If that entry may have
+ * been trimmed, or the token may not read it, `position` + 1 is assumed to be input.
  */
 export async function nextInput(log: RlogClient, input: Input, position: number): Promise<number | null> {
   try {
@@ -81,7 +97,10 @@ export async function nextInput(log: RlogClient, input: Input, position: number)
   }
 }
 
-/** Whether the log has never committed this seq. A refused lookup has met a trimmed or a foreign entry. */
+/**
+ * Returns whether `seq` lies beyond the last committed entry. A refused read shows that the seq exists: its
+ * entry was trimmed, or the grant does not cover it.
+ */
 export async function isBeyondEnd(log: RlogClient, seq: number): Promise<boolean> {
   try {
     return (await firstEntry(log, undefined, seq)) === null;
@@ -93,6 +112,7 @@ export async function isBeyondEnd(log: RlogClient, seq: number): Promise<boolean
 
 /** Counts the committed input from the seq `from` on. */
 export async function lagOf(log: RlogClient, input: Input, from: number): Promise<Lag> {
+  // The versions of an unfiltered stream give its lag without a download.
   if (isPlainStream(input)) {
     const { stream } = input;
     const next = await firstEntry(log, stream, from);
@@ -112,8 +132,9 @@ export async function lagOf(log: RlogClient, input: Input, from: number): Promis
 }
 
 /**
- * The input that the master has kept of a trimmed position entry. Releases up to 0.4.0 have no list, and a
- * grant may not permit it.
+ * Returns a consumer's input from the list of consumers, where it survives a trim of the position entry.
+ * Returns null if the list lacks the input, the grant does not permit the list, or the node has none
+ * (releases up to 0.4.0).
  */
 export async function keptInput(log: RlogClient, name: string): Promise<Input | null> {
   try {

@@ -1,7 +1,7 @@
 /**
- * Looks at the broker as a node would: whether it accepts the login, whether the user may do what a node
- * does with the objects of the log, and whether these are there. What it declares is gone with its
- * connection.
+ * Checks the broker for `rlog doctor --amqp`: whether it accepts the login, whether the log's exchange and
+ * the members' queues exist, and whether the user has the permissions that a node needs. The check declares
+ * only an exclusive queue, which disappears with its connection.
  */
 import { randomUUID } from 'node:crypto';
 import type { AmqpChannel } from '#amqp/channel';
@@ -16,16 +16,17 @@ const CLOSE_MS_MAX = 1_000;
 const HEARTBEAT_S = 10;
 
 export interface BrokerQuestion {
-  /** AMQP URLs; each is asked. */
+  /** The AMQP URLs. Each broker is checked separately. */
   readonly urls: readonly string[];
-  /** Authorities of their certificates; null: those that Node knows. */
+  /** The CA certificates for the brokers, or null for those that Node.js trusts by default. */
   readonly ca: Buffer | null;
-  /** LOG_NAME; null: the token may not read it. */
+  /** The LOG_NAME, or null if the token may not read it. Only the login is checked then. */
   readonly logName: string | null;
+  /** The nodes whose queues must exist. */
   readonly members: readonly string[];
 }
 
-/** Never rejects for what the broker does. */
+/** Checks every broker. A broker's failure or refusal becomes a finding, and does not reject the promise. */
 export async function examineBrokers(question: BrokerQuestion): Promise<readonly Finding[]> {
   const examined = await Promise.all(question.urls.map((url) => examineBroker(url, question)));
   const findings = examined.flatMap((each) => each ?? []);
@@ -39,7 +40,7 @@ export async function examineBrokers(question: BrokerQuestion): Promise<readonly
   ];
 }
 
-/** Null: its host name does not resolve. */
+/** Returns the findings for one broker, or null if its host name does not resolve. */
 async function examineBroker(url: string, question: BrokerQuestion): Promise<readonly Finding[] | null> {
   const never = new AbortController().signal;
   const options = { url, ca: question.ca, heartbeatS: HEARTBEAT_S, name: 'rlog doctor', signal: never };
@@ -93,10 +94,10 @@ function finding(result: Finding['result'], says: string): Finding {
 }
 
 function noop(): void {
-  // Nothing is sent to it.
+  // The check only tests the permission to consume, so it ignores any broadcast that reaches its queue.
 }
 
-/** An `AmqpError` is a result here. */
+/** Runs `step`, and returns an `AmqpError` instead of throwing it. */
 async function settled<Value>(step: () => Promise<Value>): Promise<Value | AmqpError> {
   try {
     return await step();

@@ -5,12 +5,18 @@ import { connect, type DetailedPeerCertificate, type TLSSocket } from 'node:tls'
 import type { Finding } from './finding';
 
 const DAY_MS = 86_400_000;
-/** ACME clients renew 30 days ahead, so at 14 a renewal has been failing for a while. */
+/**
+ * A certificate that expires within this time gets a warning. ACME clients renew 30 days ahead, so by then
+ * the renewal has been failing for a while.
+ */
 const WARN_MS = 14 * DAY_MS;
 const HANDSHAKE_MS_MAX = 3_000;
 const TLS_PORTS: Readonly<Record<string, number>> = { 'https:': 443, 'amqps:': 5671 };
 
-/** One finding for each TLS endpoint that completes a handshake. Other checks report the rest. */
+/**
+ * Returns one finding for each TLS endpoint that completes a handshake. Other checks report unreachable
+ * endpoints.
+ */
 export async function examineCertificates(urls: readonly string[], now = Date.now()): Promise<readonly Finding[]> {
   const secure = urls
     .filter((url) => URL.canParse(url))
@@ -22,11 +28,13 @@ export async function examineCertificates(urls: readonly string[], now = Date.no
 async function examine(url: URL, now: number): Promise<readonly Finding[]> {
   const host = url.hostname.replace(/^\[|\]$/g, '');
   const port = Number(url.port || TLS_PORTS[url.protocol]);
-  // No data is sent, and an expired certificate must be readable to be reported.
+  // Verification is off so that an expired certificate can be read and reported. No data is sent on this
+  // connection.
   const socket = connect({ host, port, rejectUnauthorized: false, ...(isIP(host) === 0 && { servername: host }) });
   try {
     await once(socket, 'secureConnect', { signal: AbortSignal.timeout(HANDSHAKE_MS_MAX) });
-    // A chain that verifies does not depend on an expired cross-signature that it may include.
+    // If the chain verifies, any expired certificate in it is a cross-signature that the chain does not
+    // depend on.
     const expiries = expiriesOf(socket).filter((at) => at > now || !socket.authorized);
     return [findingOf(url.host, Math.min(...expiries), now)];
   } catch {
@@ -38,7 +46,7 @@ async function examine(url: URL, now: number): Promise<readonly Finding[]> {
 
 function expiriesOf(socket: TLSSocket): readonly number[] {
   const chain = new Set<DetailedPeerCertificate>();
-  // A root is its own issuer.
+  // A root certificate is its own issuer, so the loop also ends at a certificate that it has seen.
   for (let link = socket.getPeerCertificate(true); link && !chain.has(link); link = link.issuerCertificate)
     chain.add(link);
   return [...chain].map((link) => Date.parse(link.valid_to));

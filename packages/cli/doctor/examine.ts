@@ -1,4 +1,7 @@
-/** Asks each node for what `rlog doctor` judges: its health, its metrics, its clock. */
+/**
+ * Collects the facts that judge.ts evaluates for `rlog doctor`: each node's health, some of its metrics, and
+ * the offset of its clock.
+ */
 import type { Context } from '../command';
 import { findNodes, type SeenNode } from '../nodes';
 import { authorizationOf } from '../report';
@@ -6,11 +9,14 @@ import { authorizationOf } from '../report';
 const ANSWER_MS_MAX = 3_000;
 
 export interface Examined extends SeenNode {
-  /** LOG_NAME; null: not known. */
+  /** The node's LOG_NAME, or null if it is unknown. */
   readonly logName: string | null;
-  /** Free bytes of the disk with the log, and DISK_FREE_MIN; null: not known. */
+  /** The free space on the log's disk and the node's DISK_FREE_MIN, or null if they are unknown. */
   readonly disk: { readonly freeBytes: number; readonly freeBytesMin: number } | null;
-  /** How far the node's clock is ahead of this machine's, in ms, give or take a second; null: not known. */
+  /**
+   * The time by which the node's clock is ahead of this machine's, in milliseconds, or null if it is unknown.
+   * It is accurate to about a second.
+   */
   readonly aheadMs: number | null;
   /** The token may not read `/metrics`. */
   readonly isDenied?: true;
@@ -35,18 +41,25 @@ async function examine(node: SeenNode, context: Context): Promise<Examined> {
     const logName = /^rlog_build_info\{.*\blog="([\w-]+)"/m.exec(text)?.[1] ?? null;
     return { ...node, logName, aheadMs, disk: freeBytes === null ? null : { freeBytes, freeBytesMin } };
   } catch {
-    // It has just said how it is: what else it says is a help, and no more.
+    // The node has just answered `/health`. Its metrics only add detail, so their failure is not reported.
     return unknown;
   }
 }
 
-/** `Date` has whole seconds, rounded down. */
+/**
+ * Estimates by how many milliseconds a node's clock is ahead, from the `Date` header of a response. Returns
+ * null without a valid header. The header is rounded down to whole seconds, so half a second is added. The
+ * result is compared with the midpoint of the request.
+ */
 export function aheadOf(date: string | null, at: { readonly askedAt: number; readonly answeredAt: number }) {
   const said = Date.parse(date ?? '');
   return Number.isNaN(said) ? null : said + 500 - (at.askedAt + at.answeredAt) / 2;
 }
 
-/** The value of a metric with one series, in Prometheus' text format. */
+/**
+ * Returns the value of a metric with one series from Prometheus' text format, or null if the metric is
+ * absent.
+ */
 export function metricIn(text: string, name: string): number | null {
   const value = new RegExp(`^${name}(?:\\{.*\\})? (\\S+)$`, 'm').exec(text)?.[1];
   return value === undefined ? null : Number(value);

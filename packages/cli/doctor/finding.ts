@@ -1,9 +1,12 @@
-/** What `rlog doctor` says of one thing that it has looked at. */
+/** One row in the output of `rlog doctor`. */
 export interface Finding {
-  /** What was looked at, in one word. */
+  /** The subject of the check. */
   readonly check: 'nodes' | 'log' | 'state' | 'broker' | 'clock' | 'version' | 'disk' | 'grants' | 'certificate';
-  /** `warning`: it works, and will not for long, or not as it is meant to. */
+  /**
+   * A `warning` means that the cluster works, but will fail soon or does not work as intended. A `fault`
+   * makes the command fail.
+   */
   readonly result: 'ok' | 'warning' | 'fault';
-  /** A sentence for a person. */
+  /** The text that the operator reads. */
   readonly says: string;
 }

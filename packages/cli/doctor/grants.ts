@@ -1,28 +1,40 @@
-/** Judges whether all nodes enforce the same grants. After a failover, those of the new master count. */
+/**
+ * Checks that all nodes enforce the same grants, for `rlog doctor`. Each node reads its own GRANTS_FILE, and
+ * reports a fingerprint of the grants in its health. If the nodes differ, a failover changes what callers may
+ * do.
+ */
 import { pause } from '#client/transport/retries';
 import { RELOAD_FAILED } from '#process/grants/grant';
 import type { Context } from '../command';
 import { findNodes, type SeenNode } from '../nodes';
 import type { Finding } from './finding';
 
-/** Nodes look at their file once a second, so they differ for a moment after each change. */
+/**
+ * The pause before the nodes are asked again. Nodes check their file once a second, so they differ for a
+ * moment after each change.
+ */
 const RELOAD_MS = 2_000;
 const REMEDY = 'Give every node the same GRANTS_FILE and tokens.';
 
-/** Asks the nodes again if they differ. There is no finding if none has grants. */
+/** Judges the grants, and asks the nodes a second time before it reports a fault. */
 export async function examineGrants(nodes: readonly SeenNode[], context: Context): Promise<readonly Finding[]> {
   const findings = judgeGrants(nodes);
   if (findings.every(({ result }) => result !== 'fault')) return findings;
   await pause(RELOAD_MS);
   const again = await findNodes(context);
-  // A node that has fallen silent has not caught up.
+  // A node that does not answer the second time is judged by its first answer, since nothing shows that it
+  // has reloaded.
   const answers = again.filter(({ health, denial }) => health !== null || denial !== undefined);
-  // A node that refuses the token does not say its name.
+  // A node that refuses the token does not report its name, so it is matched by its URL.
   const isSame = (a: SeenNode, b: SeenNode): boolean =>
     a.name === b.name || (a.url === b.url && !a.isBalanced && (a.denial ?? b.denial) !== undefined);
   return judgeGrants(nodes.map((node) => answers.find((answer) => isSame(node, answer)) ?? node));
 }
 
+/**
+ * Compares the nodes' fingerprints. `health.grants` is null on a node without grants, and absent on a release
+ * that does not report them. A healthy cluster without grants gets no finding.
+ */
 export function judgeGrants(nodes: readonly SeenNode[]): readonly Finding[] {
   const answering = nodes.flatMap(({ name, health }) => (health === null ? [] : [{ name, grants: health.grants }]));
   const outdated = answering.filter(({ grants }) => grants === undefined).map(({ name }) => name);

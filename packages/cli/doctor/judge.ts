@@ -1,4 +1,7 @@
-/** Judges what the nodes say of themselves. Pure: each check is a function of what was examined. */
+/**
+ * Turns the facts that examine.ts has collected from the nodes into the findings of `rlog doctor`. Every
+ * check is a pure function of those facts.
+ */
 import type { Health } from '#client/answers';
 import { capitalLabel } from '#protocol/node-label';
 import { outdatedWarnings, upgradeHint } from '../log-format';
@@ -7,13 +10,16 @@ import { sizeOf } from '../output';
 import type { Examined } from './examine';
 import type { Finding } from './finding';
 
-/** The `Date` of an answer is right to half a second, and the answer takes its time. */
+/**
+ * A clock offset up to this limit is not reported. The estimate from the `Date` header can be off by half a
+ * second, plus the latency of the response.
+ */
 const CLOCK_MS_MAX = 2_000;
 const FULL = 'it refuses appends. Free space with rlog trim or retention.';
-/** A disk with less than so many times DISK_FREE_MIN will be full soon. */
+/** A disk gets a warning if its free space is below this multiple of DISK_FREE_MIN. */
 const ROOM = 2;
 
-/** Members of `/health` of either role. */
+/** The fields of `/health` that the checks read, from a master or a secondary. */
 interface Details extends Health {
   readonly log: string | null;
   readonly version: string;
@@ -40,22 +46,29 @@ interface Details extends Health {
   }[];
 }
 
+/** A node that has reported its health. */
 interface Patient extends Examined {
   readonly health: Details;
 }
 
 type Check = Finding['check'];
-/** Says nothing where all is well. `silent`: the nodes that do not say how they are. */
+/**
+ * A check, which yields the severity and text of each problem that it finds. `silent` lists the nodes that
+ * have not reported their health.
+ */
 type Symptoms = (
   nodes: readonly Patient[],
   silent: readonly Examined[],
 ) => Iterable<readonly [Exclude<Finding['result'], 'ok'>, string]>;
 
-/** Whom a good finding is about: nobody knows how a silent node is. */
+/**
+ * The words with which an `ok` finding names the nodes. It must not speak for a node that has not answered.
+ */
 type Subject = typeof ALL;
 const ALL = { all: 'All nodes', every: 'Every node' };
 const ANSWERING: Subject = { all: 'All nodes that answer', every: 'Every node that answers' };
 
+/** Each check with its name, and with the function that words its `ok` finding. */
 const CHECKS: readonly (readonly [Check, Symptoms, (nodes: readonly Patient[], subject: Subject) => string])[] = [
   ['log', logSymptoms, logOf],
   ['state', stateSymptoms, () => 'A master leads, and every member is healthy.'],
@@ -65,7 +78,7 @@ const CHECKS: readonly (readonly [Check, Symptoms, (nodes: readonly Patient[], s
   ['disk', diskSymptoms, leastFree],
 ];
 
-/** All that is wrong; one finding for each check that finds nothing. */
+/** Returns a finding for each problem, and an `ok` finding for each check that finds none. */
 export function judge(nodes: readonly Examined[]): readonly Finding[] {
   const silent = nodes.filter(({ health }) => health === null);
   const patients = nodes.filter((node): node is Patient => node.health !== null);
@@ -85,7 +98,10 @@ export function judge(nodes: readonly Examined[]): readonly Finding[] {
   return [...reached, ...found];
 }
 
-/** Only a master knows the queues. */
+/**
+ * Words the broker's `ok` finding. It mentions the queues only if a master has answered, because only a
+ * master knows them.
+ */
 function brokerOf(nodes: readonly Patient[], { every }: Subject): string {
   return `${every} is connected${masterOf(nodes) === null ? '' : '; no queue overflows, and no policy limits one'}.`;
 }
@@ -137,20 +153,26 @@ function* brokerSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
     if (!broker.connected) yield ['fault', `${name} is not connected to the broker${reason(broker.trouble)}.`];
     if (broker.blocked) yield ['fault', `The broker blocks publishing by ${name}: its memory or disk alarm is on.`];
     if (broker.policies !== undefined) yield ['warning', `Its policies are ${broker.policies}.`];
-    // Sentences of the node: refused queues, harmful policies, settings that endanger the log.
+    // A node warns about refused queues, harmful policies, and settings that endanger the log.
     yield* nodeWarnings(name, health, 'broker');
     for (const { id, queue } of secondaries)
       if (queue?.overflowed) yield ['warning', `The queue of ${id} has dropped batches: ${id} fetches them.`];
   }
 }
 
-/** `/health` joins all warnings into one text. */
+/**
+ * Yields those of a node's warnings that belong to `check`. `/health` joins all warnings into one text, so it
+ * is split here.
+ */
 function* nodeWarnings(name: string, { warning }: Details, check: Check): ReturnType<Symptoms> {
   const sentences = warning?.split('; ').filter((each) => checkOf(each) === check) ?? [];
   if (sentences.length > 0) yield ['warning', `${name} warns: ${sentences.join('; ')}.`];
 }
 
-/** Warnings about RETENTION_AGE are caused by clocks. */
+/**
+ * Returns the check to which a node's warning belongs. Warnings about RETENTION_AGE are caused by wrong
+ * clocks.
+ */
 function checkOf(warning: string): Check {
   if (warning.startsWith('GRANTS_FILE')) return 'state';
   return warning.includes('RETENTION_AGE') ? 'clock' : 'broker';
@@ -184,7 +206,8 @@ function* versionSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
 function* diskSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
   if (nodes.some(({ isDenied }) => isDenied))
     yield ['warning', 'Free space is not checked: this token may not read /metrics.'];
-  // The master also knows of nodes that this machine cannot reach.
+  // The master lists the nodes with full disks, including nodes that this machine cannot reach. The loop
+  // removes those that have answered, and the rest are reported at the end.
   const full = new Set(nodes.flatMap(({ health }) => health.full ?? []));
   for (const { name, health, disk } of nodes) {
     const isFull = full.delete(health.node) || health.storage !== undefined;

@@ -1,8 +1,8 @@
 /**
- * One connection of a relay, on which it publishes to a topic exchange with confirms.
+ * Holds one broker connection of a relay, and publishes on it to a topic exchange with confirms.
  *
- *     usable   the channel ends, the broker blocks the connection, or a confirm is overdue → broken
- *     broken   never usable again; the owner closes it and opens another
+ * The link *breaks* when its channel ends, the broker blocks the connection, or a confirm is overdue. A
+ * broken link is never usable again: relay.ts closes it and opens another.
  */
 import { AmqpChannel } from '#amqp/channel';
 import { AmqpConnection } from '#amqp/connection';
@@ -13,12 +13,17 @@ import { whenAborted } from '#client/transport/shared-aborts';
 import type { Publication } from './publication';
 
 const CONNECT_MS = 10_000;
-/** A silent broker is noticed after two to three heartbeats. */
+/** The AMQP heartbeat interval. A silent broker is noticed after two to three intervals. */
 const HEARTBEAT_S = 3;
-/** A quorum queue may elect a leader before it confirms. */
+/**
+ * The timeout of a confirm. It is long because a quorum queue may have to elect a leader before it confirms.
+ */
 const CONFIRM_MS = 30_000;
 const CLOSE_MS = 1_000;
-/** Each attempt at a blocked broker leaves a duplicate in its socket, so attempts are rare. */
+/**
+ * The longest time for which `close` waits for a blocked connection to be unblocked. It is long because each
+ * attempt to publish to a blocked broker leaves a duplicate in the broker's socket.
+ */
 const UNBLOCK_MS = 60_000;
 
 export interface LinkOptions {
@@ -30,22 +35,31 @@ export interface LinkOptions {
   readonly say: (notice: string) => void;
 }
 
-/** `unroutable`: confirmed, but no queue is bound for it. `nacked`: a queue has refused it. */
+/**
+ * The outcome of a publish. `unroutable` means that the broker confirmed the message, but no queue is bound
+ * for it. `nacked` means that a queue refused it.
+ */
 export type Published = 'routed' | 'unroutable' | 'nacked';
 
 export class ExchangeLink {
   private readonly breaker = new AbortController();
-  /** Its reason is an `AmqpError`. */
+  /** Aborts when the link breaks, with an `AmqpError` as the reason. */
   readonly broken = this.breaker.signal;
   private readonly unblocked = new AbortController();
   private connection: AmqpConnection | null = null;
   private channel: AmqpChannel | null = null;
-  /** Seqs of the messages that were returned, until their confirms arrive. */
+  /**
+   * The seqs of the messages that the broker has returned as unroutable. Each is kept until its confirm
+   * arrives.
+   */
   private readonly returned = new Set<unknown>();
 
   constructor(private readonly options: LinkOptions) {}
 
-  /** Connects, and declares the exchange if it is missing. @throws AmqpError; RlogError for another type */
+  /**
+   * Connects, and declares the exchange if it is missing.
+   * @throws AmqpError, or RlogError if the exchange exists with another type
+   */
   async open(): Promise<void> {
     const { url, ca, name, signal } = this.options;
     const connection = await AmqpConnection.open(
@@ -64,7 +78,11 @@ export class ExchangeLink {
     void this.channel.ended.then((error) => this.breaker.abort(error));
   }
 
-  /** Publishes a message whose seq is not in flight. @throws AmqpError once broken */
+  /**
+   * Publishes a message, and resolves when the broker confirms or nacks it. No other message with the same
+   * seq may be in flight, because returned messages are identified by their seq.
+   * @throws AmqpError once the link is broken
+   */
   async publish({ seq, routingKey, body, properties }: Publication): Promise<Published> {
     this.broken.throwIfAborted();
     const { channel } = this;
@@ -88,7 +106,11 @@ export class ExchangeLink {
     }
   }
 
-  /** A blocked connection is kept until the alarm ends, which a new one would not be told. Never rejects. */
+  /**
+   * Closes the connection, and never rejects. A blocked connection is first kept until the broker's alarm
+   * ends, `UNBLOCK_MS` passes or the relay is interrupted. A new connection would not be told when the alarm
+   * ends.
+   */
   async close(): Promise<void> {
     const { connection, options, unblocked } = this;
     if (connection?.isBlocked) {
@@ -99,7 +121,10 @@ export class ExchangeLink {
     await connection?.close(CLOSE_MS);
   }
 
-  /** An existing topic exchange is used as it is, for example with an alternate exchange. */
+  /**
+   * Declares the exchange. An existing topic exchange is used even if its other settings differ, for example
+   * if it has an alternate exchange. If the user may not declare the exchange, only its existence is checked.
+   */
   private async declare(connection: AmqpConnection): Promise<void> {
     const { exchange, say } = this.options;
     const refusal = await refusalOf(connection, (channel) => channel.declareTopic(exchange));
@@ -124,7 +149,10 @@ export class ExchangeLink {
   }
 }
 
-/** Makes a request on a channel of its own, because a refusal ends the channel. */
+/**
+ * Makes a request, and returns its `AmqpError`, or null if it succeeds. The request gets a channel of its
+ * own, because the broker closes the channel when it refuses a request.
+ */
 async function refusalOf(
   connection: AmqpConnection,
   request: (channel: AmqpChannel) => Promise<void>,

@@ -1,11 +1,14 @@
-/** Tells the failures that a relay outlasts from those that need a person, and words the latter. */
+/**
+ * Separates the failures that a relay retries from those that need an operator, and words the error messages
+ * of the latter.
+ */
 import { AmqpError } from '#amqp/error';
 import { isConnectionLimit, sizeLimitIn } from '#amqp/refusal';
 import type { Entry } from '#client/answers';
 import { ConsumerError, isRefusal, RefusedError, RlogError, TimeoutError, UnreachableError } from '#client/errors';
 import { isRetriable } from '#client/transport/retries';
 
-/** Whether the same relay may succeed later. */
+/** Returns whether the failure is transient, so that the relay should reconnect and retry. */
 export function isOutage(error: unknown): error is Error {
   if (error instanceof AmqpError) return error.code !== 'denied' || isConnectionLimit(error.message);
   if (error instanceof ConsumerError) return error.reason === 'fenced' || error.reason === 'stop-timeout';
@@ -14,16 +17,20 @@ export function isOutage(error: unknown): error is Error {
   return error instanceof UnreachableError || error instanceof TimeoutError;
 }
 
-/** The error that ends the command. A relay resumes from any stored position, so nothing is in doubt. */
+/**
+ * Converts a permanent failure into the error that ends the command. An `RlogError` is marked as "not
+ * stored", because a relay can resume from any stored position.
+ */
 export function fatalError(error: unknown, name: string): unknown {
   if (isRefusal(error, 'other-history') || (error instanceof ConsumerError && error.reason === 'other-history')) {
     const remedy = `check the queues against it, then start the relay again; see rlog consumer ${name}`;
     return new RlogError(`the log was replaced, restored or forced: ${remedy}`, false, { cause: error });
   }
-  // A node that refuses a token answers "may be stored" to any append with an id. But a relay appends only
-  // its position, and no entry of the user.
+  // An append with an id is reported as "may be stored" if a node refuses the token. That would mislead here,
+  // because a relay appends only its own bookkeeping and no entry of the user.
   if (!(error instanceof AmqpError || error instanceof ConsumerError || isRefusal(error, 'position-ahead')))
     return error instanceof RlogError ? error.withStored(false) : error;
+  // The client's messages name options of its API, which are replaced with those of the command.
   const message = error.message
     .replace(/\{ from: (\d+) \}/, '--from $1')
     .replace(/\{ startAt: '(\w+)' \}/, '--start-at $1')
@@ -31,7 +38,10 @@ export function fatalError(error: unknown, name: string): unknown {
   return new RlogError(message, false, { cause: error });
 }
 
-/** The error for a publish that failed: permanent if the broker will never take this entry. */
+/**
+ * Converts the failure of a publish into a permanent `RlogError` if the entry exceeds a limit of the broker.
+ * Any other error is returned unchanged.
+ */
 export function publishError(error: unknown, { seq }: Entry): unknown {
   if (!(error instanceof AmqpError)) return error;
   const skip = `or skip the entry with --from ${seq + 1}`;

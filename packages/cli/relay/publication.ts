@@ -1,15 +1,19 @@
-/** Turns an entry into an AMQP message. Every valid entry has one, so that none can stop a relay. */
+/**
+ * Converts an entry into the AMQP message that a relay publishes. A property that AMQP or RabbitMQ would
+ * reject is left out, so that it cannot stop the relay. An entry can still exceed the broker's size limits
+ * (see faults.ts).
+ */
 import type { Options } from 'amqplib';
 import type { Entry } from '#client/answers';
 import { isIdProperty } from '#master/broker/id-properties';
 import { isShortString } from '#master/broker/short-string';
 
-/** Stands for a missing category or type. No stream's name begins with it. */
+/** The placeholder for a missing category or type in a routing key. No stream's name begins with it. */
 const ABSENT = '_';
 /** With this `type`, RabbitMQ decodes the body as AMQP 1.0, and closes the connection if that fails. */
 const ENCODED_BODY = 'amqp-1.0';
 const KEY_BYTES_MAX = 255;
-/** Header names that belong to the relay or to the broker. */
+/** Matches the header names that belong to the relay or to the broker. */
 const RESERVED = /^(?:rlog-|x-|b?cc$)/i;
 
 export interface Publication {
@@ -19,7 +23,10 @@ export interface Publication {
   readonly properties: Options.Publish;
 }
 
-/** @param separator ends the category in a stream's name */
+/**
+ * Builds the message for an entry. Its routing key is `CATEGORY.TYPE`, where the category is the stream's
+ * name up to the first `separator`.
+ */
 export function publicationOf(entry: Entry, separator = '-'): Publication {
   const { seq, id, type, ts, message, headers = {} } = entry;
   const contentType = headers['content-type'];
@@ -35,13 +42,16 @@ export function publicationOf(entry: Entry, separator = '-'): Publication {
   return { seq, routingKey: routingKeyOf(entry, separator), body: Buffer.from(message), properties };
 }
 
-/** A key that is too long is cut between two characters. */
+/** Returns the routing key. A key that is too long for AMQP is truncated at a character boundary. */
 function routingKeyOf({ stream = ABSENT, type = ABSENT }: Entry, separator: string): string {
   const key = `${stream.split(separator, 1)[0]}.${type}`;
   return key.slice(0, new TextEncoder().encodeInto(key, new Uint8Array(KEY_BYTES_MAX)).read);
 }
 
-/** The entry's own headers are also at the top level, where tracers look for `traceparent`. */
+/**
+ * Returns the entry's fields as `rlog-*` headers. The entry's own headers are repeated at the top level
+ * unless their names are reserved, because tracers look for `traceparent` there.
+ */
 function headersOf({ id, seq, stream, version, type, headers }: Entry): Record<string, unknown> {
   const own = Object.entries(headers ?? {}).filter(([name]) => !RESERVED.test(name));
   const fields = Object.entries({ id, seq, stream, version, type, headers }).filter(([, value]) => value !== undefined);

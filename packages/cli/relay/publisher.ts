@@ -1,7 +1,12 @@
 /**
- * Publishes a relay's batches in seq order, with up to `inFlight` confirms outstanding, and starts again
- * at an entry that is refused. With more than one in flight, a full queue can refuse one message and
- * accept the next, and no retry repairs that order.
+ * Publishes a relay's batches in seq order, with up to `inFlight` confirms outstanding. If a queue refuses an
+ * entry, the publisher backs off and starts again at that entry.
+ *
+ * With more than one message in flight, a full queue can refuse one message and accept the next. No retry
+ * repairs that order.
+ *
+ * The publisher outlives the links and consumers that relay.ts creates. After an outage it can therefore
+ * continue a batch without repeating the entries that were confirmed.
  */
 import type { Entry } from '#client/answers';
 import type { Position } from '#client/position';
@@ -11,15 +16,17 @@ import { publishError } from './faults';
 import { publicationOf } from './publication';
 import type { RelayReport } from './report';
 
+/** The first and the longest delay of the exponential backoff. */
 export const RETRY_MS = { first: 250, last: 5_000 };
 
 export interface PublisherSettings {
   readonly inFlight: number;
-  /** An unroutable entry counts as refused. */
+  /** If true, an unroutable entry counts as refused, and is retried until a queue is bound for it. */
   readonly waitsForBinding: boolean;
   readonly categorySeparator: string;
 }
 
+/** A message that has been sent, and whose confirm has yet to be processed. */
 interface Flight {
   readonly entry: Entry;
   readonly routingKey: string;
@@ -27,15 +34,25 @@ interface Flight {
 }
 
 export class Publisher {
-  /** Failures since the last success. */
+  /** The number of consecutive failures, which sets the backoff. */
   failures = 0;
-  /** The last entry that was published. It identifies the log after an outage. */
+  /**
+   * The last entry that the broker has confirmed. After an outage, the relay looks it up to check that the
+   * log is still the same.
+   */
   last: Position | undefined;
-  /** The first entry whose confirm is awaited; null: there is none. */
+  /** The seq of the oldest entry whose confirm is awaited, or null if there is none. */
   unconfirmed: number | null = null;
-  /** The first seq of a batch that an outage has interrupted. It is continued after `last`. */
+  /**
+   * The first seq of a batch that is partly published, or undefined if there is none. If the consumer
+   * delivers that batch again after an outage, publishing continues after `last`.
+   */
   private unfinished: number | undefined;
-  /** Up to this seq, entries travel alone: one of them has broken a link, and must be identified. */
+  /**
+   * Entries up to this seq are published one at a time. They were in flight when a link broke, and one of
+   * them may have broken it, for example by its size. That entry can be identified only if it is alone in
+   * flight.
+   */
   private suspectSeq = 0;
 
   constructor(
@@ -45,9 +62,11 @@ export class Publisher {
   ) {}
 
   /**
-   * A refusal comes from a queue, which would refuse a standby too. So this instance stays active and
-   * retries.
-   * @param isRewound whether an operator wants an interrupted batch from its beginning
+   * Publishes a batch, and resolves when every entry is confirmed. A refused entry is retried here, while
+   * this instance stays active: the refusal comes from a queue, which would refuse a standby too.
+   * @param abandoned aborts when the consumer gives up on the batch
+   * @param isRewound resolves with true if an operator has rewound the relay. An interrupted batch is then
+   * repeated from its beginning.
    */
   async publish(
     batch: readonly Entry[],
@@ -76,6 +95,8 @@ export class Publisher {
         report.published(seq, outcome === 'unroutable' ? routingKey : null);
         continue;
       }
+      // The entry was refused. The later messages are sent again after it, whatever their outcome. The window
+      // restarts at one message, and grows with each confirm.
       await Promise.allSettled(flights.splice(0).map((flight) => flight.outcome));
       window = 1;
       const unbound = `entry ${entry.seq} is unroutable: no queue is bound for ${routingKey}`;
@@ -97,12 +118,13 @@ export class Publisher {
   private send(entry: Entry, link: ExchangeLink): Flight {
     const publication = publicationOf(entry, this.settings.categorySeparator);
     const outcome = link.publish(publication);
-    // All flights fail together, and only the first is awaited then.
+    // When the link breaks, all flights reject, but only the first is awaited. The others would be unhandled
+    // rejections.
     outcome.catch(() => undefined);
     return { entry, routingKey: publication.routingKey, outcome };
   }
 
-  /** Takes the first flight when it has ended. */
+  /** Removes the oldest flight from the list, and waits for its outcome. */
   private async first(flights: Flight[]): Promise<Published> {
     const { entry, outcome } = flights.shift() as Flight;
     this.unconfirmed = entry.seq;
@@ -112,6 +134,7 @@ export class Publisher {
       return published;
     } catch (error) {
       this.suspectSeq = Math.max(this.suspectSeq, (flights.at(-1)?.entry ?? entry).seq);
+      // The error can be blamed on this entry only if no other entry was in flight.
       throw flights.length > 0 ? error : publishError(error, entry);
     }
   }

@@ -1,9 +1,12 @@
 /**
- * Publishes a log's committed entries to an exchange, as a standby consumer.
+ * Runs `rlog relay`, which publishes a log's committed entries to an exchange.
  *
- *     connecting   the broker and the log answer → consuming
- *     consuming    active or standby; an outage of either → waiting
- *     waiting      has stopped its consumer, so that a healthy standby takes over → connecting
+ * A relay is a consumer with `standby: true`, so only one of the relays with the same name publishes at a
+ * time. It repeats these steps until it is interrupted or meets a permanent failure:
+ *
+ * 1. Connect to the broker, and wait for the log's master.
+ * 2. Consume, as the active instance or as a standby, until the broker or the log has an outage.
+ * 3. Stop the consumer, so that a healthy standby can take over, and back off.
  */
 
 import type { BrokerAddresses } from '#amqp/addresses';
@@ -21,11 +24,14 @@ import { Publisher, type PublisherSettings, RETRY_MS } from './publisher';
 import type { RelayReport } from './report';
 
 /**
- * A standby repeats the unfinished batch, so batches are small. But each one ends with no message in
- * flight.
+ * A batch holds up to `windows` times `inFlight` entries, but the limit is at least `sizeMin`. Batches are
+ * small because a standby that takes over repeats the unfinished batch. But they span several windows,
+ * because each batch must end with no message in flight.
  */
 const BATCH = { sizeMin: 100, windows: 10 };
-/** For the current batch and its position, after a signal or an outage. */
+/**
+ * The time that the consumer gets to finish its batch and store its position, after a signal or an outage.
+ */
 const STOP_MS = 5_000;
 
 export interface RelaySettings extends PublisherSettings {
@@ -37,6 +43,7 @@ export interface RelaySettings extends PublisherSettings {
 }
 
 export class Relay {
+  /** The version of the relay's own stream up to which `isRewound` has searched. */
   private checkedVersion = 0;
   private readonly publisher: Publisher;
 
@@ -49,7 +56,10 @@ export class Relay {
     this.publisher = new Publisher(settings, report, interrupt);
   }
 
-  /** Resolves after the interrupt. @throws RlogError for a fault that no retry fixes */
+  /**
+   * Runs the relay, and resolves after the interrupt.
+   * @throws RlogError for a failure that no retry can fix
+   */
   async run(): Promise<void> {
     const { settings, report, publisher, interrupt: signal } = this;
     const { name, exchange, brokers, authorities } = settings;
@@ -74,7 +84,10 @@ export class Relay {
     }
   }
 
-  /** Resolves after the interrupt, and rejects with whatever else ends the consumer. */
+  /**
+   * Runs a consumer that publishes on `link`. Resolves after the interrupt, and rejects if anything else ends
+   * the consumer.
+   */
   private async consume(link: ExchangeLink): Promise<void> {
     const { name, exchange, input, brokers, inFlight } = this.settings;
     const { urls, connect, bulkRetryMs } = this.context;
@@ -88,7 +101,7 @@ export class Relay {
       standby: true,
       batchSize: Math.max(BATCH.sizeMin, BATCH.windows * inFlight),
       stopTimeoutMs: STOP_MS,
-      // The publisher reports its own waits.
+      // The publisher reports its own waits, so the consumer need not time the handler.
       handlerTimeoutMs: Number.POSITIVE_INFINITY,
       onWarning: (warning: string) => this.report.say(`The ${warning}.`),
     };
@@ -101,15 +114,20 @@ export class Relay {
       await consumer.done;
       link.broken.throwIfAborted();
     } catch (error) {
-      // A stop that runs out of time fails, but its cause is the broker.
+      // After the link breaks, stopping the consumer may time out. The broker's error is then the real cause.
       throw link.broken.aborted && isOutage(error) ? link.broken.reason : error;
     } finally {
       for (const unwatch of watches) unwatch();
+      // A connection that has lasted resets the backoff, even if it had nothing to publish.
       if (performance.now() - startedAt > RETRY_MS.last) this.publisher.failures = 0;
     }
   }
 
-  /** Whether anything but an instance has stored the position, since it last moved or this was last asked. */
+  /**
+   * Returns whether the current position was stored by something other than an instance of the consumer, such
+   * as `rlog consumer rewind`. It searches the position entries since the position last moved, and skips
+   * those that an earlier call has covered.
+   */
   private async isRewound(signal: AbortSignal): Promise<boolean> {
     const { log } = this.context;
     const stream = this.settings.name;
@@ -127,7 +145,11 @@ export class Relay {
     return isRewound;
   }
 
-  /** Waits for a master. A new consumer would accept a log that was replaced during an outage. */
+  /**
+   * Waits for a master, and throws if the log has another entry, or none, at the seq that was published last.
+   * A new consumer would not notice that the log was replaced during an outage. A trimmed entry cannot be
+   * checked, and passes.
+   */
   private async checkLog(): Promise<void> {
     const { last } = this.publisher;
     const signal = this.interrupt;

@@ -1,4 +1,7 @@
-/** Reports a relay's progress on standard error. A lasting condition is repeated only now and then. */
+/**
+ * Reports a relay's progress on standard error. While the cause of an outage stays the same, or entries keep
+ * being dropped, the notice is repeated only every `REPEAT_MS`.
+ */
 import type { Trace } from '#amqp/trace';
 import type { Local } from '../command';
 import { inOneLine } from '../output';
@@ -6,19 +9,27 @@ import { inOneLine } from '../output';
 const REPEAT_MS = 10_000;
 
 export class RelayReport {
-  /** Confirmed messages, those among them that reached no queue, and the last one's seq (0: none). */
+  /**
+   * The number of confirmed messages, the number of those that reached no queue, and the seq of the last
+   * confirmed message (0 if there is none).
+   */
   readonly counts = { published: 0, unroutable: 0, last: 0 };
-  /** The unroutable entries that no notice has named yet, with the key of the last. */
+  /**
+   * The unroutable entries that no notice has reported yet, or null if there are none. `key` is the routing
+   * key of the last one.
+   */
   private dropped: { first: number; last: number; count: number; key: string } | null = null;
   private dropTimer: NodeJS.Timeout | undefined;
   private outageSaidAt = 0;
-  /** The cause of the present outage; null: there is none. */
+  /**
+   * The cause of the outage that was reported last, or null if there has been none since the relay connected.
+   */
   private cause: string | null = null;
   private isPublishing = false;
 
   constructor(private readonly local: Local) {}
 
-  /** Takes the warnings about a credential file that has become unusable. */
+  /** Prints the warnings about a broker URL file or CA file that has become unusable. */
   readonly trace: Trace = (_, __, { reason }) => this.say(`The last valid setting stays in use: ${String(reason)}`);
 
   say(notice: string): void {
@@ -38,7 +49,10 @@ export class RelayReport {
     this.say(`Retrying: ${cause}`);
   }
 
-  /** @param unroutableKey the routing key, if no queue was bound for it */
+  /**
+   * Counts a confirmed message.
+   * @param unroutableKey the routing key if no queue was bound for it, and null otherwise
+   */
   published(seq: number, unroutableKey: string | null): void {
     const { counts } = this;
     if (!this.isPublishing) this.say(`Publishing from entry ${seq}.`);
@@ -53,7 +67,10 @@ export class RelayReport {
     if (this.dropTimer === undefined) this.sayDropped();
   }
 
-  /** Names the entries that were dropped since the last such notice, and schedules the next one. */
+  /**
+   * Reports the entries that were dropped since the last such notice. If there were any, it schedules the
+   * next notice.
+   */
   sayDropped(): void {
     const { dropped } = this;
     clearTimeout(this.dropTimer);
