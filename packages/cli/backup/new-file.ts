@@ -35,15 +35,15 @@ export async function writeNewFile<Result>(
   write: (unfinished: Unfinished) => Promise<Result>,
 ): Promise<Result> {
   const path = await targetOf(wanted);
-  const beside = `${path}.${randomBytes(4).toString('hex')}.part`;
-  const file = await open(beside, 'ax', MODE).catch((error: unknown) => {
+  const temporaryPath = `${path}.${randomBytes(4).toString('hex')}.part`;
+  const file = await open(temporaryPath, 'ax', MODE).catch((error: unknown) => {
     throw new FileError(dirname(path), error);
   });
-  return removedAfter(beside, async () => {
-    const result = await write({ path: beside, file });
+  return removedAfter(temporaryPath, async () => {
+    const result = await write({ path: temporaryPath, file });
     await file.sync();
-    if (!wanted.overwrite) await take(path);
-    await rename(beside, path).catch((error: unknown) => {
+    if (!wanted.overwrite) await reserveName(path);
+    await rename(temporaryPath, path).catch((error: unknown) => {
       throw new FileError(path, error);
     });
     await nodeFileSystem.syncDirectory(dirname(path));
@@ -74,7 +74,7 @@ async function targetOf({ path, overwrite }: NewFile): Promise<string> {
  * Reserves the name by creating an empty file exclusively. `rename` alone would replace a file that another
  * process has created since the check in `targetOf`.
  */
-async function take(path: string): Promise<void> {
+async function reserveName(path: string): Promise<void> {
   try {
     await (await open(path, 'wx', MODE)).close();
   } catch (error) {

@@ -93,15 +93,19 @@ async function baseAt(path: string, { host }: Context): Promise<BackupFile> {
  * Takes the backup, and tries again if it failed while the epoch changed. A failover or a restart of the
  * master aborts downloads and stalls the secondaries.
  */
-async function takeAcrossFailovers(unfinished: Unfinished, task: Task, left = FAILOVERS_MAX): Promise<BackupFile> {
+async function takeAcrossFailovers(
+  unfinished: Unfinished,
+  task: Task,
+  failoversLeft = FAILOVERS_MAX,
+): Promise<BackupFile> {
   const { required, context } = task;
   try {
     return await takeFromAny(unfinished, task);
   } catch (error) {
-    if (!(error instanceof RlogError) || required === null || left === 0) throw error;
+    if (!(error instanceof RlogError) || required === null || failoversLeft === 0) throw error;
     const current = await committedHeader(context, context.bulkRetryMs, sinceOf(task.before));
     if (current.log !== required.log || current.last.epoch === required.last.epoch) throw error;
-    return takeAcrossFailovers(unfinished, { ...task, required: current }, left - 1);
+    return takeAcrossFailovers(unfinished, { ...task, required: current }, failoversLeft - 1);
   }
 }
 

@@ -10,7 +10,7 @@ import { explained } from './explained';
 import { checkReadOnce, withSeekable } from './spool';
 
 /** The result for an intact file or folder. */
-interface Whole {
+interface Intact {
   readonly file: string;
   readonly log: string | null;
   readonly node: string | null;
@@ -63,7 +63,7 @@ export async function verifyBackups(paths: readonly string[], { host, output }: 
   return isSound ? EXIT.done : EXIT.refused;
 }
 
-async function verify(path: string, onProgress: (percent: number) => void): Promise<Whole | Damaged> {
+async function verify(path: string, onProgress: (percent: number) => void): Promise<Intact | Damaged> {
   if ((await stat(path)).isDirectory()) return verifyFolder(path);
   const backup = await readBackup(nodeFileSystem, path);
   const { header, entries, end, framesTo } = backup;
@@ -75,7 +75,7 @@ async function verify(path: string, onProgress: (percent: number) => void): Prom
 }
 
 /** Verifies the data folder of a node, which may be running. */
-async function verifyFolder(path: string): Promise<Whole | Damaged> {
+async function verifyFolder(path: string): Promise<Intact | Damaged> {
   const found = await inspectStore(nodeFileSystem, path);
   if (found === null) throw new RlogError(`there is no store in ${path}`, false);
   const { logId: log, node, baseSeq, lastSeq: seq, damages } = found;

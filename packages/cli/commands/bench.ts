@@ -54,7 +54,7 @@ export const BENCH = defineCommand(PROGRAM, async ({ values }, context) => {
   const concern = given({ w: values['--w'], timeoutMs: values['--timeout'] });
   const load = await context.host.interruptible(async (signal) => {
     const running = new Load({
-      append: (patience) => context.log.append(message, { ...concern, signal: patience }),
+      append: (appendSignal) => context.log.append(message, { ...concern, signal: appendSignal }),
       durationMs: seconds * 1_000,
       shape: rate === null ? { clients: clients ?? 64 } : { rate },
       signal,

@@ -10,13 +10,13 @@ import { EXIT, WrongUse } from '../outcome';
  * The parts of a command that completion uses. The separate programs in ../programs.ts, such as `rlog up`,
  * declare no options or words.
  */
-interface Known {
+interface Completable {
   readonly does: string;
   readonly options?: Command['options'];
   readonly words?: Command['words'];
 }
 
-type Commands = readonly (readonly [string, Known])[];
+type Commands = readonly (readonly [string, Completable])[];
 
 /** The generator of the script for each shell. */
 const SCRIPTS: Readonly<Record<string, (commands: Commands) => string>> = {
@@ -82,16 +82,16 @@ export function completionOf(commands: () => Commands): Command {
   return defineLocal(program, ({ operands: [shell = ''] }, local) => write(shell, local), SHELLS);
 }
 
-function candidatesOf({ words = [], options = [] }: Known): readonly string[] {
+function candidatesOf({ words = [], options = [] }: Completable): readonly string[] {
   return [...words, ...options.map(({ name }) => name)];
 }
 
 /** Returns the candidates in the form that zsh's `_describe` takes: `word` or `word:description`. */
-function described({ words = [], options = [] }: Known): readonly string[] {
+function described({ words = [], options = [] }: Completable): readonly string[] {
   return [...words, ...options.map(({ name, help }) => `${name}:${firstLine(help)}`)];
 }
 
-function fishLines(name: string, { does, words = [], options = [] }: Known): string[] {
+function fishLines(name: string, { does, words = [], options = [] }: Completable): string[] {
   const inside = `complete -c rlog -n '__fish_seen_subcommand_from ${name}'`;
   return [
     `complete -c rlog -n __fish_use_subcommand -f -a ${name} -d ${quoted(does)}`,

@@ -109,12 +109,13 @@ async function consumersAtBestNode(context: Context): Promise<ConsumerInfo[]> {
 function cellsOf(consumer: ConsumerInfo): (string | number)[] {
   const { name, position, input, lag, lagExact, trimmed, active, waitingMs } = consumer;
   const lagText = trimmed ? 'trimmed' : `${lagExact ? '' : '<='}${lag}`;
+  const activeText = active ? 'yes' : 'no';
   return [
     name,
     position,
     input === null ? '?' : inputText(input),
     lagText,
-    active === null ? '?' : active ? 'yes' : 'no',
+    active === null ? '?' : activeText,
     ageText(waitingMs),
   ];
 }
@@ -157,8 +158,10 @@ async function show(name: string, { log, output }: Context): Promise<void> {
   const start = input && (await inputStart(log, input, position));
   const lag = input && start?.isLost === false ? await lagOf(log, input, start.from).catch(nullIfDenied) : null;
   const waitingMs = lag && (lag.oldest === undefined ? 0 : Math.max(0, Date.now() - Date.parse(lag.oldest)));
-  const [trimmed, stored] = [start?.isLost ?? null, input && storedForm(input)];
-  const lagText = lag === null ? (trimmed ? 'trimmed' : '?') : `${lag.entries}${lag.isExact ? '' : '+'}`;
+  const trimmed = start?.isLost ?? null;
+  const stored = input && storedForm(input);
+  const unknownLagText = trimmed ? 'trimmed' : '?';
+  const lagText = lag === null ? unknownLagText : `${lag.entries}${lag.isExact ? '' : '+'}`;
   await output.table(
     {
       consumer: name,

@@ -13,7 +13,7 @@ import { EXIT } from '../outcome';
 const DATA = option('DIR', "the cluster's data folder (./data)", textField(null), { variable: 'RLOG_DATA' });
 const NOTES = 'For a cluster that rlog up or npm start runs on this machine. Exit code 4: there is none.';
 
-interface Words {
+interface Definition {
   readonly does: string;
   readonly synopsis: string;
   readonly example: string;
@@ -24,8 +24,8 @@ interface Words {
   readonly unnamed?: { readonly state: LaunchedNode['state']; readonly none: string };
 }
 
-function defineControl(action: 'stop' | 'start' | 'pause' | 'resume', words: Words): Command {
-  const { does, synopsis, example, unnamed } = words;
+function defineControl(action: 'stop' | 'start' | 'pause' | 'resume', definition: Definition): Command {
+  const { does, synopsis, example, unnamed } = definition;
   const program = defineProgram({
     does,
     synopsis: [synopsis],

@@ -34,10 +34,11 @@ Examples:
     if (names.length === 0 && context.urls.length > 1) throw await whichNode('Several nodes are given', context);
     const clients = names.length === 0 ? [context.log] : await clientsOf(names, context);
     // Every node is checked before any is changed.
-    const nodes = await Promise.all(clients.map(async (log) => ({ log, now: await faultsOf(log, context) })));
-    const [titles, isChange] = [['fault', 'value'], isOff || settings.length > 0];
-    for (const [at, { log, now }] of nodes.entries()) {
-      const faults = isChange ? await log.call<Faults>('PUT', '/faults', isOff ? noneOf(now) : change) : now;
+    const nodes = await Promise.all(clients.map(async (log) => ({ log, current: await faultsOf(log, context) })));
+    const titles = ['fault', 'value'];
+    const isChange = isOff || settings.length > 0;
+    for (const [at, { log, current }] of nodes.entries()) {
+      const faults = isChange ? await log.call<Faults>('PUT', '/faults', isOff ? noneOf(current) : change) : current;
       const rows = Object.entries(faults).map(([name, value]) => [name, String(value)]);
       const node = names[at] ?? '';
       if (nodes.length === 1) await context.output.table(faults, titles, rows);

@@ -132,7 +132,8 @@ function exportedUnitsIn(input: Bytes, values: ImportValues, context: Context): 
  */
 function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<ExportedEntry> {
   let isFirst = true;
-  let [lastSeq, hasGap] = [0, false];
+  let lastSeq = 0;
+  let hasGap = false;
   const named = new Set<string>();
   return mapBatches(jsonValuesIn(input), (value) => {
     const exported = exportedEntryIn(value, changes, isFirst);
@@ -147,7 +148,8 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
       hasGap = true;
       host.complain(`The input lacks entry ${lastSeq + 1}. Later entries get other seqs, and may get other versions.`);
     }
-    [isFirst, lastSeq] = [false, seq];
+    isFirst = false;
+    lastSeq = seq;
     for (const member of dropped) {
       const name = inOneLine(quoted([member]));
       if (named.has(name) || named.size > NAMES_MAX) continue;

@@ -73,8 +73,8 @@ function rowOf(node: SeenNode, known: KnownSecondary | undefined): (string | num
   if (health === null) return [name, '-', absenceOf(denial), '-', '-', knownLag ?? '?', '-', queue, trouble];
   const { role, status, head, applied, commit, lag, exposure } = health;
   const exposed = (exposure as { readonly belowMajority?: number } | undefined)?.belowMajority;
-  const lags = known?.status === 'Healthy' ? [lag, knownLag] : [knownLag, lag];
-  const shownLag = role === 'master' ? '-' : numberOr('?', lags[0] ?? lags[1]);
+  const [preferredLag, fallbackLag] = known?.status === 'Healthy' ? [lag, knownLag] : [knownLag, lag];
+  const shownLag = role === 'master' ? '-' : numberOr('?', preferredLag ?? fallbackLag);
   return [
     name,
     role,

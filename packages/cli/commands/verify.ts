@@ -53,15 +53,15 @@ Examples:
     const rows = compared.map((node) => [node.name, node.count, node.last, verdictOf(node, last)]);
     const isSound = compared.every(({ fault }) => fault === null);
     const unread = compared.filter(({ trouble }) => trouble !== '').map(({ name }) => name);
-    const isWhole = unread.length === 0 && masterOf(nodes) !== null;
+    const isComplete = unread.length === 0 && masterOf(nodes) !== null;
     await context.output.table(
-      { ok: isSound && isWhole, last, nodes: compared },
+      { ok: isSound && isComplete, last, nodes: compared },
       ['node', 'entries', 'last', 'result'],
       rows,
     );
     if (!isSound) return EXIT.refused;
-    await context.output.say(isWhole ? soundness(compared.length) : shortfall(unread, compared.length));
-    return isWhole ? EXIT.done : EXIT.unreachable;
+    await context.output.say(isComplete ? soundness(compared.length) : shortfall(unread, compared.length));
+    return isComplete ? EXIT.done : EXIT.unreachable;
   },
 );
 

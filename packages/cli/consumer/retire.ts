@@ -23,24 +23,23 @@ const CLAIMS_MAX = 9;
  */
 export async function retire(log: RlogClient, name: string): Promise<number> {
   const { position, version } = await storedConsumer(log, name);
-  const [path, holder] = [`/leases/${encodeURIComponent(name)}`, randomName()];
-  const active = new RlogError(
+  const path = `/leases/${encodeURIComponent(name)}`;
+  const holder = randomName();
+  const activeError = new RlogError(
     `"${name}" was not retired: an instance is active; stop it and any standbys first`,
     false,
   );
-  for (
-    let claims = 1;
-    !(await log.call<{ granted: boolean }>('PUT', path, { holder, mode: 'claim' })).granted;
-    claims += 1
-  ) {
-    if (claims === CLAIMS_MAX) throw active;
+  for (let claims = 1; ; claims += 1) {
+    const { granted } = await log.call<{ granted: boolean }>('PUT', path, { holder, mode: 'claim' });
+    if (granted) break;
+    if (claims === CLAIMS_MAX) throw activeError;
     await pause(CLAIM_INTERVAL_MS);
   }
   try {
     await log.append(RETIRED, { stream: name, type: FENCE_TYPE, expectedVersion: version, w: 'majority' });
     return position;
   } catch (error) {
-    throw error instanceof ConflictError ? active : error;
+    throw error instanceof ConflictError ? activeError : error;
   } finally {
     // Release the lease. A failure is ignored, because the lease then expires.
     await log

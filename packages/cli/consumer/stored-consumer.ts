@@ -119,7 +119,8 @@ export async function lagOf(log: RlogClient, input: Input, from: number): Promis
     const { version } = await log.streamInfo(stream, { linearizable: true });
     return { entries: next?.version === undefined ? 0 : version - next.version + 1, isExact: true, oldest: next?.ts };
   }
-  let [entries, length] = [0, 0];
+  let entries = 0;
+  let length = 0;
   let oldest: string | undefined;
   for await (const entry of log.read({ ...input, from, linearizable: true })) {
     if (isBookkeeping(entry)) continue;

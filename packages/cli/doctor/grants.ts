@@ -38,12 +38,12 @@ export async function examineGrants(nodes: readonly SeenNode[], context: Context
 export function judgeGrants(nodes: readonly SeenNode[]): readonly Finding[] {
   const answering = nodes.flatMap(({ name, health }) => (health === null ? [] : [{ name, grants: health.grants }]));
   const outdated = answering.filter(({ grants }) => grants === undefined).map(({ name }) => name);
-  const telling = answering.filter(({ grants }) => grants !== undefined);
-  const fingerprints = new Set(telling.map(({ grants }) => grants));
+  const reporting = answering.filter(({ grants }) => grants !== undefined);
+  const fingerprints = new Set(reporting.map(({ grants }) => grants));
   const findings: Finding[] = [];
   const add = (result: Finding['result'], says: string): number => findings.push({ check: 'grants', result, says });
   if (fingerprints.size > 1) {
-    const each = telling.map(({ name, grants }) => `${name} ${grants ?? 'has none'}`);
+    const each = reporting.map(({ name, grants }) => `${name} ${grants ?? 'has none'}`);
     add('fault', `The nodes enforce different grants: ${each.join(', ')}. ${REMEDY}`);
   }
   const refusing = nodes.filter(({ denial }) => denial?.status === 401).map(({ name }) => name);

@@ -17,7 +17,7 @@ import type { Finding } from './finding';
 const CLOCK_MS_MAX = 2_000;
 const FULL = 'it refuses appends. Free space with rlog trim or retention.';
 /** A disk gets a warning if its free space is below this multiple of DISK_FREE_MIN. */
-const ROOM = 2;
+const LOW_SPACE_FACTOR = 2;
 
 /** The fields of `/health` that the checks read, from a master or a secondary. */
 interface Details extends Health {
@@ -47,7 +47,7 @@ interface Details extends Health {
 }
 
 /** A node that has reported its health. */
-interface Patient extends Examined {
+interface AnsweringNode extends Examined {
   readonly health: Details;
 }
 
@@ -56,8 +56,8 @@ type Check = Finding['check'];
  * A check, which yields the severity and text of each problem that it finds. `silent` lists the nodes that
  * have not reported their health.
  */
-type Symptoms = (
-  nodes: readonly Patient[],
+type Problems = (
+  nodes: readonly AnsweringNode[],
   silent: readonly Examined[],
 ) => Iterable<readonly [Exclude<Finding['result'], 'ok'>, string]>;
 
@@ -69,29 +69,29 @@ const ALL = { all: 'All nodes', every: 'Every node' };
 const ANSWERING: Subject = { all: 'All nodes that answer', every: 'Every node that answers' };
 
 /** Each check with its name, and with the function that words its `ok` finding. */
-const CHECKS: readonly (readonly [Check, Symptoms, (nodes: readonly Patient[], subject: Subject) => string])[] = [
-  ['log', logSymptoms, logOf],
-  ['state', stateSymptoms, () => 'A master leads, and every member is healthy.'],
-  ['broker', brokerSymptoms, brokerOf],
-  ['clock', clockSymptoms, () => 'The clocks agree with that of this machine.'],
-  ['version', versionSymptoms, ([node], { all }) => `${all} run version ${node?.health.version}.`],
-  ['disk', diskSymptoms, leastFree],
+const CHECKS: readonly (readonly [Check, Problems, (nodes: readonly AnsweringNode[], subject: Subject) => string])[] = [
+  ['log', logProblems, logOf],
+  ['state', stateProblems, () => 'A master leads, and every member is healthy.'],
+  ['broker', brokerProblems, brokerOf],
+  ['clock', clockProblems, () => 'The clocks agree with that of this machine.'],
+  ['version', versionProblems, ([node], { all }) => `${all} run version ${node?.health.version}.`],
+  ['disk', diskProblems, leastFree],
 ];
 
 /** Returns a finding for each problem, and an `ok` finding for each check that finds none. */
 export function judge(nodes: readonly Examined[]): readonly Finding[] {
   const silent = nodes.filter(({ health }) => health === null);
-  const patients = nodes.filter((node): node is Patient => node.health !== null);
+  const answering = nodes.filter((node): node is AnsweringNode => node.health !== null);
   const reached: Finding[] = silent.map(({ name, url, trouble, denial }) => {
     const isNamed = name === url && denial === undefined;
     return { check: 'nodes', result: 'fault', says: isNamed ? `${trouble}.` : `${name}: ${trouble}.` };
   });
   if (silent.length === 0) reached.push({ check: 'nodes', result: 'ok', says: `${nodes.length} answer.` });
-  if (patients.length === 0) return reached;
+  if (answering.length === 0) return reached;
   const subject = silent.length === 0 ? ALL : ANSWERING;
-  const found = CHECKS.flatMap(([check, symptoms, well]): Finding[] => {
-    const bad = [...symptoms(patients, silent)].map(([result, says]) => ({ check, result, says }));
-    return bad.length > 0 ? bad : [{ check, result: 'ok', says: well(patients, subject) }];
+  const found = CHECKS.flatMap(([check, problemsOf, okText]): Finding[] => {
+    const bad = [...problemsOf(answering, silent)].map(([result, says]) => ({ check, result, says }));
+    return bad.length > 0 ? bad : [{ check, result: 'ok', says: okText(answering, subject) }];
   });
   const hint = upgradeHint(nodes);
   if (hint !== null) found.push({ check: 'version', result: 'ok', says: hint });
@@ -102,11 +102,11 @@ export function judge(nodes: readonly Examined[]): readonly Finding[] {
  * Words the broker's `ok` finding. It mentions the queues only if a master has answered, because only a
  * master knows them.
  */
-function brokerOf(nodes: readonly Patient[], { every }: Subject): string {
+function brokerOf(nodes: readonly AnsweringNode[], { every }: Subject): string {
   return `${every} is connected${masterOf(nodes) === null ? '' : '; no queue overflows, and no policy limits one'}.`;
 }
 
-function logOf(nodes: readonly Patient[], { all }: Subject): string {
+function logOf(nodes: readonly AnsweringNode[], { all }: Subject): string {
   const holders = nodes.filter(({ health }) => health.log !== null);
   const log = holders[0]?.health.log ?? '(none has begun)';
   const isShared = holders.length === 0 || holders.length === nodes.length;
@@ -115,7 +115,7 @@ function logOf(nodes: readonly Patient[], { all }: Subject): string {
     : `The log ${log} is on ${holders.map(({ name }) => name).join(', ')}; the other nodes are empty.`;
 }
 
-function* logSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
+function* logProblems(nodes: readonly AnsweringNode[]): ReturnType<Problems> {
   const logs = new Set(nodes.flatMap(({ health }) => health.log ?? []));
   if (logs.size > 1) {
     const each = nodes.map(({ name, health }) => `${name} ${health.log}`);
@@ -130,7 +130,7 @@ function absentMaster(silent: readonly Examined[]): string {
     : 'No reachable node is the master; an unreachable one may be.';
 }
 
-function* stateSymptoms(nodes: readonly Patient[], silent: readonly Examined[]): ReturnType<Symptoms> {
+function* stateProblems(nodes: readonly AnsweringNode[], silent: readonly Examined[]): ReturnType<Problems> {
   const masters = nodes.filter(({ health }) => health.role === 'master');
   if (masterOf(nodes) === null) yield ['fault', absentMaster(silent)];
   for (const { name, health } of nodes)
@@ -147,7 +147,7 @@ function* stateSymptoms(nodes: readonly Patient[], silent: readonly Examined[]):
   }
 }
 
-function* brokerSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
+function* brokerProblems(nodes: readonly AnsweringNode[]): ReturnType<Problems> {
   for (const { name, health } of nodes) {
     const { broker, secondaries = [] } = health;
     if (!broker.connected) yield ['fault', `${name} is not connected to the broker${reason(broker.trouble)}.`];
@@ -164,7 +164,7 @@ function* brokerSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
  * Yields those of a node's warnings that belong to `check`. `/health` joins all warnings into one text, so it
  * is split here.
  */
-function* nodeWarnings(name: string, { warning }: Details, check: Check): ReturnType<Symptoms> {
+function* nodeWarnings(name: string, { warning }: Details, check: Check): ReturnType<Problems> {
   const sentences = warning?.split('; ').filter((each) => checkOf(each) === check) ?? [];
   if (sentences.length > 0) yield ['warning', `${name} warns: ${sentences.join('; ')}.`];
 }
@@ -182,7 +182,7 @@ function reason(trouble: string | undefined): string {
   return trouble === undefined ? '' : `: ${trouble}`;
 }
 
-function* clockSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
+function* clockProblems(nodes: readonly AnsweringNode[]): ReturnType<Problems> {
   for (const { name, health, aheadMs } of nodes) {
     yield* nodeWarnings(name, health, 'clock');
     if (aheadMs === null || Math.abs(aheadMs) <= CLOCK_MS_MAX) continue;
@@ -192,7 +192,7 @@ function* clockSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
   }
 }
 
-function* versionSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
+function* versionProblems(nodes: readonly AnsweringNode[]): ReturnType<Problems> {
   for (const warning of outdatedWarnings(nodes)) yield ['fault', warning];
   const versions = new Set(nodes.map(({ health }) => health.version));
   if (versions.size < 2) return;
@@ -203,7 +203,7 @@ function* versionSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
   ];
 }
 
-function* diskSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
+function* diskProblems(nodes: readonly AnsweringNode[]): ReturnType<Problems> {
   if (nodes.some(({ isDenied }) => isDenied))
     yield ['warning', 'Free space is not checked: this token may not read /metrics.'];
   // The master lists the nodes with full disks, including nodes that this machine cannot reach. The loop
@@ -213,7 +213,7 @@ function* diskSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
     const isFull = full.delete(health.node) || health.storage !== undefined;
     const has = disk === null ? 'has a full disk' : `has ${sizeOf(disk.freeBytes)} free`;
     if (isFull || (disk !== null && disk.freeBytes < disk.freeBytesMin)) yield ['fault', `${name} ${has}: ${FULL}`];
-    else if (disk !== null && disk.freeBytes < ROOM * disk.freeBytesMin)
+    else if (disk !== null && disk.freeBytes < LOW_SPACE_FACTOR * disk.freeBytesMin)
       yield ['warning', `${name} ${has}: below ${sizeOf(disk.freeBytesMin)} it refuses appends.`];
   }
   for (const { name, health } of nodes) for (const loss of health.losses ?? []) yield ['fault', `${name}: ${loss}.`];
@@ -222,7 +222,7 @@ function* diskSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
   for (const node of full) yield ['fault', `${node} has a full disk: ${FULL}`];
 }
 
-function leastFree(nodes: readonly Patient[]): string {
+function leastFree(nodes: readonly AnsweringNode[]): string {
   const free = nodes.flatMap(({ disk }) => disk?.freeBytes ?? []);
   return free.length === 0 ? 'No node reports a disk.' : `The fullest disk has ${sizeOf(Math.min(...free))} free.`;
 }

@@ -47,7 +47,7 @@ export class Publisher {
    * The first seq of a batch that is partly published, or undefined if there is none. If the consumer
    * delivers that batch again after an outage, publishing continues after `last`.
    */
-  private unfinished: number | undefined;
+  private unfinishedBatchSeq: number | undefined;
   /**
    * Entries up to this seq are published one at a time. They were in flight when a link broke, and one of
    * them may have broken it, for example by its size. That entry can be identified only if it is alone in
@@ -75,8 +75,9 @@ export class Publisher {
     isRewound: () => Promise<boolean>,
   ): Promise<void> {
     const { settings, report } = this;
-    const publishedSeq = batch[0]?.seq === this.unfinished && !(await isRewound()) ? (this.last?.seq ?? 0) : 0;
-    if (publishedSeq === 0) this.unfinished = undefined;
+    const isResumed = batch[0]?.seq === this.unfinishedBatchSeq && !(await isRewound());
+    const publishedSeq = isResumed ? (this.last?.seq ?? 0) : 0;
+    if (publishedSeq === 0) this.unfinishedBatchSeq = undefined;
     const entries = batch.filter(({ seq }) => seq > publishedSeq);
     const flights: Flight[] = [];
     for (let done = 0, window = settings.inFlight; done < entries.length; ) {
@@ -84,10 +85,10 @@ export class Publisher {
       const end = done + ((entries[done] as Entry).seq > this.suspectSeq ? window : 1);
       for (const entry of entries.slice(done + flights.length, end)) flights.push(this.send(entry, link));
       const { entry, routingKey } = flights[0] as Flight;
-      const outcome = await this.first(flights);
+      const outcome = await this.takeOldest(flights);
       if (outcome === 'routed' || (outcome === 'unroutable' && !settings.waitsForBinding)) {
         const { seq, epoch, id } = entry;
-        this.unfinished = batch[0]?.seq;
+        this.unfinishedBatchSeq = batch[0]?.seq;
         this.last = { seq, epoch, id };
         this.failures = 0;
         done += 1;
@@ -106,7 +107,7 @@ export class Publisher {
       await this.backOff();
       this.interrupt.throwIfAborted();
     }
-    this.unfinished = undefined;
+    this.unfinishedBatchSeq = undefined;
   }
 
   backOff(): Promise<void> {
@@ -125,7 +126,7 @@ export class Publisher {
   }
 
   /** Removes the oldest flight from the list, and waits for its outcome. */
-  private async first(flights: Flight[]): Promise<Published> {
+  private async takeOldest(flights: Flight[]): Promise<Published> {
     const { entry, outcome } = flights.shift() as Flight;
     this.unconfirmed = entry.seq;
     try {

@@ -132,14 +132,14 @@ export class Relay {
     const { log } = this.context;
     const stream = this.settings.name;
     const params = { linearizable: true, signal };
-    const { version, firstVersion, seq: from, position: now } = await log.streamInfo(stream, params);
+    const { version, firstVersion, seq: from, position: current } = await log.streamInfo(stream, params);
     const limit = version - Math.max(firstVersion - 1, this.checkedVersion);
     const newestFirst = limit > 0 ? log.read({ stream, from, limit, order: 'desc', ...params }) : [];
     let isRewound = false;
     for await (const { id, position } of newestFirst) {
       if (position === undefined) continue;
-      isRewound = position === now && !id.startsWith(INSTANCE_ID_PREFIX);
-      if (isRewound || position !== now) break;
+      isRewound = position === current && !id.startsWith(INSTANCE_ID_PREFIX);
+      if (isRewound || position !== current) break;
     }
     this.checkedVersion = version;
     return isRewound;
