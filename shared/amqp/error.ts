@@ -130,5 +130,5 @@ function codeOf(cause: unknown, said: string, on: MetOn): AmqpErrorCode {
 }
 
 function withoutCredentials(said: string): string {
-  return said.replaceAll(/\/\/[^/@\s]*@/g, '//');
+  return said.replaceAll(/\/\/[^/\s]*@/g, '//');
 }

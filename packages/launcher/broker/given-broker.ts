@@ -51,7 +51,7 @@ export async function useGiven(urls: string, env: Environment, signal?: AbortSig
   throw new LaunchError(failures.join('\n'), { code: 'unreachable' });
 }
 
-/** Hides the password of an address that is shown. */
+/** Hides the password of an address that is shown. The credentials end at the last `@` before the path. */
 export function redact(address: string): string {
-  return address.replace(/^(\w+:\/\/[^:@/]*):[^@/]*@/, '$1:…@');
+  return address.replace(/^(\w+:\/\/[^:/]*):[^/]*@/, '$1:…@');
 }

@@ -52,8 +52,8 @@ describe('what an error of amqplib means', () => {
     expect(amqpErrorOf(error, { what: 'test', on: 'connection' })).toBe(error);
   });
 
-  it('a password in a message is left out', () => {
-    const error = amqpErrorOf(new Error('no such host amqp://u:secret@h:1'), { what: 'test', on: 'connecting' });
+  it.each(['u:secret', 'u:se@cret', 'me@work:secret'])('the credentials %s in a message are left out', (given) => {
+    const error = amqpErrorOf(new Error(`no such host amqp://${given}@h:1`), { what: 'test', on: 'connecting' });
     expect(error.message).toBe('test: no such host amqp://h:1');
   });
 });

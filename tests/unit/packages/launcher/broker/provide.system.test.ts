@@ -44,6 +44,9 @@ describe('what a screen shows of an address', () => {
   it.each([
     ['amqp://guest:guest@127.0.0.1:5672', 'amqp://guest:…@127.0.0.1:5672'],
     ['amqps://u:p%40ss@host/vhost', 'amqps://u:…@host/vhost'],
+    ['amqp://u:p@ss@host/v@host', 'amqp://u:…@host/v@host'],
+    ['amqp://me@work:secret@host', 'amqp://me@work:…@host'],
+    ['amqp://me@host:5672', 'amqp://me@host:5672'],
     ['amqp://host', 'amqp://host'],
   ])('%s is shown as %s', (address, shown) => expect(redact(address)).toBe(shown));
 });
