@@ -165,7 +165,7 @@ function strongestToken(environment: Environment): KnownToken | null {
       get value(): string {
         return source.current();
       },
-      shell: `$(cat '${file}')`,
+      shell: `$(cat '${file.replaceAll("'", "'\\''")}')`,
     };
   } catch (error) {
     if (error instanceof ConfigError) return null;

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -43,6 +44,16 @@ describe('npm start without options', () => {
       environment,
     });
     expect(read(['--log-level', 'error'], environment)?.logLevel).toBe('error');
+  });
+
+  it('gives a shell expression that reads a token file with an apostrophe in its path', () => {
+    const folder = mkdtempSync(join(tmpdir(), "rlog-o'brien-"));
+    const file = join(folder, 'token');
+    writeFileSync(file, 'secret\n');
+    const shell = read([], { API_TOKEN_FILE: file })?.token?.shell;
+    const { stdout } = spawnSync('sh', ['-c', `echo "${shell}"`], { encoding: 'utf8' });
+    rmSync(folder, { recursive: true });
+    expect(stdout).toBe('secret\n');
   });
 
   it('knows the token of the nodes that permits most, also from its file', () => {
