@@ -1,11 +1,17 @@
-/** How a bug is put into a machine from outside. */
+/**
+ * Provides helpers that plant a bug in a state machine without changing its source. The tests in
+ * tests/simulation/planted use them to prove that the simulation finds such bugs.
+ */
 import { type SecondaryParts, secondaryParts } from '#secondary/core/parts';
 import { SecondaryMachine } from '#secondary/core/secondary';
 import { type Cores, REAL_CORES } from './model/world';
 
 type Step = SecondaryMachine['step'];
 
-/** Secondaries whose steps are changed; the parts are those that the machine was given. */
+/**
+ * Returns cores whose secondaries run a changed `step` function.
+ * @param change takes the real `step` and the parts of the machine, and returns the function to run instead
+ */
 export function secondariesThat(change: (step: Step, parts: SecondaryParts) => Step): Cores {
   return {
     ...REAL_CORES,
@@ -18,8 +24,8 @@ export function secondariesThat(change: (step: Step, parts: SecondaryParts) => S
 }
 
 /**
- * Replaces a public method or getter of a class.
- * @returns what puts the former one back
+ * Replaces a method or getter of a class.
+ * @returns a function that restores the original
  */
 export function replace<Type extends object>(
   prototype: Type,

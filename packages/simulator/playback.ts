@@ -1,17 +1,18 @@
 /**
- * Lets simulated time pass, as far as somebody wants to see it: `npm run sim` at once to the end, the
- * lab by moments or by single events.
+ * Advances simulated time as far as the caller asks. `npm run sim` runs to the end at once, while the
+ * console's lab advances by short intervals or by single events.
  *
- * What is done to a world is its course: a generator that acts, yields the time until which the world
- * is left alone, and acts again then. Nothing that happens depends on how far the caller goes at once.
+ * A *course* is the script of a run. It is a generator that acts on the world, yields the time of its next
+ * act, and is resumed at that time. In between, the timeline runs its events. The run is the same however the
+ * caller divides it into steps.
  */
 import type { Timeline } from '#simulator/timeline';
 
-/** Yields the simulated time of its next act, in milliseconds. */
+/** The script of a run. It yields the simulated time of its next act, in milliseconds. */
 export type Course = Generator<number, void, void>;
 
 export class Playback {
-  /** The course has ended: time does not pass any more. */
+  /** True once the course has ended. Time then stands still. */
   isOver = false;
   private nextActAt: number;
 
@@ -28,7 +29,9 @@ export class Playback {
     while (isMore) isMore = this.step(end);
   }
 
-  /** Runs one event or act, if it is due by `end`. @returns false: none was, or the course is over */
+  /**
+   * Runs the next event or act, if it is due by `end`. Returns false if none was due, or the course is over.
+   */
   step(end: number): boolean {
     if (this.isOver || end < this.timeline.now) return false;
     if (this.timeline.runNext(Math.min(this.nextActAt, end))) return true;

@@ -8,7 +8,7 @@ export class SeededRandom {
     this.state = seed >>> 0;
   }
 
-  /** In [0, 1). */
+  /** Returns a number in [0, 1). */
   next(): number {
     this.state = (this.state + 0x6d2b79f5) >>> 0;
     let mixed = this.state;
@@ -17,21 +17,22 @@ export class SeededRandom {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
   }
 
-  /** A whole number in [0, bound). */
+  /** Returns an integer in [0, bound). */
   below(bound: number): number {
     return Math.floor(this.next() * bound);
   }
 
+  /** Returns true with the probability `rate`. A rate of 0 draws no number. */
   chance(rate: number): boolean {
     return rate > 0 && this.next() < rate;
   }
 
-  /** A whole number in [low, high]. */
+  /** Returns an integer in [low, high]. */
   between(low: number, high: number): number {
     return low + this.below(high - low + 1);
   }
 
-  /** One of them; there must be one. */
+  /** Returns a random item. Throws if there is none. */
   pick<T>(items: readonly T[]): T {
     const item = items[this.below(items.length)];
     if (item === undefined) throw new Error('nothing to pick from');
@@ -48,8 +49,8 @@ export class SeededRandom {
   }
 
   /**
-   * A generator of its own for a part of the run, so that what one part draws changes nothing for
-   * the others.
+   * Returns an independent generator for a part of the run, so that the draws of one part do not change those
+   * of the others. It depends only on the seed and on `part`, not on what has been drawn so far.
    */
   split(part: string): SeededRandom {
     let mixed = this.seed ^ 0x9e3779b9;

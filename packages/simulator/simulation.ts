@@ -1,9 +1,18 @@
 /**
- * One simulated run: a seed draws the profile, the cluster starts, clients, readers and nemesis do their
- * work, everything is healed, and then the cluster has to converge and to survive the fault of a host, full
- * disks, and slow disks and links; or, when more happened than the log is guaranteed to survive
- * (guarantee-ledger.ts), everybody who waits has to be answered. The result says what was wrong, if anything;
- * the same seed gives the same trace, in Node and in a browser, and however far the caller goes at once.
+ * Runs one simulation of a cluster, and reports the first rule that is broken (checks/README.md lists the
+ * rules). A run has these stages:
+ *
+ * 1. The seed draws a *profile*: the cluster's shape and settings, and the faults of the run.
+ * 2. The nodes start, and clients and readers use them while the *nemesis* injects faults.
+ * 3. All faults are healed, and the cluster must converge.
+ * 4. Depending on the profile, the cluster must then survive the fault of a host, full disks, slow disks and
+ *    links, and a pause of a busy master. Finally, the logs are checked against what the clients were told.
+ *
+ * The nemesis may do more damage than the log is guaranteed to survive (checks/guarantee-ledger.ts). The run
+ * then ends after the healing, and requires only that every client whose timeout expires gets an answer.
+ *
+ * A seed always gives the same trace, in Node and in a browser, and however the caller divides the run into
+ * steps.
  */
 
 import type { MasterEffect } from '#master/core/events';
@@ -43,23 +52,28 @@ import { SeededRandom } from './seeded-random';
 
 export interface SimulationOptions extends ProfileWish {
   readonly seed: number;
+  /** The factories of the state machines. The default is the real machines, without a planted bug. */
   readonly cores?: Cores;
+  /** If true, the trace keeps every step, with the node's state after it. */
   readonly isTraced?: boolean;
 }
 
 export interface Failure {
-  /** The rule that was broken, `invariant` for a machine that threw. */
+  /**
+   * The rule that was broken. It is `invariant` if a state machine or the model found its own state invalid.
+   */
   readonly rule: string;
   readonly what: string;
-  /** The last steps and every node's state. */
+  /** The recent steps and the state of every node, as text. */
   readonly trace: string;
 }
 
 export interface RunResult {
   readonly seed: number;
   readonly profile: Profile;
+  /** The hash of the trace, which is the same in every run of a seed with the same options. */
   readonly hash: string;
-  /** Steps of machines. */
+  /** The number of steps of all state machines. */
   readonly steps: number;
   readonly simulatedMs: number;
   readonly acknowledged: number;
@@ -67,8 +81,9 @@ export interface RunResult {
   readonly unknown: number;
   readonly truncations: number;
   readonly leaderships: number;
-  /** Trims that took effect. */
+  /** The number of trims that took effect. */
   readonly trims: number;
+  /** The number of times that the nemesis performed each kind of act. */
   readonly acts: Readonly<Record<string, number>>;
   /** The status of the run's guarantee at its end. */
   readonly guarantee: GuaranteeStatus;
@@ -80,34 +95,35 @@ export interface RunResult {
  * changes.
  */
 const CONVERGENCE_MS = 60_000;
-/** After this time, a cluster that is not guaranteed to converge has done what it does. */
+/** A cluster that is not guaranteed to converge runs for this long after the healing. */
 const SETTLE_MS = 10_000;
+/** The delay after which a halted node is restarted. */
 const SUPERVISOR_MS = 1_000;
-/** For which a converged cluster is watched. */
+/** The time for which a healthy cluster is watched for needless elections. */
 const CALM_MS = 5_000;
-/** Above the longest turns of docs/performance.md. */
+/** The pause of a busy master. It exceeds the longest event loop turns in docs/performance.md. */
 const BUSY_PAUSE_MS = 600;
-/** Share of the converged runs in which disks fill. */
+/** The share of the converged runs on disks that go on to fill the disks. */
 const FULL_DISKS_SHARE = 0.25;
-/** Share of those with room for large appends in which everything becomes slow. */
+/** The share of the converged runs that go on with slow disks and links, if they allow large appends. */
 const SLOW_SHARE = 0.2;
-/** Beside the bound itself: what one request may add, and control records. */
+/** The bytes by which one request and some control records may exceed the master's in-flight limit. */
 const IN_FLIGHT_SLACK = 20_000;
-/** Many times what the elections, trims and membership changes of a run write. */
+/** The limit on a log's control records. A run's elections, trims and membership changes write far fewer. */
 const CONTROL_RECORDS_MAX = 2_000;
 
-/** One run from its beginning to its end. */
+/** Runs a simulation from start to end. */
 export function simulate(options: SimulationOptions): RunResult {
   const simulation = new Simulation(options);
   simulation.runUntil(Number.POSITIVE_INFINITY);
   return simulation.result;
 }
 
-/** A run that goes on as far as it is told to. */
+/** A simulation that the caller can advance step by step. */
 export class Simulation {
   readonly profile: Profile;
   readonly world: World;
-  /** Null: no rule is broken so far. */
+  /** The first broken rule, or null if none is broken so far. */
   failure: Failure | null = null;
   private readonly playback: Playback;
   private readonly ledger = new GuaranteeLedger();
@@ -119,7 +135,7 @@ export class Simulation {
   private readonly nemesis: Nemesis;
   private readonly trimmer: Trimmer;
   private hasFilledDisks = false;
-  /** Entries that were decoded, by their bytes: every disk of a run stores the same ones. */
+  /** A cache of decoded entries, keyed by their bytes. It pays because every disk stores the same records. */
   private readonly entries = new WeakMap<Uint8Array, Entry>();
 
   constructor(private readonly options: SimulationOptions) {
@@ -193,22 +209,22 @@ export class Simulation {
     this.playback = new Playback(world.timeline, this.live());
   }
 
-  /** It has come to its end, or a rule is broken. */
+  /** True if the run has reached its end, or a rule is broken. */
   get isOver(): boolean {
     return this.playback.isOver || this.failure !== null;
   }
 
-  /** Runs up to `end`, in simulated milliseconds, or until it is over. */
+  /** Runs up to `end`, in simulated milliseconds, or until the run is over. */
   runUntil(end: number): void {
     this.attempt(() => this.playback.runUntil(end));
   }
 
-  /** Runs one event, if it is due by `end`. @returns false: none was, or it is over */
+  /** Runs the next event, if it is due by `end`. Returns false if none was due, or the run is over. */
   step(end: number): boolean {
     return this.attempt(() => this.playback.step(end)) === true;
   }
 
-  /** What it has come to so far. */
+  /** The result of the run so far. */
   get result(): RunResult {
     const { world, history, checker, profile, ledger, failure } = this;
     const { acknowledged, refused, unknown } = history;
@@ -230,6 +246,9 @@ export class Simulation {
     };
   }
 
+  /**
+   * Calls `run`, and records a broken rule as the run's failure. Returns null if the run is over or fails.
+   */
   private attempt<T>(run: () => T): T | null {
     if (this.isOver) return null;
     try {
@@ -242,6 +261,7 @@ export class Simulation {
     }
   }
 
+  /** The script of the whole run. */
   private *live(): Course {
     const { profile, nemesis, clients, readers, ledger } = this;
     for (const node of nemesis.nodes) nemesis.plan(nemesis.random.below(800), () => nemesis.start(node));
@@ -273,7 +293,10 @@ export class Simulation {
     } else yield* this.settle();
   }
 
-  /** Nothing has to become of it but an answer to everybody whose time is up. */
+  /**
+   * Ends a run that has lost its guarantee. It times out every waiting append, and checks that each is
+   * answered.
+   */
   private *settle(): Course {
     yield this.world.now + SETTLE_MS;
     const masters = () => this.profile.masters.flatMap((node) => this.world.masterOf(node) ?? []);
@@ -283,6 +306,7 @@ export class Simulation {
     this.readers.stop();
   }
 
+  /** Wipes every node at once and restarts it, so that the cluster begins a new log. */
   private forgetAll(): void {
     this.nemesis.forgetAll();
     // A consumer stops when it meets another log.
@@ -294,8 +318,8 @@ export class Simulation {
   }
 
   /**
-   * Waits until every log is equal to the master's and nobody waits; then one more append, to see
-   * that it is alive.
+   * Waits until every log equals the master's and every client is answered. One more append must then
+   * succeed, and every damaged record must be repaired.
    */
   private *converge(): Course {
     yield* this.until('L1: the logs become equal', () => this.isConverged());
@@ -339,7 +363,8 @@ export class Simulation {
     const random = nemesis.random.split('slowness');
     const holder = this.holder();
     if (holder === null || !(this.options.slow ?? random.chance(SLOW_SHARE))) return;
-    // While the queues of a lost broker stall, each member needs its own copy through the master's link.
+    // Wait until the queues of a lost broker have stopped stalling. During the stall, each member needs its
+    // own copy of the records through the master's link.
     yield* this.until('L1: the broker confirms every batch', () => holder.machine.view.inFlightBytes === 0);
     const kill = (node: string): void => nemesis.kill(node);
     yield* new Slowness({ world, clients, random, kill, leaderships: () => checker.leaderships }).check(holder);
@@ -347,7 +372,10 @@ export class Simulation {
     yield* this.until('L2: every client is answered after the slowness', () => clients.open.size === 0);
   }
 
-  /** A large request pauses the master for longer than a short election timeout. Then a host fails during it. */
+  /**
+   * Checks that a master stays the leader when a large request pauses it for longer than a short election
+   * timeout. With several hosts, one host then fails while the request is still running.
+   */
   private *pauseBusyMaster(): Course {
     const { world, checker, profile } = this;
     const [holder, { leaderships }] = [this.holder(), checker];
@@ -361,7 +389,7 @@ export class Simulation {
     if (profile.hosts > 1) yield* this.loseHost();
   }
 
-  /** Nothing goes wrong any more, so nobody else leads. */
+  /** Checks that no new master is elected while nothing is wrong. */
   private *restAsItIs(): Course {
     const { leaderships } = this.checker;
     yield this.world.now + CALM_MS;
@@ -370,8 +398,9 @@ export class Simulation {
   }
 
   /**
-   * One that has just lost the lock may still refuse it, or be deposed over it; then the next one
-   * has it.
+   * Returns whether more than `acknowledged` appends have been acknowledged. If not, it sends an append
+   * unless one is open. Several attempts may be needed, because a master that has just lost the lock can
+   * still refuse the append or be deposed during it.
    */
   private appendsAfter(acknowledged: number): boolean {
     const holder = this.holder();
@@ -380,6 +409,11 @@ export class Simulation {
     return false;
   }
 
+  /**
+   * Polls `condition` until it holds, and throws if that takes longer than `CONVERGENCE_MS`.
+   * @param what a rule of two characters, a colon, a space and the expectation, as in "L1: the logs are
+   * equal"
+   */
   private *until(what: string, condition: () => boolean): Course {
     const { timeline } = this.world;
     const deadline = timeline.now + CONVERGENCE_MS;
@@ -392,7 +426,8 @@ export class Simulation {
   }
 
   /**
-   * Removal is for good: an operator takes every node in again that should be a member in the end.
+   * Readmits the removed nodes that should be members in the end, as an operator would. A removed node never
+   * rejoins by itself.
    */
   private takeIn(): void {
     const holder = this.holder();
@@ -420,13 +455,14 @@ export class Simulation {
     });
   }
 
-  /** Whom the healed cluster has to consist of, beside the masters. */
+  /** The nodes that the healed cluster must have as members, apart from the master. */
   private get members(): readonly string[] {
     const all = [...this.profile.secondaries, ...(this.profile.wild?.guests ?? [])];
     const leader = this.profile.isPromotable ? this.holder()?.node : undefined;
     return all.filter((node) => node !== leader);
   }
 
+  /** Returns the master that leads and holds the lock, or null if there is none. */
   private holder(): MasterProcess | null {
     for (const node of this.profile.masters) {
       const process = this.world.masterOf(node);
@@ -436,6 +472,7 @@ export class Simulation {
     return null;
   }
 
+  /** Checks the final logs against each other, and against what the clients and readers were told. */
   private judge(): void {
     const holder = this.holder();
     if (holder === null) throw new Violation('L1', 'no master leads in the end');
@@ -455,7 +492,10 @@ export class Simulation {
       throw new Violation('S4', `${this.checker.truncations} entries were cut, and the one master has kept its disk`);
   }
 
-  /** A node hides only entries that the final log has trimmed, or that a master gave up without a commit. */
+  /**
+   * Checks that a node hides only trimmed entries. The trim is normally a record in the final log. It may
+   * lack a committed record if it was requested as unrecorded, or if a disk has been full.
+   */
   private checkHidden(node: string, { shown: { outline } }: MasterProcess): void {
     const wasFull = this.hasFilledDisks || 'fill disk' in this.nemesis.counts;
     const withoutRecord = this.checker.trims.limit(outline.identity, wasFull ? 'all' : 'unrecorded');
@@ -483,17 +523,19 @@ export class Simulation {
     this.history.recordEntry(entry, format);
   }
 
+  /** Ends the open appends at a master that the nemesis is about to kill. */
   private killing(node: string): void {
     const process = this.world.masterOf(node);
     if (process === null) return;
     this.world.timeline.after(0, () => this.clients.lost(process));
   }
 
+  /** Ends the open appends at a master that is about to become a secondary. */
   private changing(process: SimProcess): void {
     if (process instanceof MasterProcess) this.world.timeline.after(0, () => this.clients.lost(process));
   }
 
-  /** A broken store ends its process; a supervisor starts it again. */
+  /** Ends the open appends at a node whose store is broken, and restarts the node as a supervisor would. */
   private halted(node: string): void {
     const former = this.clients.open;
     for (const { process } of former) if (process.node === node && !process.isAlive) this.clients.lost(process);
@@ -511,7 +553,7 @@ export class Simulation {
   }
 }
 
-/** Small reorder buffers, so that their bound is met. */
+/** Returns cores whose secondaries have reorder buffers of `bytesMax`, so that a run can reach that limit. */
 function withBuffers(cores: Cores, bytesMax: number): Cores {
   return {
     ...cores,

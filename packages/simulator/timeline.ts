@@ -1,6 +1,7 @@
 /**
- * A simulated clock: what is to happen, by time and then by order of asking, in a binary heap.
- * Milliseconds.
+ * Provides the simulated clock and its queue of events, which is a binary heap. Events run in the order of
+ * their times, and events with equal times run in the order in which they were scheduled. Times are in
+ * milliseconds.
  */
 interface Planned {
   readonly at: number;
@@ -28,7 +29,7 @@ export class Timeline {
     while (isMore) isMore = this.runNext(end);
   }
 
-  /** Runs what comes next, if that is by `end`. @returns false: nothing was, and it is `end` now */
+  /** Runs the next event, if it is due by `end`. Otherwise it sets the clock to `end` and returns false. */
   runNext(end: number): boolean {
     const next = this.heap[0];
     if (next === undefined || next.at > end) {

@@ -1,4 +1,7 @@
-/** What happened in a run: a hash of all of it, and the last steps in words. */
+/**
+ * Records the steps of a run. A hash over all steps shows whether two runs of a seed were the same, and a
+ * sample of recent steps is kept for the report of a failure.
+ */
 
 import type { Shown } from './model/sim-process';
 
@@ -15,9 +18,9 @@ const STEPS_KEPT = 600;
 export class RunTrace {
   hash = 0x811c9dc5;
   steps = 0;
-  /** Steps in which something happened: all but idle ticks. */
+  /** The number of steps, not counting ticks that had no effect. */
   busySteps = 0;
-  /** Keeps every step with the node's state; slow. */
+  /** If true, every step but an idle tick is kept, with the node's state after it. This is slow. */
   isFull = false;
   private readonly kept: Step[] = [];
   private readonly codes = new Map<string, number>();
@@ -44,6 +47,9 @@ export class RunTrace {
     else this.kept[this.steps % STEPS_KEPT] = kept;
   }
 
+  /**
+   * Records something other than a step, such as a fault. Of its text, only the first word enters the hash.
+   */
   note(at: number, what: string): void {
     this.mix(at);
     this.mix(this.codeOf(what.split(' ')[0] ?? ''));

@@ -1,9 +1,16 @@
 /**
- * The broker, no kinder than RabbitMQ: one ordered way in and one out per connection; a fanout that
- * reaches some queues before others, or only some of them; confirms late, grouped, lost, refused;
- * redelivery of what was not settled; exclusive queues that are freed late; queues that are purged,
- * deleted, overflow; blocked publishers; restarts with and without data. It is one broker, or a cluster
- * with one on each host (hosts.ts).
+ * Models RabbitMQ, with the faults that the nodes must tolerate:
+ *
+ * - A connection keeps its messages in order in each direction, and promises nothing more (connection.ts).
+ * - A published batch reaches some queues before others, or reaches only some of them.
+ * - Confirms are late, grouped, lost or negative.
+ * - Unsettled deliveries are redelivered (entries-queue.ts).
+ * - Exclusive queues are freed some time after their connection has broken (exclusive-queues.ts).
+ * - Queues are purged, are deleted, or overflow.
+ * - An alarm blocks the publishers.
+ * - The broker restarts, with or without its data.
+ *
+ * One instance stands for a single broker, or for a cluster with one broker on each host (hosts.ts).
  */
 
 import type { SeededRandom } from '#simulator/seeded-random';
@@ -15,6 +22,9 @@ import { ExclusiveQueues } from './exclusive-queues';
 import type { Faults } from './faults';
 import type { Hosts } from './hosts';
 
+/**
+ * The result of a publish. `lost` means that the confirm was lost, and `returned` that no queue was bound.
+ */
 type PublishEnd = 'confirmed' | 'nacked' | 'lost' | 'returned';
 
 interface Publishing {
@@ -26,21 +36,27 @@ interface Publishing {
 
 export class BrokerModel {
   isUp = true;
+  /** True while an alarm blocks the publishers. */
   isBlocked = false;
-  /** The control exchange is there: a master was here. */
+  /** True if the control exchange exists. A master or a promotable node declares it. */
   hasControl = false;
-  /** The entries exchange is there, so a log has been bootstrapped. */
+  /** True if the entries exchange exists, which means that a log has been bootstrapped. */
   knowsLog = false;
   readonly queues = new Map<string, EntriesQueue>();
-  /** Two connections may have believed to have the lock. */
+  /**
+   * True once `forgetLock` has been called. Two connections may then both believe that they hold the lock.
+   */
   hasForgotten = false;
-  /** Carries the wire messages of connections opened from now on; null: the timeline does. */
+  /**
+   * The carrier for connections that are opened from now on. If it is null, they use the timeline directly.
+   */
   carrier: Carrier | null = null;
   readonly exclusive: ExclusiveQueues;
   private silentHost: number | null = null;
   private readonly connections = new Set<Connection>();
+  /** The publishes that wait for an alarm to end, or for their broker to rejoin the cluster. */
   private held: Publishing[] = [];
-  /** Rises with each stop: what was on the way inside is lost. */
+  /** The number of stops. A message or confirm inside the broker is lost if this number changes meanwhile. */
   private boot = 0;
   private tags = 0;
 
@@ -53,6 +69,7 @@ export class BrokerModel {
     this.exclusive = new ExclusiveQueues({ timeline, random, faults, hosts, hasAlarm: () => this.isBlocked });
   }
 
+  /** Opens a connection, or returns null if the node's broker is down or silent. */
   connect(node: string, closed: () => void): Connection | null {
     const host = this.hosts.hostOf(node);
     if (!this.isUp || host === this.silentHost) return null;
@@ -62,7 +79,7 @@ export class BrokerModel {
     return connection;
   }
 
-  /** Cuts the connection; each end notices in its own time. */
+  /** Breaks the connection. The broker and the node each notice after a delay of their own. */
   sever(connection: Connection): void {
     if (connection.isSevered) return;
     connection.isSevered = true;
@@ -70,7 +87,9 @@ export class BrokerModel {
     this.timeline.after(this.late(this.faults.nodeNoticesMs), () => this.noticedByNode(connection));
   }
 
-  /** The process is gone. */
+  /**
+   * Closes the connection at the node's end, without calling its `closed`. The broker notices after a delay.
+   */
   abandon(connection: Connection): void {
     connection.nodeOpen = false;
     connection.isSevered = true;
@@ -82,8 +101,8 @@ export class BrokerModel {
   }
 
   /**
-   * Forgets who has the lock, as a broker does that was parted: the next one gets it while the
-   * former one believes to have it. Returns the former one.
+   * Frees the lock without telling its holder, as a broker can after a partition. Another master can then
+   * take the lock while the former holder still believes that it has it. Returns the former holder, or null.
    */
   forgetLock(): string | null {
     const { holder } = this;
@@ -94,7 +113,7 @@ export class BrokerModel {
     return holder;
   }
 
-  /** The node that has the lock, on the side of the brokers' majority. */
+  /** The node that holds the lock as the majority of the brokers see it, or null if there is none. */
   get holder(): string | null {
     return this.exclusive.connectionOf(this.exclusive.lock)?.node ?? null;
   }
@@ -111,12 +130,12 @@ export class BrokerModel {
     this.queues.set(node, queue);
   }
 
-  /** A host is silent: its broker closes no connection before `restoreHost`. */
+  /** Makes a host's broker silent. Until `restoreHost`, it accepts no connection and releases none. */
   silenceHost(host: number): void {
     this.silentHost = host;
   }
 
-  /** The links are back. The broker of a silent host has restarted, or has timed its connections out. */
+  /** Ends the fault of a host. A silent broker loses its connections, as after a restart or a timeout. */
   restoreHost(): void {
     const { silentHost } = this;
     this.silentHost = null;
@@ -132,8 +151,8 @@ export class BrokerModel {
   }
 
   /**
-   * To every bound queue. `done` is called when the broker answers, never when the connection ends
-   * before.
+   * Publishes a batch to every bound queue. `done` is called when the broker's answer arrives, and is not
+   * called if the connection ends first.
    */
   publish(publishing: Publishing): void {
     if (this.isBlocked || this.hosts.isIsolated(publishing.connection.host)) this.held.push(publishing);
@@ -141,8 +160,8 @@ export class BrokerModel {
   }
 
   /**
-   * False when there is no such queue. One consumer at a time is active; a new one of the node
-   * takes the place of the former.
+   * Starts consuming the queue of the connection's node, and returns false if that queue does not exist. A
+   * queue has one consumer, so a new consumer replaces the previous one.
    */
   consume(connection: Connection, deliver: Deliver): boolean {
     const queue = this.queues.get(connection.node);
@@ -170,7 +189,7 @@ export class BrokerModel {
     queue?.pump(this.faults.prefetch);
   }
 
-  /** Messages that wait for the node or are in its hands. */
+  /** Returns the number of ready and unsettled messages in the node's queue. */
   depth(node: string): number {
     const queue = this.queues.get(node);
     return queue === undefined ? 0 : queue.ready.length + queue.unsettled.size;
@@ -180,7 +199,9 @@ export class BrokerModel {
     this.queues.get(node)?.purge();
   }
 
-  /** Deletes a member's queue. Returns whether it had a consumer, who is told by the caller. */
+  /**
+   * Deletes a member's queue, and returns whether it had a consumer. The caller must notify that consumer.
+   */
   deleteQueue(node: string): boolean {
     const hadConsumer = this.queues.get(node)?.consumer !== null;
     return this.queues.delete(node) && hadConsumer;
@@ -192,7 +213,9 @@ export class BrokerModel {
     for (const publishing of this.held.splice(0)) this.publish(publishing);
   }
 
-  /** Every connection ends. Durable queues stay, unless the data is lost. */
+  /**
+   * Stops the broker, which ends every connection. The durable queues survive unless `withoutData` is set.
+   */
   stop(withoutData: boolean): void {
     this.isUp = false;
     this.boot += 1;
@@ -219,7 +242,7 @@ export class BrokerModel {
     connection.closed();
   }
 
-  /** The broker has noticed that it is gone. */
+  /** Frees the queues and the consumer of a connection, once the broker has noticed its end. */
   private release(connection: Connection): void {
     if (!connection.brokerOpen || connection.host === this.silentHost) return;
     connection.brokerOpen = false;

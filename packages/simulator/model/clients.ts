@@ -1,10 +1,16 @@
 /**
- * The clients of a run: they append with every w, with and without ids, alone, in bulk and several
- * that share an event; give up, leave, try again at whichever master answers. One in a while two of
- * them use the same id at once, one asks for another text under an id that was used before, and one
- * for an id that a master will give. In some runs they expect a head, two of them the same one at
- * once. A client that never gives up waits for ever: it must be answered in the end. In some runs
- * linearizable reads are asked of any master, which may have been replaced and not know it.
+ * Simulates the clients that append during a run, and reports their requests and answers to the `History` for
+ * checking. An *operation* is one append as the client sees it, and each try of it is an *attempt*.
+ *
+ * - Clients append with every write concern, with and without ids. They send single entries, atomic bulk
+ *   appends, or several separate appends in one event of the master.
+ * - They time out, disconnect, and retry at any master that is running. A client without a timeout waits
+ *   indefinitely, and must be answered in the end.
+ * - Occasionally they send the same append twice at once, reuse an id for another text, or use an id that the
+ *   master is about to generate.
+ * - In some runs, appends expect a head (`expectedSeq`), and two of them may race for the same head.
+ * - In some runs, clients ask any master for a linearizable read, including one that does not know that it
+ *   has been replaced.
  */
 import { isUnmetCondition } from '#master/core/append';
 import type { AppendAnswer } from '#master/core/events';
@@ -25,40 +31,44 @@ interface Attempt {
   readonly writeConcern: WriteConcern;
   readonly process: MasterProcess;
   readonly triesLeft: number;
-  /** Null: appended whatever the head is. */
+  /** The head that the append expects, or null if the append is unconditional. */
   readonly expectedSeq: number | null;
   readonly acknowledged?: (() => void) | undefined;
 }
 
-/** Ids of which one may be used for another text. */
+/** The number of recent ids that are remembered, so that one of them can be reused for another text. */
 const RECENT_IDS = 20;
 
 interface ClientWishes {
   readonly count: number;
+  /** The mean pause between two appends of one client. */
   readonly thinkMs: number;
-  /** Whatever is acknowledged stays, with any w. */
+  /** True if every acknowledged append must survive this run, whatever its write concern. */
   readonly keepsAll: boolean;
-  /** The log is forced in the end, after which no read and no expected head is judged. */
+  /**
+   * True if the run ends with a force, after which linearizable reads and expected heads cannot be checked.
+   */
   readonly isForced: boolean;
 }
 
 export class Clients {
-  /** Attempts without an answer. */
+  /** The attempts that wait for an answer. */
   readonly open = new Set<Attempt>();
   private isOver = false;
   private texts = 0;
-  /** In some runs, drawn apart, several appends at once share an event instead of being one. */
+  /**
+   * True if this run sends several texts as separate appends in one event, instead of as one atomic append.
+   */
   private readonly isSharing: boolean;
-  /** Draws the heads that appends expect. */
+  /** The generator for expected heads. It is separate, so that its draws do not shift those of `random`. */
   private readonly expecting: SeededRandom;
-  /** In some runs, drawn apart, appends expect a head. */
+  /** True if some appends of this run expect a head. */
   private readonly isExpecting: boolean;
-  /** In some runs, drawn apart, clients make linearizable reads. */
+  /** The generator for linearizable reads, which only some runs make. */
   private readonly reading: SeededRandom;
   private readonly isReading: boolean;
-  /** Ids that were used lately. */
   private readonly recentIds: string[] = [];
-  /** Ids under which more than one text was asked for. */
+  /** The ids that may have been used for more than one text. Only these ids may cause a conflict. */
   private readonly sharedIds = new Set<string>();
 
   constructor(
@@ -79,14 +89,15 @@ export class Clients {
     for (let client = 0; client < this.wishes.count; client += 1) this.think();
   }
 
-  /** Nobody begins anything new; who waits goes on to. */
+  /** Stops new appends and the scheduling of retries. The open attempts keep waiting for their answers. */
   stop(): void {
     this.isOver = true;
   }
 
   /**
-   * One append that has to succeed: at a healthy cluster.
-   * @param sizes the least length of each of its texts
+   * Sends one append without ids, timeout or retry.
+   * @param acknowledged is called if the append is acknowledged
+   * @param sizes the minimum length of each of its texts
    */
   appendOnce(process: MasterProcess, writeConcern: WriteConcern, acknowledged?: () => void, sizes = [0]): void {
     const operation = this.history.begin(sizes.map((size) => this.text().padEnd(size, '.')));
@@ -94,12 +105,15 @@ export class Clients {
     this.attempt({ operation, ids, writeConcern, process, triesLeft: 0, expectedSeq: null, acknowledged }, null);
   }
 
-  /** An atomic append to streams. With `acknowledged` it waits for a majority, and then calls that. */
+  /**
+   * Sends an atomic append to streams. If `acknowledged` is given, the append waits for a majority, and
+   * `acknowledged` is called on success.
+   */
   appendUnit(lines: readonly Line[], acknowledged?: () => void): void {
     this.appendUnits([lines], acknowledged);
   }
 
-  /** Separate appends to streams that share an event. */
+  /** Sends each line as a separate append to its stream, all in one event of the master. */
   appendEach(lines: readonly Line[]): void {
     this.appendUnits(lines.map((line) => [line]));
   }
@@ -128,6 +142,7 @@ export class Clients {
     this.attemptAll(attempts, this.random.between(20, 3_000));
   }
 
+  /** Runs one client, which appends after each random pause without waiting for earlier answers. */
   private think(): void {
     this.world.timeline.after(1 + this.random.below(2 * this.wishes.thinkMs), () => {
       if (this.isOver) return;
@@ -161,6 +176,7 @@ export class Clients {
     if (expectedSeq !== null && this.expecting.chance(0.5)) this.attempt(this.rivalOf(asked), timeoutMs);
   }
 
+  /** Sometimes asks a random master for a linearizable read, and checks that the answer is not stale. */
   private readLast(): void {
     const up = this.world.options.masters.flatMap((node) => this.world.masterOf(node) ?? []);
     if (up.length === 0 || !this.reading.chance(0.5)) return;
@@ -173,13 +189,16 @@ export class Clients {
     );
   }
 
-  /** The head that a reader sees there, and now and then another one. */
+  /**
+   * Draws the head that an append expects, or null for an unconditional append. It is usually the master's
+   * real head, and sometimes off by one.
+   */
   private expectation({ machine }: MasterProcess): number | null {
     if (!this.isExpecting || !this.expecting.chance(0.3)) return null;
     return Math.max(0, machine.view.head + (this.expecting.chance(0.1) ? this.expecting.between(-1, 1) : 0));
   }
 
-  /** Another append that expects the same head. */
+  /** Returns another append that expects the same head. */
   private rivalOf(asked: Omit<Attempt, 'operation'>): Attempt {
     return { operation: this.history.begin([this.text()], asked.expectedSeq), ...asked, ids: [null] };
   }
@@ -191,7 +210,10 @@ export class Clients {
     return id;
   }
 
-  /** An id of another text, or one that the master has given, or will give soon. */
+  /**
+   * Returns an id that may clash: a recent id of another text, or one that the master has just generated or
+   * soon will.
+   */
   private takenId({ machine }: MasterProcess): string {
     const seq = machine.view.outline.lastSeq + this.random.between(-2, 3);
     const given = generatedId(machine.view.epoch.reign, Math.max(seq, 1));
@@ -223,7 +245,10 @@ export class Clients {
     if (timeoutMs !== null) this.bound([attempt], { request, timeoutMs });
   }
 
-  /** Several share an event, as lines of one request do; those that the core does not take follow. */
+  /**
+   * Sends the attempts as separate appends in one event, like the lines of one request. If the core takes
+   * only the first few, the others follow in another event.
+   */
   private attemptAll(attempts: readonly Attempt[], timeoutMs: number | null): void {
     const [first] = attempts as readonly [Attempt];
     const { process, writeConcern } = first;
@@ -249,7 +274,10 @@ export class Clients {
     if (rest.length > 0) this.attemptAll(rest, timeoutMs);
   }
 
-  /** An unmet condition is a linearizable read that begins now. */
+  /**
+   * Returns a function that checks the answer if it reports an unmet condition. The condition must really
+   * have failed. Such an answer also counts as a linearizable read that begins now, so it must not be stale.
+   */
   private rejectionCheck({ operation, process }: Attempt): (answer: AppendAnswer) => void {
     const { view } = process.machine;
     const { commit, truncations } = view;
@@ -262,6 +290,7 @@ export class Clients {
     };
   }
 
+  /** Gives up the attempts that are still open after `timeoutMs`, either by a timeout or by a disconnect. */
   private bound(attempts: readonly Attempt[], { request, timeoutMs }: { request: number; timeoutMs: number }): void {
     const why = this.random.chance(0.2) ? 'gone' : 'timeout';
     this.world.timeline.after(timeoutMs, () => {
@@ -274,7 +303,10 @@ export class Clients {
     });
   }
 
-  /** Its process has ended: what became of it is not known. */
+  /**
+   * Ends the open attempts at a process that has ended, and retries them if possible. Their outcome is
+   * unknown.
+   */
   lost(process: MasterProcess): void {
     for (const attempt of [...this.open]) {
       if (attempt.process !== process) continue;
@@ -301,11 +333,11 @@ export class Clients {
       case 'trimmed':
         if (!answer.compared && !attempt.ids.some((id) => id !== null && this.sharedIds.has(id)))
           throw new Violation('S5', `${operation.texts[0]} is known by its id, and its text is not`);
-        // It was committed, so it survives as what was acknowledged by a majority does.
+        // A trimmed entry was committed, so it is as safe as one that a majority has acknowledged.
         this.history.recordAcknowledged(operation, { seq: answer.seq, isSafe: true });
         return attempt.acknowledged?.();
       case 'refused':
-        // `stored: 'unknown'` speaks of earlier attempts; this one is in no log.
+        // This attempt is in no log. A `stored: 'unknown'` in the answer refers to earlier attempts.
         this.history.recordRefused(operation);
         return this.again(attempt, timeoutMs);
       case 'wrong-expected-seq':
@@ -319,7 +351,7 @@ export class Clients {
           throw new Violation('S5', `${operation.texts[0]} is told ${answer.outcome}, and no other text has its id`);
         return this.history.recordRefused(operation);
       case 'unsatisfiable':
-      // Of a bulk append a part is there, and the rest went with a crash.
+      // Some ids are in the log, as when a crash has lost the rest of an earlier bulk append.
       case 'ids-known':
       case 'too-large':
         return this.history.recordRefused(operation);
@@ -333,14 +365,17 @@ export class Clients {
     }
   }
 
-  /** Somebody who was told of the entry reads it at any node. */
+  /** Reads an acknowledged entry at a random node, as someone would who has been told of the entry. */
   private read({ operation, process }: Attempt, seq: number): void {
     const { masters, secondaries } = this.world.options;
     const node = this.random.pick([...masters, ...secondaries]);
     this.readers.expect(node, { seq, text: operation.texts.at(-1) ?? '', log: process.machine.view.outline.identity });
   }
 
-  /** With the same ids it is the same append; without, it would be another one, so it ends here. */
+  /**
+   * Retries the append after a pause. An append without ids is not retried, because that could store it
+   * twice.
+   */
   private again(attempt: Attempt, timeoutMs: number | null): void {
     if (attempt.triesLeft === 0 || attempt.ids[0] === null || this.isOver) return;
     this.world.timeline.after(1 + this.random.below(400), () => {
@@ -367,7 +402,9 @@ function entriesOf({ operation: { texts, lines }, ids }: Attempt): NewEntry[] {
   return texts.map((message, at) => ({ message, id: ids[at] ?? null, ...lines[at] }));
 }
 
-/** What an answer to `count` appends says to the one at `at`. */
+/**
+ * Returns the answer for the append at position `at`, given the answer that `count` separate appends share.
+ */
 function answerOf(answer: AppendAnswer, at: number, count: number): AppendAnswer {
   if (answer.outcome !== 'acknowledged') return answer;
   return { ...answer, first: answer.first + at, seq: answer.seq - count + 1 + at };

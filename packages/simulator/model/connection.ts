@@ -1,9 +1,10 @@
 /**
- * One node's connection to the broker: two ordered ways. A cut is felt by each end when it notices,
- * and until then an end talks into the void. What was on the way is lost.
+ * Models one connection between a node and the broker. Messages stay in order in each direction: `up` leads
+ * to the broker, and `down` to the node. When the connection is severed, the messages in flight are lost.
+ * Each end notices after its own delay, and whatever it sends until then is lost too.
  *
- *     open ──cut──▶ severed ──the broker notices──▶ its exclusive things are free
- *                      └──the node notices──▶ `closed` is called, the node may connect anew
+ *     open ──▶ severed ──the broker notices──▶ the connection's exclusive queues are deleted
+ *                 └──the node notices──▶ `closed` is called, and the node may reconnect
  */
 
 import type { SeededRandom } from '#simulator/seeded-random';
@@ -17,10 +18,11 @@ interface Cargo {
   readonly via: 'entries' | 'replies' | 'control';
   /** Keeps AMQP's accounting intact if a carrier drops the message. */
   readonly onDropped?: () => void;
-  /** Sends a copy, where the same message must not arrive twice. */
+  /** Sends a copy of the message. It is set if a carrier cannot duplicate it by calling `arrive` twice. */
   readonly duplicate?: () => void;
 }
 
+/** The trip of one wire message from a node to the broker, or from the broker to a node. */
 export interface Hop {
   readonly connection: Connection;
   readonly cargo: Cargo;
@@ -29,7 +31,10 @@ export interface Hop {
   readonly arrive: () => void;
 }
 
-/** Takes over the scheduling of hops. A run is unchanged if it schedules each at its `arrivesAtMs`. */
+/**
+ * Takes over the scheduling of hops, so that the lab can show, drop, delay or duplicate them. A run is
+ * unchanged if the carrier schedules each hop at its `arrivesAtMs`.
+ */
 export type Carrier = (hop: Hop) => void;
 
 interface ConnectionParts {
@@ -41,26 +46,28 @@ interface ConnectionParts {
 
 export class Connection {
   isSevered = false;
-  /** The broker holds it for open: what is exclusive to it is taken. */
+  /** True while the broker considers the connection open, and so keeps its exclusive queues. */
   brokerOpen = true;
+  /** True while the node considers the connection open. */
   nodeOpen = true;
-  /** When the last batch reaches each queue, so that none overtakes another. */
+  /** The time at which the last published batch reaches each queue. A later batch must not arrive earlier. */
   readonly queueAt = new Map<string, number>();
-  /** Messages to queues that cannot be reached, and when they are refused. */
+  /** The number of messages sent to unreachable queues, and the time at which the broker refuses them. */
   credit = { spent: 0, renewedAt: 0 };
+  /** The arrival time of the last message to the broker. `downAt` is that of the last message to the node. */
   private upAt = 0;
   private downAt = 0;
 
   constructor(
     readonly node: string,
-    /** The host of its broker. */
+    /** The host of the broker that the node is connected to. */
     readonly host: number,
     private readonly parts: ConnectionParts,
-    /** The node has noticed the end. */
+    /** Is called when the node notices that the connection has ended. */
     readonly closed: () => void,
   ) {}
 
-  /** From the node to the broker. */
+  /** Sends from the node to the broker. `run` is called on arrival. */
   up(run: () => void, cargo?: Cargo): void {
     if (!this.nodeOpen) return;
     this.upAt = Math.max(this.upAt, this.arrival()) + this.transferMs(cargo);
@@ -69,12 +76,12 @@ export class Connection {
     });
   }
 
-  /** The broker reads nothing more from it before then. */
+  /** Keeps the broker from reading further messages of this connection before the time `at`. */
   blockUntil(at: number): void {
     this.upAt = Math.max(this.upAt, at);
   }
 
-  /** From the broker to the node. */
+  /** Sends from the broker to the node. `run` is called on arrival. */
   down(run: () => void, cargo?: Cargo): void {
     this.downAt = Math.max(this.downAt, this.arrival()) + this.transferMs(cargo);
     this.schedule(false, cargo, () => {

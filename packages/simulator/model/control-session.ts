@@ -1,6 +1,7 @@
 /**
- * A node's control connection, as in services/node/control: its inbox, and the reply queue of a
- * promotable node. That node's session belongs to its process, and outlives each role.
+ * Models a node's control connection (services/node/control). The connection holds the node's inbox, which is
+ * an exclusive queue that also serves as the lock on the node id. A promotable node has a reply queue on it
+ * too. That node's session outlives each change of role: the old role detaches, and the new role attaches.
  */
 import { findHolder, takeName } from '#protocol/exclusive-names';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
@@ -12,7 +13,7 @@ import type { Envelope } from './envelope';
 import { REPLIES } from './exclusive-queues';
 import type { Faults } from './faults';
 
-/** How long the node id is left to others. */
+/** The backoff before a node reconnects after it has withdrawn from its node id. */
 const WITHDRAWN: RetryPolicy = { delayMsMin: 1_000, delayMsMax: 15_000 };
 
 /** The part of the world (world.ts) that a session uses. */
@@ -28,7 +29,7 @@ export interface ControlHost {
 /** The role that uses the session. */
 export interface ControlUser {
   readonly isFrozen: boolean;
-  /** It takes the messages of the reply queue too. */
+  /** True for the master's role, which also receives the messages of the reply queue. */
   readonly leads: boolean;
   enter(run: () => void): void;
   controlChanged(state: 'up' | 'down' | 'locked'): void;
@@ -43,12 +44,13 @@ export class ControlSession {
   private user: ControlUser | null = null;
   private inbox = '';
   private replyQueue = '';
+  /** True if another process was found to hold the node id, and this session has not come up since. */
   private isLockedOut = false;
   private isBlocked = false;
   private isStarted = false;
   private isEnded = false;
   private withdrawals = 0;
-  /** What has come while the process was frozen. */
+  /** The callbacks that wait while the process is frozen. */
   private readonly backlog: (() => void)[] = [];
 
   constructor(
@@ -56,7 +58,7 @@ export class ControlSession {
     private readonly node: string,
   ) {}
 
-  /** The queue for answers. */
+  /** The queue to which other nodes should send their answers. */
   get replyTo(): string {
     return this.user?.leads === true ? this.replyQueue : this.inbox;
   }
@@ -70,13 +72,13 @@ export class ControlSession {
     this.isStarted = true;
   }
 
-  /** Messages are dropped until the next role attaches. */
+  /** Detaches the current role. Messages are dropped until the next role attaches. */
   detach(): void {
     this.user = null;
     this.flush();
   }
 
-  /** The process is gone. */
+  /** Ends the session for good, because the process has ended. */
   end(): void {
     this.isEnded = true;
     if (this.connection !== null) this.world.broker.abandon(this.connection);
@@ -86,7 +88,10 @@ export class ControlSession {
     this.up?.down(() => this.enter(() => this.setBlocked(isBlocked)));
   }
 
-  /** Asks the broker whether a living process has the lock. No answer comes if the session ends. */
+  /**
+   * Asks the broker whether the lock is free of a living holder. `done` is not called if the session is down
+   * or ends first.
+   */
   lookAtLock(done: (isFree: boolean) => void): void {
     if (this.up === null) return;
     this.world.broker.exclusive.run(this.up, findHolder(REPLIES), {
@@ -95,7 +100,10 @@ export class ControlSession {
     });
   }
 
-  /** Asks the broker whether a queue is gone. No answer comes if it cannot tell, or the session ends. */
+  /**
+   * Asks the broker whether a queue is gone. `done` is not called if the broker cannot tell, or if the
+   * session is down or ends first.
+   */
   probe(queue: string, done: (isGone: boolean) => void): void {
     const { up, world } = this;
     up?.up(() =>
@@ -105,7 +113,10 @@ export class ControlSession {
     );
   }
 
-  /** Leaves the node id to others for a while. What is still to be said goes out first. */
+  /**
+   * Disconnects for a while, so that another process can take the node id. The connection is closed after a
+   * short delay, which gives the messages that were just sent a chance to arrive.
+   */
   withdraw(): void {
     const { connection, world } = this;
     this.withdrawals += 1;
@@ -143,7 +154,7 @@ export class ControlSession {
     });
   }
 
-  /** False: there is no control exchange yet. */
+  /** Binds and consumes the node's queues. Returns false if the control exchange does not exist yet. */
   private bind(connection: Connection, inbox: string): boolean {
     const { broker, options } = this.world;
     const { exclusive } = broker;
@@ -194,6 +205,10 @@ export class ControlSession {
     this.world.timeline.after(ms, () => this.enter(run));
   }
 
+  /**
+   * Calls `run` now, or queues it while the process is frozen. The session has its own backlog, because a
+   * role discards its backlog when it ends.
+   */
   private enter(run: () => void): void {
     if (this.isEnded) return;
     if (this.user?.isFrozen !== true) return run();

@@ -1,6 +1,6 @@
 /**
- * Computes the CRC-32 of zlib without Node, so that the simulation also runs in a browser. One table
- * and one byte a step; the records of a run are short.
+ * Computes zlib's CRC-32 without Node's modules, so that the simulation also runs in a browser. The simple
+ * algorithm, with one table lookup per byte, is enough because the records of a run are short.
  */
 const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   let crc = byte;
@@ -8,7 +8,7 @@ const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-/** CRC of the bytes, continued from the CRC `before` (0 for nothing). */
+/** Returns the CRC of `bytes`, continuing from `before`. That is the CRC of the preceding bytes, or 0. */
 export function crc32(bytes: Uint8Array, before: number): number {
   let crc = ~before;
   for (let at = 0; at < bytes.length; at += 1)

@@ -1,14 +1,14 @@
 /**
- * Says how long a disk takes for its work, as far as that follows from the sync time and the rate. Like
- * the disk store, it syncs a large write in slices, and replaces the hard state with two syncs.
+ * Computes the part of a disk operation's duration that follows from the disk's sync time and throughput.
+ * Like the disk store, the model syncs a large write in slices, and replaces the hard state with two syncs.
+ * All times are in milliseconds.
  */
 import { slicesOf } from '#protocol/log/slices';
 import type { LogRecord } from '#protocol/record';
 import { type Faults, msFor } from './faults';
 
-/** Times are milliseconds. */
 export class DiskPace {
-  /** The last replacement of the hard state, which may still wait for the one before it. */
+  /** The latest replacement of the hard state, which may still be waiting for the previous one. */
   private saving = { startsAt: 0, endsAt: 0 };
 
   constructor(private readonly faults: Faults) {}
@@ -17,7 +17,7 @@ export class DiskPace {
     return this.faults.syncMs + msFor(bytes, this.faults.diskMsPerMb);
   }
 
-  /** The time after which each slice of this write is durable. */
+  /** Returns, for each slice of a write, the delay after which that slice is durable. */
   sliceEnds(records: readonly LogRecord[]): number[] {
     const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
     const { count, sliceBytes } = slicesOf(bytes);

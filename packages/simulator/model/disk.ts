@@ -1,12 +1,15 @@
 /**
- * A node's disk: what a crash leaves, and what goes wrong before. Writes and truncations are done one after
- * the other, each after a while; until then they are in the view of the process (its readers and ids), and
- * not among the durable records. As in the disk store, a write that finds no space takes everything that was
- * handed over behind it out of the view again.
+ * Models a node's store and disk, including their faults and what a crash leaves behind.
  *
- *     write ──▶ queued ──▶ durable, and reported ──▶ …
- *                 ├──no space, or broken──▶ reported as failed (broken: a part of the write is there)
- *                 └──crash──▶ the first queued write may be there, or a part of it
+ * Writes and truncations are queued and run one at a time, each after a delay. The model thus holds two logs:
+ * the *view* has everything that the process has handed over, and `durableRecords` has what the disk has
+ * completed. As in the disk store, a write that finds no free space fails together with all writes behind it,
+ * and their records leave the view.
+ *
+ *     write ──▶ queued ──▶ durable, and reported
+ *                 ├──no free space──▶ reported as failed, with nothing written
+ *                 ├──broken disk──▶ reported as failed, with a prefix written
+ *                 └──crash──▶ a prefix of the queued work may have reached the disk
  */
 import { type EntryContent, isSameEntry, parseGeneratedId } from '#protocol/entry';
 import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
@@ -23,7 +26,7 @@ import { crc32 } from './crc32';
 import { DiskPace } from './disk-pace';
 import type { Faults } from './faults';
 
-/** Longest time for which a backup keeps the files of records that are to be dropped, in milliseconds. */
+/** The longest time for which a backup delays a drop by keeping the files, in milliseconds. */
 const BACKUP_MS = 5_000;
 
 type WriteEnd = { readonly checksum: number } | { readonly fatal: boolean; readonly what: string };
@@ -34,6 +37,7 @@ interface Write {
   readonly mayUseReserve: boolean;
 }
 
+/** A write, or a truncation of the records after the index `after`. */
 type Task = Write | { readonly after: number };
 
 export interface DiskSnapshot {
@@ -51,50 +55,56 @@ export interface DiskWatcher {
 }
 
 export class DiskModel {
+  /** The store id. */
   store: string;
-  /** What it was called before each loss. */
+  /** The store ids that this disk had before each loss of data. */
   readonly lostStores = new Set<string>();
   hardState: HardState = NO_HARD_STATE;
-  /** No write finds free space. */
+  /** If true, no write finds free space. */
   full = false;
   /**
-   * The number of entries at which the disk takes no more, and how many more fit into its reserve. A
-   * write that begins below a limit is taken whole. Its log is one file, which only an exact drop
-   * shortens. Null: the disk has no size.
+   * The disk's capacity in entries, and the number of further entries that fit into its reserve. A write that
+   * begins below a limit is accepted whole. The log of such a disk counts as one file, which only an exact
+   * drop shortens. Null means that the capacity is unlimited.
    */
   size: { readonly entries: number; readonly reserve: number } | null = null;
-  /** What a write takes beside what the faults say, in milliseconds. */
+  /** The extra time that a write takes on this disk, on top of the world's `Faults`, in milliseconds. */
   extraMs = 0;
   /** The extra time that saving the hard state takes, in milliseconds. */
   hardStateMs = 0;
-  /** Syncs of the log that have completed. */
+  /** The number of completed syncs of the log. */
   syncs = 0;
   private readonly pace: DiskPace;
-  /** What completes when the stall ends; null: the disk is not stalled. */
+  /** The completions that wait for a stall to end, or null if the disk is not stalled. */
   private stalled: (() => void)[] | null = null;
   /**
-   * What is durable. Another array after a loss. Of the first `base` records the process has no more
-   * than the outline and the ids; they stay here for those who check the run.
+   * The durable records. A loss of data replaces the array with a new one. The first `base` records stay here
+   * only for the checkers and for snapshots: the node itself has just their outline and their ids.
    */
   durableRecords: LogRecord[] = [];
+  /** The index of the last record that was dropped, or 0 if none was. */
   base = 0;
-  /** Committed durable records that cannot be read. They stay in the stream and id indexes. */
+  /**
+   * The indexes of the committed, durable records that cannot be read. They stay in the stream and id
+   * indexes.
+   */
   readonly damaged = new Set<number>();
-  /** What the process has handed over, durable or not. */
+  /** The records that the process has handed over, whether durable or not. */
   view: LogRecord[] = [];
-  /** The memory store's index, over the view. */
+  /** The stream index over the view. The memory store uses the same class. */
   streams = new StreamIndex();
-  /** Rises when something is taken out of the view. */
+  /** A counter that rises whenever records may have been removed from the view. */
   generation = 0;
   /** The running CRC after each durable record. */
   private running: number[] = [];
   private readonly indexOfId = new Map<string, number>();
   private queue: Task[] = [];
   private isBusy = false;
-  /** These count the requested saves of the hard state, and give the newest one that is done. */
+  /** The number of requested saves of the hard state. It gives each save its sequence number. */
   private hardStateSaves = 0;
+  /** The sequence number of the newest save that has completed. */
   private hardStateOrder = 0;
-  /** A crash ends all that was under way. */
+  /** The number of crashes. An operation does not complete if this number has changed since it began. */
   private start = 0;
 
   constructor(
@@ -125,13 +135,16 @@ export class DiskModel {
     return !this.full && (this.size === null || this.entries < this.size.entries);
   }
 
-  /** As in `LogStore.damage`. */
+  /** The damaged records above the base, each as a hole of its own. This models `LogStore.damage`. */
   get holes(): Hole[] {
     const indexes = [...this.damaged].filter((index) => index > this.base).sort((a, b) => a - b);
     return indexes.map((index) => ({ keptIndex: index - 1, next: index, last: index, isIndexed: true }));
   }
 
-  /** As `LogStore.patch`. Where the store would find a wrong checksum, a repair has fetched another record. */
+  /**
+   * Repairs damaged records with fetched copies, like `LogStore.patch`. Throws if a copy has the wrong
+   * checksum, because the repair must then have fetched a different record.
+   */
   patch(records: readonly LogRecord[]): void {
     for (const { index, bytes } of records) {
       if (crc32(bytes, this.checksumAt(index - 1)) !== this.checksumAt(index))
@@ -149,13 +162,14 @@ export class DiskModel {
     return this.checksumAt(this.durableRecords.length);
   }
 
-  /** Seq of the entry with this id among all that was handed over, unless its id is forgotten. */
+  /** Returns the seq of the entry with this id in the view, or null if the id is unknown or has expired. */
   seqOfId(id: string): number | null {
     const seq = this.view[(this.indexOfId.get(id) ?? 0) - 1]?.seq ?? null;
     const isGenerated = parseGeneratedId(id)?.seq === seq;
     return seq !== null && seq < this.idsFrom && !isGenerated ? null : seq;
   }
 
+  /** The seq below which client ids have expired, according to the newest committed trim record. */
   private get idsFrom(): number {
     for (let index = Math.min(this.hardState.commit, this.view.length); index > 0; index -= 1) {
       const control = this.view[index - 1]?.control;
@@ -164,7 +178,7 @@ export class DiskModel {
     return 1;
   }
 
-  /** As `LogStore.hadText`. */
+  /** Returns whether the entry with this id had this content, or null if the id is unknown. */
   hadText(id: string, content: EntryContent): boolean | null {
     const record = this.view[(this.indexOfId.get(id) ?? 0) - 1];
     return record === undefined ? null : isSameEntry(entryOf(record.bytes), { ...content, id });
@@ -193,13 +207,13 @@ export class DiskModel {
     });
   }
 
-  /** The durable records, less what a truncation that still waits will take away. */
+  /** The durable records, without those that a queued truncation will remove. */
   get kept(): readonly LogRecord[] {
     const ends = this.queue.map((task) => ('after' in task ? task.after : Number.POSITIVE_INFINITY));
     return this.durableRecords.slice(0, Math.min(this.durableRecords.length, ...ends));
   }
 
-  /** Begins with the snapshot of these records; the process must be down. */
+  /** Replaces the log with a snapshot that stands for these records. The process must be down. */
   install(records: readonly LogRecord[]): void {
     const { store, hardState } = this;
     const commit = Math.max(hardState.commit, records.length);
@@ -208,7 +222,10 @@ export class DiskModel {
     if (isLost) this.lostStores.add(store);
   }
 
-  /** Hard states are saved in order. A newer one replaces one that still waits, also for free space. */
+  /**
+   * Saves the hard state, and retries for as long as the disk is `full`. An older state never overwrites a
+   * newer one.
+   */
   saveHardState(hardState: HardState, done: () => void): void {
     this.hardStateSaves += 1;
     this.keepSaving(hardState, this.hardStateSaves, done);
@@ -221,7 +238,8 @@ export class DiskModel {
     this.completeAfter(1 + random.below(faults.storeMs) + pacedMs + this.slowness(), () => {
       if (start !== this.start) return;
       if (this.full) return this.keepSaving(hardState, order, done);
-      // A newer one that was quicker is not put back: one is written after the other.
+      // The random delays can let a newer save finish first. A real store saves in order, so the newer state
+      // stays.
       if (order > this.hardStateOrder) {
         this.hardStateOrder = order;
         this.hardState = hardState;
@@ -231,12 +249,15 @@ export class DiskModel {
     });
   }
 
-  /** A write beside the log. */
+  /** Writes and syncs `bytes` outside the log, so that the node can measure the disk's speed. */
   probe(bytes: number, done: () => void): void {
     this.completeAfter(1 + this.extraMs + this.pace.syncMs(bytes), done);
   }
 
-  /** The process is gone, or the machine: what was under way is there, or not, or in part. */
+  /**
+   * Models a crash of the process or its host. A random prefix of the queued work reaches the disk, and the
+   * view and its indexes are rebuilt from the durable records.
+   */
   crash(): void {
     const { random, faults } = this.parts;
     this.start += 1;
@@ -257,41 +278,49 @@ export class DiskModel {
     this.streams.dropUpTo(this.base);
   }
 
-  /** Everything on it is lost; the process must be down. */
+  /** Erases the log and the hard state, and assigns a new store id. The process must be down. */
   wipe(): void {
     this.lose(0);
     this.hardState = NO_HARD_STATE;
   }
 
-  /** What is found damaged at the next start: a good prefix is kept, as another store. */
+  /**
+   * Models corruption that the next start finds. A random prefix of the log is kept, under a new store id.
+   */
   damage(): void {
     const good = this.parts.random.below(this.durableRecords.length + 1);
-    // Of a log that has lost its beginning nothing can be kept without the base.
+    // If the intact prefix ends before the base, nothing of the log can be kept.
     this.lose(good < this.base ? 0 : good);
     this.keepHardState();
   }
 
-  /** It becomes another store, with all that it holds: it lacks what it has acknowledged. */
+  /**
+   * Assigns a new store id and keeps all records. A store needs this if it lacks records that it
+   * acknowledged.
+   */
   renew(): void {
     this.lose(this.durableRecords.length);
     this.keepHardState();
   }
 
   /**
-   * What the disk's own check at a start notices: a log that ends below what it knew to be
-   * committed was rolled back.
+   * Models the store's check at a start. A log that ends below the saved commit index has been rolled back,
+   * and gets a new store id.
    */
   checkAtStart(): void {
     if (this.hardState.commit > this.durableRecords.length) this.renew();
   }
 
+  /**
+   * Lowers the saved commit index to the last whole unit that is left, and keeps the rest of the hard state.
+   */
   private keepHardState(): void {
     const { commit } = this.hardState;
     const whole = Math.max(wholeIndexAt(this.durableRecords.at(-1) ?? { index: 0 }), this.base);
     this.hardState = { ...this.hardState, commit: Math.min(commit, whole) };
   }
 
-  /** Puts another record in the place of one, as no checksum of its own would notice. */
+  /** Replaces a record and recomputes the checksums, so that the disk itself cannot notice the change. */
   tamper(record: LogRecord): void {
     this.durableRecords[record.index - 1] = record;
     this.view = [...this.durableRecords];
@@ -304,7 +333,7 @@ export class DiskModel {
   }
 
   /**
-   * What is on it, to be put back later: a backup, or another machine's folder. The process must be
+   * Returns a copy of the disk's content for `restore`, like a backup of its folder. The process must be
    * down.
    */
   snapshot(): DiskSnapshot {
@@ -312,7 +341,7 @@ export class DiskModel {
     return { base, store, durableRecords: [...durableRecords], hardState };
   }
 
-  /** Puts a snapshot in the place of what is there; the process must be down. */
+  /** Replaces the disk's content with a copy from `snapshot`. The process must be down. */
   restore({ base, store, durableRecords, hardState }: DiskSnapshot): void {
     this.lose(0);
     this.base = base;
@@ -326,11 +355,12 @@ export class DiskModel {
     this.crash();
   }
 
-  /** The folder of another node, or of another log, is put here. */
+  /** Replaces the disk's content with that of another node, which may hold another log. */
   replaceBy(other: DiskModel): void {
     this.restore(other.snapshot());
   }
 
+  /** Keeps only the first `keep` durable records, and assigns a new store id. */
   private lose(keep: number): void {
     this.crash();
     this.durableRecords = this.durableRecords.slice(0, keep);
@@ -362,7 +392,7 @@ export class DiskModel {
     if (!this.isBusy) this.next();
   }
 
-  /** No operation completes until the stall ends. */
+  /** Begins or ends a stall, during which no write, truncation, probe or save of the hard state completes. */
   setStalled(isStalled: boolean): void {
     const waiting = this.stalled ?? [];
     this.stalled = isStalled ? waiting : null;
@@ -417,6 +447,7 @@ export class DiskModel {
     return this.entries >= size.entries + (mayUseReserve ? size.reserve : 0);
   }
 
+  /** Fails every queued write for lack of free space. The queued truncations stay. */
   private refuse(): void {
     const refused = this.queue.filter((task): task is Write => !('after' in task));
     this.queue = this.queue.filter((task) => 'after' in task);
@@ -430,7 +461,7 @@ export class DiskModel {
     return random.chance(faults.slowStoreRate) ? random.below(faults.slowStoreMs) : 0;
   }
 
-  /** The first `count` of them are durable. False when that is not all. */
+  /** Makes the first `count` records durable, and returns whether those were all the records. */
   private land(records: readonly LogRecord[], count: number): boolean {
     for (let at = 0; at < count; at += 1) {
       const record = records[at];

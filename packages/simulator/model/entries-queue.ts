@@ -1,7 +1,9 @@
 /**
- * A member's queue: what is ready, in order, and what the one consumer has in its hands. What was
- * not settled comes back in front when the consumer goes; what is given back comes to the front, as
- * in RabbitMQ's classic queues, or to the end, as in its quorum queues after repeated returns.
+ * Models a member's durable queue, with its ready messages and the unsettled deliveries of its one consumer.
+ *
+ * When the consumer goes away, its unsettled messages return to the front. A message that the consumer
+ * requeues returns either to the front, as in RabbitMQ's classic queues, or to the back, as in its quorum
+ * queues after repeated returns.
  */
 import type { Connection } from './connection';
 import type { Envelope } from './envelope';
@@ -21,9 +23,9 @@ export class EntriesQueue {
   private bytes = 0;
 
   /**
-   * @param host the host of the broker that it was declared on
-   * @param nextTag of all queues, so that no two deliveries share one
-   * @param isServed whether a connection's broker can reach it now
+   * @param host the host of the broker on which the queue was declared
+   * @param nextTag returns a delivery tag that is unique across all queues
+   * @param isServed returns whether a connection's broker can reach the queue now
    */
   constructor(
     readonly host: number,
@@ -31,7 +33,7 @@ export class EntriesQueue {
     private readonly isServed: (connection: Connection) => boolean,
   ) {}
 
-  /** Drops the oldest beyond `bytesMax`; 0: no bound. */
+  /** Enqueues a message, and drops the oldest ready messages beyond `bytesMax`. 0 means no limit. */
   put(envelope: Envelope, bytesMax: number): void {
     this.ready.push(envelope);
     this.bytes += envelope.bytes;
@@ -42,7 +44,7 @@ export class EntriesQueue {
     }
   }
 
-  /** Hands over what the consumer may have. */
+  /** Delivers ready messages until the consumer has `prefetch` unsettled ones. */
   pump(prefetch: number): void {
     const { consumer } = this;
     if (consumer === null || !this.isServed(consumer.connection)) return;
@@ -83,7 +85,7 @@ export class EntriesQueue {
     else this.ready.unshift(envelope);
   }
 
-  /** The consumer is gone. */
+  /** Removes the consumer, and returns its unsettled messages to the front of the queue. */
   release(): void {
     this.consumer = null;
     this.ready = [...this.unsettled.values(), ...this.ready];

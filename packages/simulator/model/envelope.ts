@@ -1,4 +1,7 @@
-/** A wire message on its way: as an object, or as bytes when a run goes through the codec. */
+/**
+ * Wraps a wire message for its trip through the simulated broker. The message travels as an object, or as
+ * bytes if it is to pass through the real codec.
+ */
 
 import { decodeWire, encodeWire, WireError } from '#protocol/wire/codec';
 import type { WireMessage } from '#protocol/wire/messages';
@@ -7,7 +10,7 @@ export interface Envelope {
   readonly type: string;
   readonly replyTo: string;
   readonly body: WireMessage | Uint8Array;
-  /** About what it weighs in a queue. */
+  /** The approximate size of the message, for queue limits and transfer times. */
   readonly bytes: number;
 }
 
@@ -20,7 +23,7 @@ export function pack(message: WireMessage, replyTo: string, asBytes: boolean): E
   return { type: message.type, replyTo, body: message, bytes };
 }
 
-/** Null for what is no wire message: the receiver drops it. */
+/** Returns the message, or null if its bytes are malformed. The receiver then drops it. */
 export function unpack({ type, body }: Envelope): WireMessage | null {
   if (!(body instanceof Uint8Array)) return body;
   try {

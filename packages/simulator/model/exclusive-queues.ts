@@ -1,7 +1,7 @@
 /**
- * The exclusive queues of the brokers: locks, inboxes and reply queues. Each lives on the broker of its
- * connection. One that cannot be reached stays declared and bound, as with Khepri, and too many messages
- * to it block their sender's connection.
+ * Models the brokers' exclusive queues: locks, inboxes and reply queues. Each queue lives on the broker of
+ * the connection that declared it. If that broker becomes unreachable, the queue stays declared and bound, as
+ * it does in RabbitMQ with Khepri. Too many messages to such a queue block the sender's connection.
  */
 import type { NameAnswer, NameProcedure, NameRequest, QueueState } from '#protocol/exclusive-names';
 import type { SeededRandom } from '#simulator/seeded-random';
@@ -13,17 +13,17 @@ import type { Hosts } from './hosts';
 
 export type Receiver = (envelope: Envelope) => void;
 
-/** The name of the lock, with which the names of all reply queues begin. */
+/** The name of the lock's queue. The names of all reply queues begin with it. */
 export const REPLIES = 'replies';
 
-/** Unanswered messages after which credit flow blocks a connection. */
+/** The number of messages to unreachable queues after which RabbitMQ's credit flow blocks a connection. */
 const CREDIT = 800;
 
 interface Exclusive {
   readonly connection: Connection;
-  /** Null: it is not consumed yet. */
+  /** The queue's consumer, or null if it has none yet. */
   receiver: Receiver | null;
-  /** It is bound to the control exchange. */
+  /** True if the queue is bound to the control exchange, and so receives broadcasts. */
   isBound: boolean;
 }
 
@@ -37,13 +37,16 @@ interface Parts {
 
 export class ExclusiveQueues {
   private readonly queues = new Map<string, Exclusive>();
-  /** Declarations of an isolated broker. */
+  /** The declarations that wait because their broker is isolated. */
   private waiting: (() => void)[] = [];
   private names = 0;
 
   constructor(private readonly parts: Parts) {}
 
-  /** The name of the lock's queue that the majority of the brokers can reach; null: there is none. */
+  /**
+   * The name of the lock's queue, which may be a fallback name such as `replies.2`. It is null if the
+   * majority of the brokers can reach no such queue.
+   */
   get lock(): string | null {
     for (const [name, { connection }] of this.queues)
       if (/^replies(\.\d)?$/.test(name) && !this.parts.hosts.isIsolated(connection.host)) return name;
@@ -54,13 +57,13 @@ export class ExclusiveQueues {
     return this.queues.get(queue ?? '')?.connection ?? null;
   }
 
-  /** A name that was never used. */
+  /** Returns an unused queue name. Its number is too high to be taken for that of a fallback name. */
   newQueue(prefix: string): string {
     this.names += 1;
     return `${prefix}.${100 + this.names}`;
   }
 
-  /** False while another connection has it. */
+  /** Declares an exclusive queue. Returns false if another connection owns it. */
   declare(connection: Connection, queue: string): boolean {
     if (!this.queues.has(queue)) this.queues.set(queue, { connection, receiver: null, isBound: false });
     return this.connectionOf(queue) === connection;
@@ -70,7 +73,7 @@ export class ExclusiveQueues {
     if (this.connectionOf(queue) === connection) this.queues.set(queue, { connection, receiver, isBound });
   }
 
-  /** Deletes the queues of a connection, or one of them. */
+  /** Deletes all queues of a connection, or just the queue named `only`. */
   release(connection: Connection, only?: string): void {
     for (const [name, queue] of this.queues)
       if (queue.connection === connection && (only ?? name) === name) this.queues.delete(name);
@@ -80,7 +83,9 @@ export class ExclusiveQueues {
     for (const [name, { isBound }] of this.queues) if (isBound) this.send(from, name, envelope);
   }
 
-  /** To nobody when the queue is not there. */
+  /**
+   * Sends a message to a queue. The message is dropped if the queue is missing, unconsumed or unreachable.
+   */
   send(from: Connection, name: string, envelope: Envelope): void {
     const { random, faults, hosts } = this.parts;
     const { connection: to, receiver = null } = this.queues.get(name) ?? {};
@@ -90,7 +95,7 @@ export class ExclusiveQueues {
     to.down(() => receiver(envelope), { envelope, via: name.startsWith(REPLIES) ? 'replies' : 'control' });
   }
 
-  /** Runs a declaration that has reached the broker, as soon as the cluster takes one. */
+  /** Runs a declaration that has reached the broker, as soon as the cluster accepts declarations. */
   whenDeclaring(connection: Connection, run: () => void): void {
     const { hosts, timeline } = this.parts;
     const retry = (): void => this.whenDeclaring(connection, run);
@@ -100,14 +105,15 @@ export class ExclusiveQueues {
     else run();
   }
 
-  /** The links between the brokers are back. */
+  /** Runs the waiting declarations, after the links between the brokers have been restored. */
   resume(): void {
     for (const run of this.waiting.splice(0)) run();
   }
 
   /**
-   * Runs a procedure with one round trip for each request. It ends with the connection.
-   * @param enter runs a turn of the node's event loop
+   * Runs a procedure of shared/protocol/exclusive-names.ts, with one round trip for each request. If the
+   * connection ends, the procedure stops and `done` is not called.
+   * @param enter runs a callback as a turn of the node's event loop
    */
   run<Result>(
     connection: Connection,
@@ -122,7 +128,10 @@ export class ExclusiveQueues {
     proceed(steps.next());
   }
 
-  /** A confirmed publish to the queue. During an alarm, the sender learns only that it is blocked. */
+  /**
+   * Finds out the state of a queue, as a publish with a confirm does. During an alarm the publish is blocked,
+   * so the state is `unknown`.
+   */
   probe(from: Connection, queue: string, answered: (state: QueueState) => void): void {
     const { hosts, timeline } = this.parts;
     const to = this.connectionOf(queue);

@@ -1,65 +1,71 @@
 /**
- * What can go wrong on the way, at the broker and on the disks, and how often. The models read it
- * at every turn, so a run may change it as it goes: a calm ending is `CALM` put back.
+ * Defines the delays and fault rates of the network, the broker, the secondaries and the disks. The models
+ * read these values at each use, so a run may change them at any time. To end its faults, a run assigns
+ * `CALM`.
  */
 
-/** Times in milliseconds, rates in [0, 1]. */
+/** Times are in milliseconds. A rate is a probability in [0, 1]. */
 export interface Faults {
-  /** A hop between a node and the broker takes 1 … this. */
+  /** The longest time for a normal hop between a node and the broker. The shortest is 1 ms. */
   hopMs: number;
+  /** The probability that a hop takes up to `slowHopMs` longer. */
   slowHopRate: number;
   slowHopMs: number;
-  /** A published batch reaches each queue up to this later than the fastest. */
+  /** The longest delay before a published batch reaches a queue. It is drawn for each queue. */
   skewMs: number;
-  /** A batch stands in a queue twice. */
+  /** The probability that a batch is put into a queue twice. */
   duplicateRate: number;
-  /** Every queue has the batch, and its publisher is told that it may not be so. */
+  /** The probability that every queue gets a batch, but the publisher is told that the publish has failed. */
   lostConfirmRate: number;
-  /** Some queues have the batch, some have not, and its publisher is told so. */
+  /**
+   * The probability that a publish is nacked. Each queue then gets the batch with a probability of one half.
+   */
   nackRate: number;
+  /** The longest delay of a confirm after the last queue has taken the batch. */
   confirmMs: number;
-  /** Confirms come together, at multiples of this; 0: each by itself. */
+  /** Confirms are sent together at multiples of this interval. With 0, each is sent by itself. */
   confirmGroupMs: number;
-  /** What is given back goes to the end of the queue instead of its front. */
+  /** The probability that a requeued message goes to the back of its queue instead of the front. */
   requeueToBackRate: number;
   /**
-   * Vote requests, announcements and messages to one queue are lost: they expire, or are dropped from a full
-   * queue.
+   * The probability that a message to an exclusive queue is lost, such as a vote request or an announcement.
+   * A real one can expire, or be dropped from a full queue.
    */
   controlLossRate: number;
-  /** After a connection is cut the broker notices within this, and frees what is exclusive. */
+  /** The longest time until the broker notices a broken connection and deletes its exclusive queues. */
   brokerNoticesMs: number;
-  /** … and the node within this. */
+  /** The longest time until the node notices a broken connection. */
   nodeNoticesMs: number;
-  /** Between one try to connect, or for a lock, and the next: up to this. */
+  /** The longest pause before a node tries again to connect, or to take a lock. */
   reconnectMs: number;
-  /** Bytes of a member's queue; beyond it the oldest are dropped. 0: no bound. */
+  /** The size limit of a member's queue, beyond which the oldest messages are dropped. 0 means no limit. */
   queueBytesMax: number;
-  /** Unsettled deliveries of a consumer. */
+  /** The maximum number of unsettled deliveries of a consumer. */
   prefetch: number;
-  /** A batch is lost in a secondary's hands (settled, not looked at). */
+  /** The probability that a secondary settles a batch without processing it. */
   dropRate: number;
-  /** A batch is looked at twice. */
+  /** The probability that a secondary processes a batch twice. */
   repeatRate: number;
-  /** An error after the append and before the ack. */
+  /** The probability that a secondary fails after it has appended a batch, and before it sends the ack. */
   failRate: number;
-  /** A store operation takes 1 … this. */
+  /** The longest time for a normal store operation. The shortest is 1 ms. */
   storeMs: number;
+  /** The probability that a store operation takes up to `slowStoreMs` longer. */
   slowStoreRate: number;
   slowStoreMs: number;
-  /** A write fails for lack of space, with nothing written. */
+  /** The probability that a write fails for lack of free space, with nothing written. */
   fullRate: number;
-  /** A write fails for good, with a part of it written. */
+  /** The probability that a write fails fatally, with a prefix of its records written. */
   brokenRate: number;
-  /** What a killed process was writing is on the disk, whole or in part; else it is lost. */
+  /** The probability that a queued operation still reaches the disk in a crash, whole or in part. */
   tornRate: number;
-  /** Every sync takes this much longer. */
+  /** The extra time that every sync takes. */
   syncMs: number;
-  /** Time that every disk takes for a million bytes. */
+  /** The time that a disk takes to write a million bytes. */
   diskMsPerMb: number;
-  /** Every hop between a node and the broker takes this much longer. */
+  /** The extra time that every hop between a node and the broker takes. */
   linkMs: number;
-  /** Time that each direction of a connection takes for a million bytes. */
+  /** The time that each direction of a connection takes to carry a million bytes. */
   linkMsPerMb: number;
 }
 
@@ -95,7 +101,7 @@ export const CALM: Readonly<Faults> = {
   linkMsPerMb: 0,
 };
 
-/** Whole milliseconds that these bytes take. */
+/** Returns the time that `bytes` take at this speed, rounded down to whole milliseconds. */
 export function msFor(bytes: number, msPerMb: number): number {
   return Math.floor((bytes * msPerMb) / 1_000_000);
 }

@@ -1,6 +1,7 @@
 /**
- * A master's process: what services/master/driver.ts, its broker and its append requests do around
- * the machine.
+ * Runs the real state machine of a master in the simulated world. This class stands in for
+ * services/master/driver.ts, the master's broker adapter and its table of append requests. It feeds events to
+ * the machine, and performs the machine's effects on the simulated disk and broker.
  */
 
 import type { ForcePlan } from '#master/core/election/force';
@@ -46,26 +47,28 @@ interface AppendRequest {
   readonly expectedSeq?: number | null;
 }
 
-/** How long the lock stays free for others. */
+/** The time for which a master leaves the lock free after a `yield` effect. */
 const YIELD_MS = 1_500;
+/** The longer time that applies if members hold another log, so that a node of that log can take the lock. */
 const YIELD_TO_OTHERS_MS = 10_000;
 
 export class MasterProcess extends SimProcess<MasterHost> {
   readonly leads = true;
-  /** Times that it has taken the lock. */
+  /** The number of times that this process has taken the lock. */
   locksTaken = 0;
-  /** The name under which the lock was taken last. */
+  /** The queue name under which the lock was last taken. It may be a fallback name. */
   private lock = REPLIES;
   private lockedOut = false;
+  /** The callbacks of the appends that wait for an answer, by request number. */
   private readonly listeners = new Map<number, (answer: AppendAnswer, request: number) => void>();
-  /** Of the append that is being dispatched. */
+  /** The `took` callback of the append that is being dispatched. */
   private took: ((count: number) => void) | undefined;
   private readonly replies = new Map<number, (reply: never) => void>();
-  /** Their clients have gone; an answer may still be on its way. */
+  /** The requests whose clients have disconnected. The machine may still answer them. */
   private readonly gone = new Set<number>();
   private readonly clocks = new VoterClocks();
   private isFlushDue = false;
-  /** Batches that the broker has not answered. */
+  /** The ids of the published batches that the broker has not answered yet. */
   private readonly pending = new Set<number>();
 
   constructor(
@@ -92,7 +95,11 @@ export class MasterProcess extends SimProcess<MasterHost> {
     for (const effect of effects) if (this.isAlive) this.perform(effect);
   }
 
-  /** A client's request; returns its number at this process, by which the client may give up. */
+  /**
+   * Submits a client's append, and returns the request number for `giveUp`.
+   * @param took is called with the number of entries taken, if the core takes only a part of a `separate`
+   * append
+   */
   append(
     appendRequest: AppendRequest,
     onOutcome: (answer: AppendAnswer, request: number) => void,
@@ -106,14 +113,18 @@ export class MasterProcess extends SimProcess<MasterHost> {
     return request;
   }
 
-  /** A linearizable read. */
+  /** Begins a linearizable read. */
   read(onOutcome: (answer: ReadIndex) => void): void {
     const request = this.world.nextRequest();
     this.replies.set(request, onOutcome);
     this.dispatch({ type: 'readIndex', request });
   }
 
-  /** Whether the broker says that this process has the lock and hears broadcasts, if this process believes so. */
+  /**
+   * Returns whether this process really holds the lock and can still receive broadcasts. If it has lost the
+   * lock, its connection is severed. Returns true if no session is up, because the process then has no belief
+   * that could be stale.
+   */
   confirmLock(): boolean {
     const { isUp, connection } = this;
     if (!isUp || connection === null) return true;
@@ -123,7 +134,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
     return false;
   }
 
-  /** An operator gives up the entries below `before`. */
+  /** Requests a trim of the entries below the seq `before`, as an operator would. */
   trim(before: number, onOutcome: (trim: Trim) => void, published?: number, way: TrimWay = {}): void {
     const request = this.world.nextRequest();
     this.replies.set(request, onOutcome);
@@ -136,14 +147,20 @@ export class MasterProcess extends SimProcess<MasterHost> {
     this.dispatch({ type: 'upgrade', request });
   }
 
-  /** The time by which old entries are trimmed; null: there is none. */
+  /**
+   * The wall-clock time against which retention measures the age of entries. It is derived from the voters'
+   * clocks, and is null if they give no such time.
+   */
   get time(): number | null {
     const { world, node, machine } = this;
     this.clocks.record(node, world.clockOf(node), world.now);
     return this.clocks.time(machine.view.outline.newestConfiguration().members?.voters ?? [], world.now);
   }
 
-  /** As `append` with w=1, but the caller flushes. */
+  /**
+   * Appends one message with w=1, and returns the request number. If `holds` is true, the record is held back
+   * from the store, and the caller must dispatch the `flush`.
+   */
   appendHeld(message: string, holds: boolean, onOutcome: (answer: AppendAnswer, request: number) => void): number {
     const request = this.world.nextRequest();
     this.listeners.set(request, onOutcome);
@@ -152,7 +169,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
     return request;
   }
 
-  /** Requests whose clients wait. */
+  /** The numbers of the append requests whose clients wait for an answer. */
   get waiting(): readonly number[] {
     return [...this.listeners.keys()];
   }
@@ -162,7 +179,9 @@ export class MasterProcess extends SimProcess<MasterHost> {
     this.dispatch({ type: 'giveUp', request, why });
   }
 
-  /** At the end of this turn of the event loop: appends that came together make one group. */
+  /**
+   * Flushes at the end of this turn of the event loop, so that appends that arrive together share one sync.
+   */
   private flushSoon(): void {
     if (this.isFlushDue) return;
     this.isFlushDue = true;
@@ -205,6 +224,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
     return 'control exchange';
   }
 
+  /**
+   * A promotable master sends fetched records over the role's connection. On the control connection they
+   * would delay its announcements.
+   */
   override get recordsOutbox(): Connection | null {
     return this.control === null || this.isBlocked ? super.recordsOutbox : (this.connection ?? super.recordsOutbox);
   }
@@ -222,9 +245,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
     });
   }
 
-  /** At the broker, with the lock. */
+  /** Declares the topology and consumes the lock's queue. It runs at the broker, once the lock is taken. */
   private declareAll(connection: Connection, enter: (run: () => void) => void): void {
     const { broker } = this.world;
+    // Delete the inbox that this master may have had as a standby.
     broker.exclusive.release(connection, this.node);
     const freshBroker = !broker.knowsLog;
     broker.hasControl = true;
@@ -257,6 +281,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
     this.dispatch({ type: 'up', freshBroker, reign: this.world.random.hex(16) });
   }
 
+  /** Reports that the lock could not be taken, and tries again after a pause. */
   private becomeLocked(connection: Connection): void {
     if (!this.lockedOut) this.dispatch({ type: 'locked' });
     this.lockedOut = true;
@@ -356,7 +381,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
     replies.delete(effect.request);
   }
 
-  /** A permission to bootstrap is used up first, on the disk. */
+  /**
+   * Declares the log at the broker. The delay stands for the real driver's disk write, which first uses up a
+   * permission to bootstrap.
+   */
   private tellBroker(): void {
     this.soon(() =>
       this.declaring((connection) => {
@@ -366,7 +394,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
     );
   }
 
-  /** Sends a declaration, if the session is up. */
+  /** Sends a declaration to the broker, where `run` performs it. Does nothing if the session is down. */
   private declaring(run: (connection: Connection) => unknown): void {
     const { connection, isUp } = this;
     if (isUp) connection?.up(() => this.world.broker.exclusive.whenDeclaring(connection, () => run(connection)));
@@ -386,7 +414,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
     const envelope = pack({ ...header, records }, this.lock, world.options.asBytes);
     const mandatory = this.machine.view.members.length > 0;
     const route = () => {
-      // An exchange that is not there costs the session.
+      // A publish to a missing exchange ends the session.
       if (!world.broker.knowsLog) return connection.down(() => this.enter(() => this.disconnect(0)));
       return world.broker.publish({
         connection,
@@ -404,7 +432,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
     connection.up(route, { envelope, via: 'entries', onDropped });
   }
 
-  /** No queue took it: they are declared again before the machine hears of it. */
+  /**
+   * Handles a publish that was returned, or whose confirm was lost. If no queue was bound, it first sends
+   * declarations of the members' queues, so that they reach the broker before the machine's retry.
+   */
   private returned(publish: number, unbound: boolean): void {
     const members = unbound ? this.machine.view.members : [];
     this.declaring((connection) => {
@@ -418,7 +449,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
     this.dispatch({ type: 'unconfirmed', publish, random: this.world.random.next() });
   }
 
-  /** A read takes a while, and gives what is there at some moment of it. */
+  /**
+   * Reads records for the machine. The result arrives after a delay, and shows the log as it was either at
+   * the start or at the end of that delay.
+   */
   private load({ request, indexes }: Extract<MasterEffect, { do: 'load' }>): void {
     const { disk, world } = this;
     const read = () => indexes.flatMap((index) => (index > disk.base ? (disk.view[index - 1] ?? []) : []));

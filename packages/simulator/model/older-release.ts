@@ -8,7 +8,7 @@ export function asOlderNodeSends(message: WireMessage): WireMessage {
   return older;
 }
 
-/** An older node drops a batch or snapshot with this record as malformed. */
+/** Returns whether a format record is among the records. An older node drops such a batch or snapshot. */
 export function hasFormatRecord(records: readonly LogRecord[]): boolean {
   return records.some(({ control }) => control?.control === 'format');
 }

@@ -1,6 +1,7 @@
 /**
- * The life of a promotable node: what services/promotable does around its two roles. A change of role
- * is a stop and a start in the other role, with the same disk.
+ * Switches a simulated promotable node between its two roles, as services/promotable does. The real
+ * `Succession` decides when. A change of role stops the node's `SimProcess`, and starts another one on the
+ * same disk.
  */
 import { Succession, type SuccessionSettings } from '#promotable/core/succession';
 import type { Connection } from './connection';
@@ -9,12 +10,12 @@ import { MasterProcess } from './master-process';
 import { SecondaryProcess } from './secondary-process';
 import type { ProcessHost, SimProcess } from './sim-process';
 
-/** Longest time that a change of role takes, in milliseconds. */
+/** The longest time that a change of role takes, in milliseconds. */
 const CHANGE_MS = 200;
 
 export class Promotion {
   private readonly succession: Succession;
-  /** The connection on which a look at the lock is under way; null: none is. */
+  /** The connection on which a check of the lock is in flight, or null if none is. */
   private lookingOn: Connection | null = null;
 
   constructor(
@@ -35,7 +36,7 @@ export class Promotion {
     else if (process instanceof SecondaryProcess) this.follow(process);
   }
 
-  /** Ends the node's present role; the other one begins a moment later. */
+  /** Ends the node's current role, and starts `role` after a short delay. */
   change(process: SimProcess, role: 'master' | 'secondary'): void {
     const { succession, world } = this;
     if (role === 'master') succession.becomeMaster();
@@ -69,7 +70,10 @@ export class Promotion {
     });
   }
 
-  /** One look at a time. Its answer is lost with the connection. */
+  /**
+   * Asks the broker whether the lock is free, unless a check is in flight on the current connection. A check
+   * on an earlier connection does not count, because its answer is lost.
+   */
   private lookAtLock(process: SecondaryProcess): void {
     const { control, succession, world } = this;
     if (this.lookingOn === control.up) return;

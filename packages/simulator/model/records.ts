@@ -1,4 +1,4 @@
-/** How records are compared and named. */
+/** Compares log records, and describes them for the messages of the checkers. */
 import type { LogRecord } from '#protocol/record';
 
 const decoder = new TextDecoder();
@@ -8,7 +8,7 @@ export function isSame(a: LogRecord, b: LogRecord): boolean {
   return a.epoch === b.epoch && a.index === b.index && isEqual(a.bytes, b.bytes);
 }
 
-/** Whether more parts of the record's unit have to follow. */
+/** Returns whether further parts of the record's unit must follow it. */
 export function isInsideUnit(record: LogRecord | undefined): boolean {
   return record?.part !== undefined && record.part[0] < record.part[1];
 }

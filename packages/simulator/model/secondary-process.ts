@@ -1,6 +1,7 @@
 /**
- * A secondary's process: what services/secondary/driver.ts, its broker and its fault injector do
- * around the machine.
+ * Runs the real state machine of a secondary in the simulated world. This class stands in for
+ * services/secondary/driver.ts, the secondary's broker adapter and its fault injection. It feeds events to
+ * the machine, and performs the machine's effects on the simulated disk and broker.
  */
 
 import { type Sender, type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
@@ -17,23 +18,27 @@ import { hasFormatRecord } from './older-release';
 import type { ProcessHost } from './sim-process';
 import { SimProcess } from './sim-process';
 
-/** A machine that runs, and what it shows. */
+/** The part of a secondary's machine that the process uses. A planted bug may supply its own. */
 export type SecondaryCore = Pick<SecondaryMachine, 'step' | 'view' | 'hasSpace'>;
 
 export class SecondaryProcess extends SimProcess {
   readonly leads = false;
   readonly machine: SecondaryView;
-  /** How long a batch is held before the machine sees it, in milliseconds. */
+  /** The time for which each batch is held before the machine sees it, in milliseconds. */
   delayMs = 0;
-  /** The product's own fault injector; null: the faults of the world hit every secondary alike. */
+  /**
+   * The product's own fault injector, which the lab sets. If it is null, `delayMs` and the world's `Faults`
+   * apply instead.
+   */
   injector: FaultInjector | null = null;
-  /** Consumption is wanted, in this session and the next ones. */
+  /** True if the machine wants the entries queue to be consumed. The wish survives a reconnect. */
   private isWanted = false;
-  /** Names the channel of the running consumption; deliveries of an older one are dropped. */
+  /** The number of the current consumer's channel. Deliveries from an earlier channel are dropped. */
   private channel = 0;
   private isConsuming = false;
+  /** The number of batches that are being held for `delayMs`. */
   private inHand = 0;
-  /** The queue for fetched records, on the role's connection; null: they come to the inbox. */
+  /** The queue for fetched records, on the role's connection. While it is null, they arrive in the inbox. */
   private answerTo: string | null = null;
 
   constructor(
@@ -61,7 +66,7 @@ export class SecondaryProcess extends SimProcess {
     for (const effect of effects) if (this.isAlive) this.perform(effect);
   }
 
-  /** The broker has cancelled the consumer: its queue is gone. */
+  /** Handles the broker's cancellation of the consumer, after the queue was deleted. */
   cancelled(): void {
     this.closeChannel();
     if (this.isWanted) this.retry(() => this.consume());
@@ -123,6 +128,7 @@ export class SecondaryProcess extends SimProcess {
     this.dispatch({ type: 'blocked', blocked });
   }
 
+  /** Returns the message, or null if it is malformed or an older release would not understand it. */
   private decode(envelope: Envelope): WireMessage | null {
     const message = unpack(envelope);
     if (message === null || !this.isOlder) return message;
@@ -150,7 +156,10 @@ export class SecondaryProcess extends SimProcess {
     });
   }
 
-  /** The faults that its settings inject. */
+  /**
+   * Passes a message to the machine, and injects faults if it is a batch: a drop, a repeat, a delay or a
+   * failure. `hand` dispatches the message, and `lose` disposes of a dropped one.
+   */
   private take(message: WireMessage, { hand, lose }: { hand: (fail: boolean) => void; lose: () => void }): void {
     const { random, faults } = this.world;
     if (message.type !== 'entries') return hand(false);

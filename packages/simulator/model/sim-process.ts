@@ -1,7 +1,10 @@
 /**
- * One start of a node: a machine, its driver's part, its connections. What was planned for a process
- * that has ended does not happen; what comes to one that is stopped (SIGSTOP) waits until it goes
- * on.
+ * Provides what the simulated processes of masters and secondaries share: the event loop, the tick, the
+ * broker connection, and the handling of fetches, repairs and snapshots.
+ *
+ * An instance lives from the start of a node's role until a kill or a change of role. Its callbacks go
+ * through `enter`, which discards them once the process has ended, and queues them while it is frozen
+ * (SIGSTOP).
  */
 import type { Identity } from '#protocol/identity';
 import type { DropEffect, Dropped } from '#protocol/log/drops';
@@ -50,24 +53,22 @@ export interface ProcessHost {
   renewStore(node: string): void;
 }
 
-/** What every machine shows of itself. */
+/** The state that the views of both machines expose. */
 export interface Shown {
   readonly outline: OutlineView;
   readonly durableIndex: number;
   readonly commit: number;
-  /** Seq of the first entry that readers see. */
+  /** The seq of the first entry that readers see. */
   readonly firstVisible: number;
-  /** Seq of the first entry that is retained by the records of this node. */
+  /** The seq of the first entry that this node retains, according to its own records. */
   readonly first: number;
-  /** The log that it follows; null: it is blank. */
+  /** The log that the node follows, or null if the node is blank. */
   readonly identity: Identity | null;
 }
 
-/**
- * Longest time that a snapshot takes, in milliseconds: some are so slow that the records come from a
- * queue before.
- */
+/** The longest time that the transfer of a snapshot normally takes, in milliseconds. */
 const SNAPSHOT_MS = 400;
+/** The longest time for a slow transfer, during which the records may arrive from a queue first. */
 const SLOW_SNAPSHOT_MS = 5_000;
 
 interface Serving {
@@ -80,32 +81,42 @@ interface Serving {
 
 export abstract class SimProcess<Host extends ProcessHost = ProcessHost> implements ControlUser {
   isAlive = true;
-  /** Bytes of the records that it has sent in answer to fetches. */
+  /** The bytes of the records that this process has sent in answer to fetches. */
   servedBytes = 0;
-  /** Since when the session stands and says what it has to; null: it does not. */
+  /**
+   * The time at which the session came up, or null while it is down. A thaw or a change of the alarm resets
+   * it.
+   */
   private upSince: number | null = null;
-  /** The role's connection: the lock and the durable queues. It ends with the control session. */
+  /**
+   * The role's connection, which carries the lock and the durable queues. It is closed when the control
+   * session goes down.
+   */
   protected connection: Connection | null = null;
   protected isBlocked = false;
   private frozen = false;
   private isConnectDue = false;
   private backlog: (() => void)[] = [];
+  /** The nodes whose fetches are being answered. */
   private readonly serving = new Set<string>();
   private readonly repair = new Repair();
-  /** Base of the snapshot that is on its way; null: none. */
+  /** The base index of the snapshot that is being transferred, or null if none is. */
   private awaited: number | null = null;
-  /** Records that the last snapshot stands for. */
+  /** The records that the last received snapshot stands for. */
   snapshot: readonly LogRecord[] = [];
 
   constructor(
     protected readonly world: Host,
     readonly node: string,
     readonly disk: DiskModel,
-    /** Null: a master with a fixed role, whose one session carries everything. */
+    /**
+     * The control session. It is null for a master with a fixed role, whose one connection carries
+     * everything.
+     */
     protected readonly control: ControlSession | null,
   ) {}
 
-  /** The session stands. */
+  /** True while the session is up: a master has taken the lock, or a secondary's control session is up. */
   get isUp(): boolean {
     return this.upSince !== null;
   }
@@ -114,12 +125,12 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     if (isUp !== this.isUp) this.upSince = isUp ? this.world.now : null;
   }
 
-  /** For how long it could be heard, in milliseconds. */
+  /** The time for which this process has been able to send without interruption, in milliseconds. */
   get steadyMs(): number {
     return this.upSince === null || this.frozen || this.isBlocked ? 0 : this.world.now - this.upSince;
   }
 
-  /** Stopped by SIGSTOP. */
+  /** True while the process is stopped, as by SIGSTOP. */
   get isFrozen(): boolean {
     return this.frozen;
   }
@@ -128,7 +139,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     return this.world.olderNodes.has(this.node);
   }
 
-  /** Seq of the last entry that readers see. */
+  /** The seq of the last entry that readers see. */
   abstract readonly head: number;
   abstract readonly leads: boolean;
   abstract readonly machine: object;
@@ -136,15 +147,16 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   protected abstract tick(): void;
   protected abstract tell(event: Dropped | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }): void;
   abstract receiveControl(envelope: Envelope): void;
-  /** The role's connection stands, or has ended. */
+  /** Sets up the role's queues on a connection that has just been opened. */
   protected abstract settle(connection: Connection): void;
+  /** Handles the end of the role's connection. */
   protected abstract becomeDown(): void;
-  /** The queue that this node wants answers in. */
+  /** The queue to which other nodes should send their answers. */
   protected abstract readonly replyTo: string;
 
-  /** The epoch that it follows. */
+  /** The epoch and the log that this node names in its messages. */
   protected abstract readonly sender: Sender;
-  /** The queue that the fetch of a repair has to go to, to reach this node. */
+  /** Returns the queue or exchange through which a repair's fetch reaches `node`. */
   protected abstract routeTo(node: string): string;
 
   begin(): void {
@@ -163,7 +175,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     this.setBlocked(isBlocked);
   }
 
-  /** The role ends as by kill -9. */
+  /** Ends the process abruptly, as `kill -9` does. */
   end(): void {
     this.isAlive = false;
     this.backlog = [];
@@ -185,7 +197,10 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     for (const run of backlog) this.enter(run);
   }
 
-  /** A turn of this process's event loop. */
+  /**
+   * Calls `run` as a turn of this process's event loop. It waits during a freeze, and is dropped after the
+   * end.
+   */
   enter(run: () => void): void {
     if (!this.isAlive) return;
     if (this.frozen) this.backlog.push(run);
@@ -200,7 +215,10 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     this.later(1 + this.world.random.below(3), run);
   }
 
-  /** Looks for the broker, for ever. */
+  /**
+   * Opens the role's connection, and retries until that succeeds. Does nothing while the control session is
+   * down.
+   */
   connect(): void {
     if (this.connection !== null || this.isConnectDue || this.control?.up === null) return;
     const opened = this.world.isBarred(this.node)
@@ -227,13 +245,13 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     });
   }
 
-  /** The connection for wire messages; null: they are dropped. */
+  /** The connection for outgoing wire messages. While it is null, they are dropped. */
   private get outbox(): Connection | null {
     if (this.isBlocked) return null;
     return this.control === null ? (this.isUp ? this.connection : null) : this.control.up;
   }
 
-  /** The connection for answers to fetches; null: they are dropped. */
+  /** The connection for answers to fetches. While it is null, they are dropped. */
   get recordsOutbox(): Connection | null {
     return this.outbox;
   }
@@ -248,7 +266,10 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     );
   }
 
-  /** As the store's readers do it: what is there when it is read, one answer at a time to each. */
+  /**
+   * Answers a fetch after a short delay, with the records that the store holds by then. Further fetches of
+   * the same node are ignored until that time.
+   */
   protected serve({ to, node, header, lastIndex, limit }: Serving, withChecksum: boolean): void {
     if (this.serving.has(node)) return;
     this.serving.add(node);
@@ -256,7 +277,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     this.soon(() => {
       this.serving.delete(node);
       const { recordsOutbox: connection, replyTo, disk } = this;
-      // Dropped meanwhile: whoever asks again is told so.
+      // If the records were dropped meanwhile, nothing is sent. The node is told so when it asks again.
       if (connection === null || header.prevIndex < disk.base) return;
       const hole = disk.holes.find(({ next }) => next > header.prevIndex)?.next ?? Number.POSITIVE_INFINITY;
       const read = disk.view.slice(header.prevIndex, Math.min(lastIndex, header.prevIndex + limit, hole - 1));
@@ -264,14 +285,18 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
       const message = withChecksum
         ? { ...header, records, prevChecksum: disk.checksumAt(header.prevIndex) }
         : { ...header, records };
-      // A log that was truncated meanwhile may not fit its header any more; then the codec has its say.
+      // After a truncation, the records may no longer fit the header. The message then goes through the
+      // codec, which can reject it as it would in production.
       const asBytes = this.world.options.asBytes || generation !== disk.generation;
       for (const { bytes } of records) this.servedBytes += bytes.length;
       this.post(connection, to, pack(message, replyTo, asBytes));
     });
   }
 
-  /** As services/node/repairer.ts. @returns false for a message that the machine takes */
+  /**
+   * Handles a message that belongs to a repair, as services/node/repairer.ts does. Returns false if the
+   * message is for the machine instead.
+   */
   protected takeRepairMessage(message: WireMessage, replyTo: string | null): boolean {
     if (message.type === 'fetch' && this.isOlder) return message.node === this.node;
     const effects = this.repair.receive(this.world.now, message, replyTo, this.repairFacts);
@@ -301,7 +326,11 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     disk.drop(effect, () => this.enter(() => this.tell({ type: 'dropped', baseIndex: disk.base, ...exact })));
   }
 
-  /** The pieces come one after the other, from a node that may go away or drop more meanwhile. */
+  /**
+   * Fetches a snapshot from the owner of the queue `to`, or from the lock's holder if `to` is null. One delay
+   * stands for the transfer of all pieces. Nothing arrives if the source has become unreachable or has
+   * dropped more records meanwhile.
+   */
   protected takeSnapshot({ to, baseIndex }: { readonly to: string | null; readonly baseIndex: number }): void {
     if (this.awaited === baseIndex) return;
     this.awaited = baseIndex;
@@ -327,13 +356,16 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     if (this.upSince !== null) this.upSince = this.world.now;
   }
 
-  /** The broker's alarm is told to a connection that publishes. A control session is told by the world. */
+  /**
+   * Tells a master with a fixed role that the broker's alarm has begun or ended. Other processes learn of the
+   * alarm through their control session.
+   */
   tellBlocked(blocked: boolean): void {
     if (this.control !== null) return;
     this.connection?.down(() => this.enter(() => this.setBlocked(blocked)));
   }
 
-  /** Ends the session, and begins another after a while. */
+  /** Closes the role's connection, and reconnects after `pauseMs`. */
   protected disconnect(pauseMs: number): void {
     const { connection } = this;
     if (connection === null) return;

@@ -1,9 +1,13 @@
 /**
- * The stream workload: writers that append to several streams at versions read from any node, readers,
- * and a consumer whose instances replace each other without being stopped.
+ * Simulates the clients that use streams:
  *
- * The client library is asynchronous, so the consumer is a model of its protocol. The chaos run uses
- * the library itself.
+ * - Writers append to several streams at once, and may expect the versions that they have read at any node.
+ * - Readers read pages of a stream at any node.
+ * - A consumer turns inputs into outputs. New instances keep starting, and must fence the earlier ones, which
+ *   are not stopped.
+ *
+ * The client library is asynchronous, so the consumer here is a model of its protocol. The chaos run uses the
+ * library itself.
  */
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { Line } from '../checks/history';
@@ -15,9 +19,11 @@ import type { World } from './world';
 export const CONSUMER = { name: 'billing', input: 'orders', output: 'invoices' } as const;
 
 const BUSY_STREAMS = [CONSUMER.input, 'account-1', 'account-2'];
-/** Each is written so rarely that trims drop all its entries. */
+/** The number of streams that are written so rarely that trims drop all their entries. */
 const QUIET_STREAMS = 12;
-/** Mean pauses. */
+/**
+ * The mean pauses between writes, between reads, between the consumer's batches, and between its instances.
+ */
 const WRITE_MS = 150;
 const READ_MS = 300;
 const BATCH_MS = 100;
@@ -25,9 +31,10 @@ const INSTANCE_MS = 900;
 /** The consumer is down once in a run, for long enough that trims can drop its position. */
 const DOWNTIME_MS = 4_000;
 
+/** One instance of the consumer. */
 interface Instance {
   readonly name: string;
-  /** Of the consumer's own stream. */
+  /** The version that the instance expects the consumer's own stream to have. */
   readonly version: number;
   readonly position: number;
 }
@@ -60,7 +67,7 @@ export class StreamClients {
     });
   }
 
-  /** Acts at a random node, once one is up. */
+  /** Calls `act` with a random process after a random pause. If no process is running, it waits for one. */
   private later(meanMs: number, act: (process: SimProcess) => void): void {
     const { timeline, processes } = this.world;
     timeline.after(1 + this.random.below(2 * meanMs), () => {
@@ -97,7 +104,10 @@ export class StreamClients {
     checkPage(process, stream, { from, limit, order: random.pick(['asc', 'desc'] as const) }, end);
   }
 
-  /** Commits the unchanged position, which fences all earlier instances. */
+  /**
+   * Starts a consumer instance. It reads the position and commits it unchanged, which fences all earlier
+   * instances.
+   */
   private startInstance(): void {
     const master = this.world.masterOf(this.world.broker.holder ?? '');
     master?.enter(() =>
@@ -118,7 +128,9 @@ export class StreamClients {
     else this.later(BATCH_MS, (next) => this.handleBatch(instance, next));
   }
 
-  /** An instance continues only after an acknowledgement. */
+  /**
+   * Appends the outputs and the new position atomically. The instance continues only if that is acknowledged.
+   */
   private commit({ name, version, position: former }: Instance, inputs: readonly number[]): void {
     const downMs = this.world.now - this.downAt;
     if (downMs >= 0 && downMs < DOWNTIME_MS) return;

@@ -1,7 +1,7 @@
 /**
- * A cluster of real cores on a simulated clock, disks and a broker; what the small scenarios and
- * the simulator share. It does nothing by itself: whoever has it starts and stops nodes, and lets
- * time pass.
+ * Assembles a simulated cluster: the real state machines (*cores*) of masters and secondaries, on a simulated
+ * clock, disks and broker. The simulation, the scenario tests and the console's lab all use it. The world
+ * injects no faults beyond its `Faults`. Its owner starts and kills the nodes, and advances the timeline.
  */
 
 import type { ForcePlan } from '#master/core/election/force';
@@ -28,9 +28,9 @@ import { Promotion } from './promotion';
 import { type SecondaryCore, SecondaryProcess } from './secondary-process';
 import type { Shown, SimProcess } from './sim-process';
 
-/** Makes the machines, and may change what is around them; a planted bug is another factory. */
+/** The factories of the state machines. A test can plant a bug by supplying other factories. */
 export interface Cores {
-  /** A disk was put in. */
+  /** Is called with each new disk, and may change it. */
   disk?(disk: DiskModel): void;
   master(settings: MasterCoreSettings, start: MasterStart): MasterMachine;
   secondary(settings: SecondarySettings, start: SecondaryStart): SecondaryCore;
@@ -43,45 +43,51 @@ export const REAL_CORES: Cores = {
 
 interface WorldOptions {
   readonly masters: readonly string[];
-  /** The masters' SECONDARIES. */
+  /** The SECONDARIES setting of the masters. */
   readonly secondaries: readonly string[];
-  /** Any node may lead: `masters` and `secondaries` both name all of them. Left out: roles are fixed. */
+  /**
+   * If true, any node may lead, and `masters` and `secondaries` both name all nodes. By default roles are
+   * fixed.
+   */
   readonly isPromotable?: boolean;
-  /** Number of hosts, each with a broker of one cluster; left out: one. */
+  /** The number of hosts, each with one broker of a cluster. The default is 1. */
   readonly hosts?: number;
   readonly openMembership: boolean;
   readonly quorumAppend: boolean;
-  /** Stores end with their processes; left out: they do not. */
+  /**
+   * If true, the machines are told that their stores are in memory. The owner must then wipe a killed node's
+   * disk.
+   */
   readonly inMemory?: boolean;
-  /** ID_RETENTION of the masters; left out: none. */
+  /** The ID_RETENTION setting of the masters. By default ids never expire. */
   readonly idRetention?: number | null;
-  /** LOG_FORMAT of the masters; left out: 2. */
+  /** The LOG_FORMAT setting of the masters. The default is 2. */
   readonly logFormat?: LogFormat;
-  /** The broker's message size limit, which splits batches; left out: none. */
+  /** The broker's message size limit, which makes the nodes split batches. By default there is none. */
   readonly messageBytesMax?: number | undefined;
   readonly inFlightBytesMax: number;
   readonly tickMs: number;
-  /** By node; left out: the defaults. */
+  /** The timers of each node. A node that is not listed has the default timers. */
   readonly timers?: Readonly<Record<string, Timers>>;
-  /** Every wire message goes through the codec. */
+  /** If true, every wire message is encoded and decoded by the real codec. */
   readonly asBytes: boolean;
   readonly cores: Cores;
 }
 
-/** Who looks on. Whatever is wrong is thrown. */
+/** Observes the world, and throws if a rule is broken. */
 export interface Watcher extends DiskWatcher {
   stepped(process: SimProcess, event: { readonly type: string }, effects: readonly { readonly do: string }[]): void;
   started(process: SimProcess): void;
   halted(node: string, why: string): void;
-  /** The process is about to end, and the node goes on in its other role. */
+  /** Is called before a process ends because its node changes its role. */
   changing(process: SimProcess): void;
-  /** The store goes on under another id. */
+  /** Is called after a store has got a new id, and after an attempt to install a snapshot. */
   renewed(disk: DiskModel): void;
-  /** The log on the disk is replaced by one that begins after these records. */
+  /** Is called before the log on the disk is replaced by a snapshot that stands for these records. */
   installing(disk: DiskModel, snapshot: readonly LogRecord[]): void;
 }
 
-/** A supervisor's pause. */
+/** The delay before a node restarts after it has renewed its store or installed a snapshot. */
 const RESTART_MS = 1_000;
 
 export class World {
@@ -90,28 +96,28 @@ export class World {
   readonly trace = new RunTrace();
   readonly disks = new Map<string, DiskModel>();
   readonly processes = new Map<string, SimProcess>();
-  /** Secondaries that run a release without format 3. */
+  /** The secondaries that run a release without format 3. */
   readonly olderNodes = new Set<string>();
-  /** Outcomes of changes of the members, by request. */
+  /** The outcomes of membership changes, by request number. */
   readonly memberChanges = new Map<number, string>();
-  /** What each force came to, by request. */
+  /** The outcomes of forces, by request number. */
   readonly forces = new Map<number, ForcePlan>();
-  /** How planned changes of master ended, by request. */
+  /** The outcomes of leadership transfers, by request number. */
   readonly transfers = new Map<number, Transfer>();
-  /** The processes and clients draw their reign ids, delays and injected faults from this generator. */
+  /** The generator from which the processes draw their reign ids, delays and injected faults. */
   readonly random: SeededRandom;
-  /** A node whose wall clock is ahead of the others, and by how many milliseconds; null: none. */
+  /** The node whose wall clock is ahead of the others, and by how much. It is null if all clocks agree. */
   wrongClock: { readonly node: string; readonly aheadMs: number } | null = null;
   watcher: Watcher | null = null;
-  /** Sees every step before the watcher checks it. It must not change the world. */
+  /** Is called for every step, before the watcher checks it. It must not change the world. */
   onStep: ((node: string, event: { type: string }, effects: readonly { do: string }[]) => void) | null = null;
-  /** LOG_ID of every node that is started from now on; null: auto. */
+  /** The LOG_ID setting of every node that is started from now on. Null means `auto`. */
   logId: string | null = null;
   private readonly diskRandom: SeededRandom;
   private readonly barred = new Set<string>();
-  /** Of the promotable nodes that are up, also while they change their role. */
+  /** The `Promotion` of each running promotable node. It stays here while the node changes its role. */
   private readonly promotions = new Map<string, Promotion>();
-  /** Of the nodes that are up, except masters with a fixed role. */
+  /** The control session of each running node. A master with a fixed role has none. */
   private readonly controls = new Map<string, ControlSession>();
   private requests = 0;
 
@@ -130,12 +136,12 @@ export class World {
     return this.timeline.now;
   }
 
-  /** The time at which an entry is appended. */
+  /** The timestamp for an entry that is appended now. */
   get timestamp(): string {
     return `t${this.timeline.now}`;
   }
 
-  /** What the wall clock of a node shows. */
+  /** Returns the time on a node's wall clock. */
   clockOf(node: string): number {
     return this.now + (this.wrongClock?.node === node ? this.wrongClock.aheadMs : 0);
   }
@@ -145,6 +151,7 @@ export class World {
     return this.requests;
   }
 
+  /** Runs one step of a process's machine, records it in the trace, and lets the watcher check it. */
   step<Event extends { type: string }, Effect extends { do: string }>(
     process: SimProcess,
     event: Event,
@@ -174,7 +181,10 @@ export class World {
     this.startAs(node, masters.includes(node) && (isBootstrapNode || !isPromotable) ? 'master' : 'secondary');
   }
 
-  /** The node stops in order, and starts in the other role after `delayMs`, unless it is killed meanwhile. */
+  /**
+   * Shuts the process down, and starts its node in `role` after `delayMs`, unless the node is killed
+   * meanwhile.
+   */
   changeRole(process: SimProcess, role: 'master' | 'secondary', delayMs: number): void {
     const { node } = process;
     const promotion = this.promotions.get(node);
@@ -189,7 +199,7 @@ export class World {
     });
   }
 
-  /** A process has had its tick. */
+  /** Lets a promotable node decide on a change of role, after each tick of its process. */
   ticked(process: SimProcess): void {
     this.promotions.get(process.node)?.tick(process);
   }
@@ -202,7 +212,10 @@ export class World {
     });
   }
 
-  /** A node that is started by this stays in its role, also where any other may lead. */
+  /**
+   * Starts a process in the given role. A node that is started with this instead of `start` has no
+   * `Promotion`, so it keeps that role even in a promotable cluster.
+   */
   startAs(node: string, role: 'master' | 'secondary'): void {
     const disk = this.diskOf(node);
     disk.checkAtStart();
@@ -276,7 +289,7 @@ export class World {
     return disk;
   }
 
-  /** Cuts the node off until `allow`. */
+  /** Severs the node's connections, and refuses new ones until `allow` is called. */
   bar(node: string): void {
     this.barred.add(node);
     this.broker.severNode(node);
@@ -312,7 +325,7 @@ export class World {
     consumer?.connection.down(() => process?.enter(() => process.cancelled()));
   }
 
-  /** A store is broken: its process ends. */
+  /** Ends the process of a node whose store is broken. The world does not restart it. */
   halted(node: string, why: string): void {
     this.trace.note(this.now, `halted ${node} ${why}`);
     this.kill(node);
@@ -342,10 +355,7 @@ export class World {
     return [`t=${this.now} lock ${this.broker.holder ?? 'free'}`, ...nodes, ...disks].join('\n');
   }
 
-  /**
-   * It came back with less than it had acknowledged: its process ends, and the next start is
-   * another store.
-   */
+  /** Restarts a node under a new store id, because its store lacks records that it had acknowledged. */
   renewStore(node: string): void {
     this.trace.note(this.now, `renew ${node}`);
     this.kill(node);
@@ -354,7 +364,10 @@ export class World {
     this.timeline.after(RESTART_MS, () => this.start(node));
   }
 
-  /** A node's log is replaced by the snapshot that it has taken, or its machine crashes before. */
+  /**
+   * Replaces a node's log with the snapshot that it has received, and restarts the node. Sometimes the node
+   * crashes first, and keeps its old log.
+   */
   installSnapshot({ node, disk, snapshot }: SimProcess): void {
     this.trace.note(this.now, `install ${node}`);
     this.watcher?.installing(disk, snapshot);
