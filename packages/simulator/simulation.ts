@@ -206,7 +206,7 @@ export class Simulation {
     });
     this.streamClients = new StreamClients(world, this.clients, random.split('stream clients'));
     this.trimmer = new Trimmer(world, random.split('trims'), this.profile.hasStreams);
-    this.playback = new Playback(world.timeline, this.live());
+    this.playback = new Playback(world.timeline, this.script());
   }
 
   /** True if the run has reached its end, or a rule is broken. */
@@ -254,15 +254,15 @@ export class Simulation {
     try {
       return run();
     } catch (error) {
-      const rule = error instanceof Violation ? error.rule : error instanceof BrokenInvariant ? 'invariant' : null;
-      if (rule === null) throw error;
-      this.failure = { rule, what: (error as Error).message, trace: this.describe() };
+      if (!(error instanceof Violation || error instanceof BrokenInvariant)) throw error;
+      const rule = error instanceof Violation ? error.rule : 'invariant';
+      this.failure = { rule, what: error.message, trace: this.describe() };
       return null;
     }
   }
 
   /** The script of the whole run. */
-  private *live(): Course {
+  private *script(): Course {
     const { profile, nemesis, clients, readers, ledger } = this;
     for (const node of nemesis.nodes) nemesis.plan(nemesis.random.below(800), () => nemesis.start(node));
     for (const [node, ms] of profile.wild?.late ?? [])
@@ -290,14 +290,14 @@ export class Simulation {
       if (!profile.inMemory && takesLargeAppends(profile)) yield* this.slowDown();
       if (profile.isPromotable && profile.timers !== undefined) yield* this.pauseBusyMaster();
       this.judge();
-    } else yield* this.settle();
+    } else yield* this.expireWaitingClients();
   }
 
   /**
    * Ends a run that has lost its guarantee. It times out every waiting append, and checks that each is
    * answered.
    */
-  private *settle(): Course {
+  private *expireWaitingClients(): Course {
     yield this.world.now + SETTLE_MS;
     const masters = () => this.profile.masters.flatMap((node) => this.world.masterOf(node) ?? []);
     for (const process of masters()) for (const request of process.waiting) process.giveUp(request, 'timeout');
@@ -325,14 +325,14 @@ export class Simulation {
     yield* this.until('L1: the logs become equal', () => this.isConverged());
     yield* this.until('L2: every client is answered', () => this.clients.open.size === 0);
     const { acknowledged } = this.history;
-    yield* this.until('L2: a last append is acknowledged by all', () => this.appendsAfter(acknowledged));
+    yield* this.until('L2: a last append is acknowledged by all', () => this.hasAcknowledgedMore(acknowledged));
     yield* this.until('L1: the logs are equal', () => this.isConverged());
     const isWhole = (node = ''): boolean => this.world.disks.get(node)?.holes.length === 0;
     if ('flip a bit' in this.nemesis.counts)
       yield* this.until('R1: every damaged record is repaired', () =>
         [this.holder()?.node, ...this.members].every(isWhole),
       );
-    if (this.profile.isPromotable) yield* this.restAsItIs();
+    if (this.profile.isPromotable) yield* this.checkNoElection();
   }
 
   private *loseHost(): Course {
@@ -378,7 +378,8 @@ export class Simulation {
    */
   private *pauseBusyMaster(): Course {
     const { world, checker, profile } = this;
-    const [holder, { leaderships }] = [this.holder(), checker];
+    const holder = this.holder();
+    const { leaderships } = checker;
     if (holder === null) throw new Violation('L1', 'no master leads in a calm cluster');
     holder.dispatch({ type: 'busy', isBusy: true });
     holder.freeze();
@@ -390,7 +391,7 @@ export class Simulation {
   }
 
   /** Checks that no new master is elected while nothing is wrong. */
-  private *restAsItIs(): Course {
+  private *checkNoElection(): Course {
     const { leaderships } = this.checker;
     yield this.world.now + CALM_MS;
     if (this.checker.leaderships !== leaderships)
@@ -402,7 +403,7 @@ export class Simulation {
    * unless one is open. Several attempts may be needed, because a master that has just lost the lock can
    * still refuse the append or be deposed during it.
    */
-  private appendsAfter(acknowledged: number): boolean {
+  private hasAcknowledgedMore(acknowledged: number): boolean {
     const holder = this.holder();
     if (this.history.acknowledged > acknowledged) return true;
     if (holder !== null && this.clients.open.size === 0) this.clients.appendOnce(holder, 'all');
@@ -418,7 +419,7 @@ export class Simulation {
     const { timeline } = this.world;
     const deadline = timeline.now + CONVERGENCE_MS;
     while (!condition()) {
-      this.takeIn();
+      this.readmitRemoved();
       if (timeline.now >= deadline)
         throw new Violation(what.slice(0, 2), `not within ${CONVERGENCE_MS} ms: ${what.slice(4)}`);
       yield timeline.now + 100;
@@ -429,7 +430,7 @@ export class Simulation {
    * Readmits the removed nodes that should be members in the end, as an operator would. A removed node never
    * rejoins by itself.
    */
-  private takeIn(): void {
+  private readmitRemoved(): void {
     const holder = this.holder();
     if (holder?.machine.view.refusal(this.world.now) !== null) return;
     for (const node of this.members) if (holder.machine.view.removed.includes(node)) this.nemesis.admit(holder, node);
@@ -537,8 +538,8 @@ export class Simulation {
 
   /** Ends the open appends at a node whose store is broken, and restarts the node as a supervisor would. */
   private halted(node: string): void {
-    const former = this.clients.open;
-    for (const { process } of former) if (process.node === node && !process.isAlive) this.clients.lost(process);
+    for (const { process } of this.clients.open)
+      if (process.node === node && !process.isAlive) this.clients.lost(process);
     this.world.timeline.after(SUPERVISOR_MS, () => this.world.start(node));
   }
 

@@ -57,7 +57,7 @@ export class BrokerModel {
   /** The publishes that wait for an alarm to end, or for their broker to rejoin the cluster. */
   private held: Publishing[] = [];
   /** The number of stops. A message or confirm inside the broker is lost if this number changes meanwhile. */
-  private boot = 0;
+  private stops = 0;
   private tags = 0;
 
   constructor(
@@ -83,8 +83,8 @@ export class BrokerModel {
   sever(connection: Connection): void {
     if (connection.isSevered) return;
     connection.isSevered = true;
-    this.timeline.after(this.late(this.faults.brokerNoticesMs), () => this.release(connection));
-    this.timeline.after(this.late(this.faults.nodeNoticesMs), () => this.noticedByNode(connection));
+    this.timeline.after(this.randomDelay(this.faults.brokerNoticesMs), () => this.release(connection));
+    this.timeline.after(this.randomDelay(this.faults.nodeNoticesMs), () => this.noticedByNode(connection));
   }
 
   /**
@@ -93,7 +93,7 @@ export class BrokerModel {
   abandon(connection: Connection): void {
     connection.nodeOpen = false;
     connection.isSevered = true;
-    this.timeline.after(this.late(this.faults.brokerNoticesMs), () => this.release(connection));
+    this.timeline.after(this.randomDelay(this.faults.brokerNoticesMs), () => this.release(connection));
   }
 
   severNode(node: string): void {
@@ -218,13 +218,13 @@ export class BrokerModel {
    */
   stop(withoutData: boolean): void {
     this.isUp = false;
-    this.boot += 1;
+    this.stops += 1;
     this.held = [];
     this.isBlocked = false;
     for (const connection of [...this.connections]) {
       connection.isSevered = true;
       this.release(connection);
-      this.timeline.after(this.late(this.faults.nodeNoticesMs), () => this.noticedByNode(connection));
+      this.timeline.after(this.randomDelay(this.faults.nodeNoticesMs), () => this.noticedByNode(connection));
     }
     if (!withoutData) return;
     this.queues.clear();
@@ -253,26 +253,28 @@ export class BrokerModel {
   }
 
   private route({ connection, envelope, mandatory, done }: Publishing): void {
-    const { faults, random, timeline, boot } = this;
+    const { faults, random, timeline, stops } = this;
     const bound = [...this.queues].filter(([, queue]) => queue.isBound);
     if (bound.length === 0 && mandatory) return connection.down(() => done('returned'));
     const isRefused = random.chance(faults.nackRate);
     let last = timeline.now;
     for (const [node, { host }] of bound) {
       if (isRefused && random.chance(0.5)) continue;
-      const takenAt = Math.max(timeline.now + this.late(faults.skewMs), this.hosts.servesAt(host));
+      const takenAt = Math.max(timeline.now + this.randomDelay(faults.skewMs), this.hosts.servesAt(host));
       const at = Math.max(connection.queueAt.get(node) ?? 0, takenAt);
       connection.queueAt.set(node, at);
       last = Math.max(last, at);
       timeline.at(at, () => {
-        if (boot === this.boot) this.enqueue(node, envelope);
+        if (stops === this.stops) this.enqueue(node, envelope);
       });
     }
-    const confirmAt = last + this.late(faults.confirmMs);
+    const confirmAt = last + this.randomDelay(faults.confirmMs);
     const group = faults.confirmGroupMs;
-    const end = isRefused ? 'nacked' : random.chance(faults.lostConfirmRate) ? 'lost' : 'confirmed';
+    let end: PublishEnd = 'confirmed';
+    if (isRefused) end = 'nacked';
+    else if (random.chance(faults.lostConfirmRate)) end = 'lost';
     timeline.at(group > 0 ? Math.ceil(confirmAt / group) * group : confirmAt, () => {
-      if (boot === this.boot) connection.down(() => done(end));
+      if (stops === this.stops) connection.down(() => done(end));
     });
   }
 
@@ -284,7 +286,7 @@ export class BrokerModel {
     queue.pump(this.faults.prefetch);
   }
 
-  private late(ms: number): number {
+  private randomDelay(ms: number): number {
     return ms > 0 ? this.random.below(ms + 1) : 0;
   }
 }

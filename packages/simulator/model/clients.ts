@@ -39,7 +39,7 @@ interface Attempt {
 /** The number of recent ids that are remembered, so that one of them can be reused for another text. */
 const RECENT_IDS = 20;
 
-interface ClientWishes {
+interface ClientOptions {
   readonly count: number;
   /** The mean pause between two appends of one client. */
   readonly thinkMs: number;
@@ -76,17 +76,17 @@ export class Clients {
     private readonly history: History,
     private readonly readers: Readers,
     private readonly random: SeededRandom,
-    private readonly wishes: ClientWishes,
+    private readonly options: ClientOptions,
   ) {
     this.isSharing = random.split('sharing').chance(0.3);
     this.expecting = random.split('expecting');
-    this.isExpecting = !wishes.isForced && this.expecting.chance(0.3);
+    this.isExpecting = !options.isForced && this.expecting.chance(0.3);
     this.reading = random.split('linearizable');
-    this.isReading = !wishes.isForced && this.reading.chance(0.3);
+    this.isReading = !options.isForced && this.reading.chance(0.3);
   }
 
   start(): void {
-    for (let client = 0; client < this.wishes.count; client += 1) this.think();
+    for (let client = 0; client < this.options.count; client += 1) this.runClient();
   }
 
   /** Stops new appends and the scheduling of retries. The open attempts keep waiting for their answers. */
@@ -143,12 +143,12 @@ export class Clients {
   }
 
   /** Runs one client, which appends after each random pause without waiting for earlier answers. */
-  private think(): void {
-    this.world.timeline.after(1 + this.random.below(2 * this.wishes.thinkMs), () => {
+  private runClient(): void {
+    this.world.timeline.after(1 + this.random.below(2 * this.options.thinkMs), () => {
       if (this.isOver) return;
       if (this.isReading) this.readLast();
       this.append();
-      this.think();
+      this.runClient();
     });
   }
 
@@ -159,7 +159,7 @@ export class Clients {
     const texts = Array.from({ length: count }, () => this.text());
     const isSeparate = count > 1 && this.isSharing;
     const hasIds = this.random.chance(0.5);
-    const takenId = this.random.chance(0.05) ? this.takenId(process) : null;
+    const takenId = this.random.chance(0.05) ? this.clashingId(process) : null;
     const ids = hasIds ? texts.map((text) => this.ownId(text)) : texts.map(() => null);
     if (takenId !== null) ids[this.random.below(count)] = takenId;
     const expectedSeq = isSeparate ? null : this.expectation(process);
@@ -214,7 +214,7 @@ export class Clients {
    * Returns an id that may clash: a recent id of another text, or one that the master has just generated or
    * soon will.
    */
-  private takenId({ machine }: MasterProcess): string {
+  private clashingId({ machine }: MasterProcess): string {
     const seq = machine.view.outline.lastSeq + this.random.between(-2, 3);
     const given = generatedId(machine.view.epoch.reign, Math.max(seq, 1));
     const id = this.random.chance(0.5) ? given : (this.recentIds[this.random.below(RECENT_IDS)] ?? given);
@@ -232,7 +232,7 @@ export class Clients {
 
   private attempt(attempt: Attempt, timeoutMs: number | null): void {
     const { operation, writeConcern, process, expectedSeq } = attempt;
-    if (!process.isAlive) return this.again(attempt, timeoutMs);
+    if (!process.isAlive) return this.retry(attempt, timeoutMs);
     this.history.try(operation);
     this.open.add(attempt);
     const entries = entriesOf(attempt);
@@ -240,9 +240,9 @@ export class Clients {
     const request = process.append({ entries, writeConcern, expectedSeq }, (answer) => {
       if (!this.open.delete(attempt)) return;
       check(answer);
-      this.take(attempt, answer, timeoutMs);
+      this.handleAnswer(attempt, answer, timeoutMs);
     });
-    if (timeoutMs !== null) this.bound([attempt], { request, timeoutMs });
+    if (timeoutMs !== null) this.giveUpAfter([attempt], { request, timeoutMs });
   }
 
   /**
@@ -263,12 +263,12 @@ export class Clients {
     const onOutcome = (answer: AppendAnswer): void => {
       check(answer);
       for (const [at, attempt] of taken.entries())
-        if (this.open.delete(attempt)) this.take(attempt, answerOf(answer, at, taken.length), timeoutMs);
+        if (this.open.delete(attempt)) this.handleAnswer(attempt, answerOf(answer, at, taken.length), timeoutMs);
     };
     const request = process.append({ entries, writeConcern, separate: true }, onOutcome, (count) =>
       taken.splice(count),
     );
-    if (timeoutMs !== null) this.bound(taken, { request, timeoutMs });
+    if (timeoutMs !== null) this.giveUpAfter(taken, { request, timeoutMs });
     const rest = attempts.slice(taken.length).filter((attempt) => this.open.delete(attempt));
     for (const { operation } of rest) this.history.recordRefused(operation);
     if (rest.length > 0) this.attemptAll(rest, timeoutMs);
@@ -286,12 +286,15 @@ export class Clients {
     return (answer) => {
       if (!isUnmetCondition(answer)) return;
       if (view.truncations === truncations) checkRejection(operation, answer, process, { commit, isUpgraded });
-      if (!this.wishes.isForced && this.world.options.quorumAppend) this.history.endRead(floor, view.lastSeq);
+      if (!this.options.isForced && this.world.options.quorumAppend) this.history.endRead(floor, view.lastSeq);
     };
   }
 
   /** Gives up the attempts that are still open after `timeoutMs`, either by a timeout or by a disconnect. */
-  private bound(attempts: readonly Attempt[], { request, timeoutMs }: { request: number; timeoutMs: number }): void {
+  private giveUpAfter(
+    attempts: readonly Attempt[],
+    { request, timeoutMs }: { request: number; timeoutMs: number },
+  ): void {
     const why = this.random.chance(0.2) ? 'gone' : 'timeout';
     this.world.timeline.after(timeoutMs, () => {
       const open = attempts.filter((attempt) => this.open.has(attempt));
@@ -299,7 +302,7 @@ export class Clients {
       if (open.length === 0) return;
       if (why === 'gone') for (const attempt of open) this.open.delete(attempt);
       process.enter(() => process.giveUp(request, why));
-      if (why === 'gone') for (const attempt of open) this.again(attempt, timeoutMs);
+      if (why === 'gone') for (const attempt of open) this.retry(attempt, timeoutMs);
     });
   }
 
@@ -312,11 +315,11 @@ export class Clients {
       if (attempt.process !== process) continue;
       this.open.delete(attempt);
       this.history.recordUnknown();
-      this.again(attempt, null);
+      this.retry(attempt, null);
     }
   }
 
-  private take(attempt: Attempt, answer: AppendAnswer, timeoutMs: number | null): void {
+  private handleAnswer(attempt: Attempt, answer: AppendAnswer, timeoutMs: number | null): void {
     const { operation, process } = attempt;
     switch (answer.outcome) {
       case 'acknowledged': {
@@ -326,7 +329,7 @@ export class Clients {
           throw new Violation('S4', `${answer.seq} is acknowledged by a majority before it is committed`);
         const isSafe = answer.w >= majority(process.machine.view.members.length + 1);
         const { reign } = process.machine.view.epoch;
-        this.history.recordAcknowledged(operation, { seq: answer.seq, isSafe: isSafe || this.wishes.keepsAll, reign });
+        this.history.recordAcknowledged(operation, { seq: answer.seq, isSafe: isSafe || this.options.keepsAll, reign });
         if (isSafe && this.random.chance(0.2)) this.read(attempt, answer.seq);
         return attempt.acknowledged?.();
       }
@@ -339,7 +342,7 @@ export class Clients {
       case 'refused':
         // This attempt is in no log. A `stored: 'unknown'` in the answer refers to earlier attempts.
         this.history.recordRefused(operation);
-        return this.again(attempt, timeoutMs);
+        return this.retry(attempt, timeoutMs);
       case 'wrong-expected-seq':
       case 'wrong-expected-version':
       case 'position-ahead':
@@ -357,7 +360,7 @@ export class Clients {
         return this.history.recordRefused(operation);
       case 'unresolved':
         this.history.recordUnknown();
-        return this.again(attempt, timeoutMs);
+        return this.retry(attempt, timeoutMs);
       case 'unreadable':
       case 'too-many-streams':
       case 'no-such-entry':
@@ -376,7 +379,7 @@ export class Clients {
    * Retries the append after a pause. An append without ids is not retried, because that could store it
    * twice.
    */
-  private again(attempt: Attempt, timeoutMs: number | null): void {
+  private retry(attempt: Attempt, timeoutMs: number | null): void {
     if (attempt.triesLeft === 0 || attempt.ids[0] === null || this.isOver) return;
     this.world.timeline.after(1 + this.random.below(400), () => {
       const process = this.someMaster();

@@ -105,7 +105,7 @@ export class DiskModel {
   /** The sequence number of the newest save that has completed. */
   private hardStateOrder = 0;
   /** The number of crashes. An operation does not complete if this number has changed since it began. */
-  private start = 0;
+  private crashes = 0;
 
   constructor(
     readonly node: string,
@@ -185,21 +185,21 @@ export class DiskModel {
   }
 
   write(records: readonly LogRecord[], done: (end: WriteEnd) => void, mayUseReserve = false): void {
-    for (const record of records) this.take(record);
+    for (const record of records) this.addToView(record);
     this.enqueue({ records, done, mayUseReserve });
   }
 
   truncateAfter(index: number): void {
-    this.takeBack(index);
+    this.truncateView(index);
     this.enqueue({ after: index });
   }
 
   drop({ index, isExact, isUrgent }: DropEffect, done: () => void): void {
-    const { start } = this;
+    const { crashes } = this;
     const { timeline, random, faults } = this.parts;
     const keptMs = !isUrgent && random.chance(0.3) ? random.below(BACKUP_MS) : 0;
     timeline.after(1 + random.below(faults.storeMs) + this.slowness() + keptMs, () => {
-      if (start !== this.start) return;
+      if (crashes !== this.crashes) return;
       this.parts.watcher?.dropped(this, index);
       if (isExact || this.size === null) this.base = Math.max(this.base, index);
       this.streams.dropUpTo(this.base);
@@ -232,11 +232,11 @@ export class DiskModel {
   }
 
   private keepSaving(hardState: HardState, order: number, done: () => void): void {
-    const { start } = this;
+    const { crashes } = this;
     const { random, faults, timeline } = this.parts;
     const pacedMs = this.hardStateMs + this.pace.hardStateMs(timeline.now);
     this.completeAfter(1 + random.below(faults.storeMs) + pacedMs + this.slowness(), () => {
-      if (start !== this.start) return;
+      if (crashes !== this.crashes) return;
       if (this.full) return this.keepSaving(hardState, order, done);
       // The random delays can let a newer save finish first. A real store saves in order, so the newer state
       // stays.
@@ -260,14 +260,14 @@ export class DiskModel {
    */
   crash(): void {
     const { random, faults } = this.parts;
-    this.start += 1;
+    this.crashes += 1;
     this.isBusy = false;
     const left = this.queue;
     this.queue = [];
     for (const task of left) {
       if (!random.chance(faults.tornRate)) break;
-      if ('after' in task) this.truncated(task.after);
-      else if (this.full || !this.land(task.records, random.below(task.records.length + 1))) break;
+      if ('after' in task) this.truncateDurable(task.after);
+      else if (this.full || !this.makeDurable(task.records, random.below(task.records.length + 1))) break;
     }
     this.view = [...this.durableRecords];
     this.generation += 1;
@@ -291,7 +291,7 @@ export class DiskModel {
     const good = this.parts.random.below(this.durableRecords.length + 1);
     // If the intact prefix ends before the base, nothing of the log can be kept.
     this.lose(good < this.base ? 0 : good);
-    this.keepHardState();
+    this.clampCommit();
   }
 
   /**
@@ -300,7 +300,7 @@ export class DiskModel {
    */
   renew(): void {
     this.lose(this.durableRecords.length);
-    this.keepHardState();
+    this.clampCommit();
   }
 
   /**
@@ -314,7 +314,7 @@ export class DiskModel {
   /**
    * Lowers the saved commit index to the last whole unit that is left, and keeps the rest of the hard state.
    */
-  private keepHardState(): void {
+  private clampCommit(): void {
     const { commit } = this.hardState;
     const whole = Math.max(wholeIndexAt(this.durableRecords.at(-1) ?? { index: 0 }), this.base);
     this.hardState = { ...this.hardState, commit: Math.min(commit, whole) };
@@ -371,7 +371,7 @@ export class DiskModel {
     this.crash();
   }
 
-  private take(record: LogRecord): void {
+  private addToView(record: LogRecord): void {
     const { id, index } = record;
     if (index !== this.view.length + 1)
       throw new BrokenInvariant(`${this.node}: index ${index} behind ${this.view.length}`);
@@ -380,7 +380,7 @@ export class DiskModel {
     if (id !== null) this.indexOfId.set(id, index);
   }
 
-  private takeBack(index: number): void {
+  private truncateView(index: number): void {
     this.generation += 1;
     this.streams.truncateAfter(index);
     for (const { id, index: at } of this.view.splice(index))
@@ -407,16 +407,16 @@ export class DiskModel {
     const task = this.queue[0];
     this.isBusy = task !== undefined;
     if (task === undefined) return;
-    const { start } = this;
+    const { crashes } = this;
     const { random, faults } = this.parts;
     const ends = this.pace.sliceEnds('records' in task ? task.records : []);
     const pacedMs = this.extraMs + (ends.pop() ?? 0);
     for (const ms of ends) this.completeAfter(ms, () => this.countSync());
     this.completeAfter(1 + random.below(faults.storeMs) + pacedMs + this.slowness(), () => {
-      if (start !== this.start) return;
+      if (crashes !== this.crashes) return;
       this.countSync();
       this.perform(task);
-      if (start === this.start) this.next();
+      if (crashes === this.crashes) this.next();
     });
   }
 
@@ -428,15 +428,15 @@ export class DiskModel {
     const { random, faults } = this.parts;
     if ('after' in task) {
       this.queue.shift();
-      this.truncated(task.after);
+      this.truncateDurable(task.after);
     } else if (random.chance(faults.brokenRate)) {
-      this.land(task.records, random.below(task.records.length + 1));
+      this.makeDurable(task.records, random.below(task.records.length + 1));
       this.queue = [];
       task.done({ fatal: true, what: 'input/output error' });
     } else if (this.full || this.isTooLarge(task) || random.chance(faults.fullRate)) this.refuse();
     else {
       this.queue.shift();
-      this.land(task.records, task.records.length);
+      this.makeDurable(task.records, task.records.length);
       task.done({ checksum: this.checksum });
     }
   }
@@ -452,7 +452,7 @@ export class DiskModel {
     const refused = this.queue.filter((task): task is Write => !('after' in task));
     this.queue = this.queue.filter((task) => 'after' in task);
     const ends = this.queue.map((task) => ('after' in task ? task.after : 0));
-    this.takeBack(Math.min(this.durableRecords.length, ...ends));
+    this.truncateView(Math.min(this.durableRecords.length, ...ends));
     for (const { done } of refused) done({ fatal: false, what: 'no space left' });
   }
 
@@ -462,7 +462,7 @@ export class DiskModel {
   }
 
   /** Makes the first `count` records durable, and returns whether those were all the records. */
-  private land(records: readonly LogRecord[], count: number): boolean {
+  private makeDurable(records: readonly LogRecord[], count: number): boolean {
     for (let at = 0; at < count; at += 1) {
       const record = records[at];
       if (record === undefined) break;
@@ -473,7 +473,7 @@ export class DiskModel {
     return count === records.length;
   }
 
-  private truncated(after: number): void {
+  private truncateDurable(after: number): void {
     if (after >= this.durableRecords.length) return;
     if (after < this.base)
       throw new BrokenInvariant(`${this.node} is cut after ${after}, and begins after ${this.base}`);

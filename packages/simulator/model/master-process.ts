@@ -232,7 +232,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
     return this.control === null || this.isBlocked ? super.recordsOutbox : (this.connection ?? super.recordsOutbox);
   }
 
-  protected settle(connection: Connection): void {
+  protected setUp(connection: Connection): void {
     const { exclusive } = this.world.broker;
     const enter = (run: () => void): void => this.enter(() => (this.connection === connection ? run() : undefined));
     exclusive.run(connection, takeLock(REPLIES), {
@@ -287,7 +287,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
     this.lockedOut = true;
     if (this.control === null) connection.up(() => this.listenAsStandby(connection));
     this.retry(() => {
-      if (this.connection === connection) this.settle(connection);
+      if (this.connection === connection) this.setUp(connection);
     });
   }
 
@@ -325,7 +325,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
         );
       }
       case 'declare':
-        return this.tellBroker();
+        return this.declareLogSoon();
       case 'publish':
         return this.publish(effect);
       case 'broadcast':
@@ -385,7 +385,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
    * Declares the log at the broker. The delay stands for the real driver's disk write, which first uses up a
    * permission to bootstrap.
    */
-  private tellBroker(): void {
+  private declareLogSoon(): void {
     this.soon(() =>
       this.declaring((connection) => {
         this.declareLog(connection);

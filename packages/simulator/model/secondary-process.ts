@@ -104,7 +104,7 @@ export class SecondaryProcess extends SimProcess {
     return machine.leaderAt(world.now)?.node === node ? (machine.masterQueue ?? REPLIES) : 'control exchange';
   }
 
-  protected settle(connection: Connection): void {
+  protected setUp(connection: Connection): void {
     if (this.isWanted) this.consume();
     const { exclusive } = this.world.broker;
     const queue = exclusive.newQueue(this.node);
@@ -132,16 +132,15 @@ export class SecondaryProcess extends SimProcess {
   private decode(envelope: Envelope): WireMessage | null {
     const message = unpack(envelope);
     if (message === null || !this.isOlder) return message;
-    return message.type === 'prevote' || (message.type === 'entries' && hasFormatRecord(message.records))
-      ? null
-      : message;
+    const isTooNew = message.type === 'prevote' || (message.type === 'entries' && hasFormatRecord(message.records));
+    return isTooNew ? null : message;
   }
 
   receiveControl(envelope: Envelope): void {
     const message = this.decode(envelope);
     const { replyTo } = envelope;
     if (message === null || this.takeRepairMessage(message, replyTo)) return;
-    this.take(message, {
+    this.injectFaults(message, {
       hand: (fail) => this.dispatch({ type: 'wire', message, replyTo, fail }),
       lose: () => undefined,
     });
@@ -150,7 +149,7 @@ export class SecondaryProcess extends SimProcess {
   private receiveDelivery(envelope: Envelope, tag: number): void {
     const message = this.decode(envelope);
     if (message === null) return this.settleTag(tag);
-    this.take(message, {
+    this.injectFaults(message, {
       hand: (fail) => this.dispatch({ type: 'delivery', message, tag, fail }),
       lose: () => this.settleTag(tag),
     });
@@ -160,7 +159,10 @@ export class SecondaryProcess extends SimProcess {
    * Passes a message to the machine, and injects faults if it is a batch: a drop, a repeat, a delay or a
    * failure. `hand` dispatches the message, and `lose` disposes of a dropped one.
    */
-  private take(message: WireMessage, { hand, lose }: { hand: (fail: boolean) => void; lose: () => void }): void {
+  private injectFaults(
+    message: WireMessage,
+    { hand, lose }: { hand: (fail: boolean) => void; lose: () => void },
+  ): void {
     const { random, faults } = this.world;
     if (message.type !== 'entries') return hand(false);
     if (this.injector !== null) return this.injector.take({ hasEntries: hasEntries(message), hand, lose });

@@ -101,7 +101,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   private readonly serving = new Set<string>();
   private readonly repair = new Repair();
   /** The base index of the snapshot that is being transferred, or null if none is. */
-  private awaited: number | null = null;
+  private awaitedSnapshotBase: number | null = null;
   /** The records that the last received snapshot stands for. */
   snapshot: readonly LogRecord[] = [];
 
@@ -148,7 +148,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   protected abstract tell(event: Dropped | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }): void;
   abstract receiveControl(envelope: Envelope): void;
   /** Sets up the role's queues on a connection that has just been opened. */
-  protected abstract settle(connection: Connection): void;
+  protected abstract setUp(connection: Connection): void;
   /** Handles the end of the role's connection. */
   protected abstract becomeDown(): void;
   /** The queue to which other nodes should send their answers. */
@@ -226,7 +226,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
       : this.world.broker.connect(this.node, () => this.enter(() => this.closed(opened)));
     if (opened === null) return this.connectAfter(this.retryMs);
     this.connection = opened;
-    this.settle(opened);
+    this.setUp(opened);
   }
 
   protected retry(run: () => void): void {
@@ -248,7 +248,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   /** The connection for outgoing wire messages. While it is null, they are dropped. */
   private get outbox(): Connection | null {
     if (this.isBlocked) return null;
-    return this.control === null ? (this.isUp ? this.connection : null) : this.control.up;
+    if (this.control !== null) return this.control.up;
+    return this.isUp ? this.connection : null;
   }
 
   /** The connection for answers to fetches. While it is null, they are dropped. */
@@ -332,12 +333,12 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
    * dropped more records meanwhile.
    */
   protected takeSnapshot({ to, baseIndex }: { readonly to: string | null; readonly baseIndex: number }): void {
-    if (this.awaited === baseIndex) return;
-    this.awaited = baseIndex;
+    if (this.awaitedSnapshotBase === baseIndex) return;
+    this.awaitedSnapshotBase = baseIndex;
     const { random } = this.world;
     this.later(5 + random.below(random.chance(0.3) ? SLOW_SNAPSHOT_MS : SNAPSHOT_MS), () => {
-      if (this.awaited !== baseIndex) return;
-      this.awaited = null;
+      if (this.awaitedSnapshotBase !== baseIndex) return;
+      this.awaitedSnapshotBase = null;
       const { exclusive, hosts } = this.world.broker;
       const owner = exclusive.connectionOf(to ?? REPLIES);
       if (owner === null || this.outbox === null || !hosts.areLinked(owner.host, this.outbox.host)) return;
