@@ -135,7 +135,9 @@ export class Simulation {
   private readonly nemesis: Nemesis;
   private readonly trimmer: Trimmer;
   private hasFilledDisks = false;
-  /** A cache of decoded entries, keyed by their bytes. It pays because every disk stores the same records. */
+  /**
+   * The decoded entries, keyed by their bytes. They are cached because every disk stores the same records.
+   */
   private readonly entries = new WeakMap<Uint8Array, Entry>();
 
   constructor(private readonly options: SimulationOptions) {

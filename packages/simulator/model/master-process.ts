@@ -148,8 +148,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /**
-   * The wall-clock time against which retention measures the age of entries. It is derived from the voters'
-   * clocks, and is null if they give no such time.
+   * The voters' wall-clock time, against which retention measures the age of entries. It is null if that time
+   * has jumped, or if a majority has not been heard yet.
    */
   get time(): number | null {
     const { world, node, machine } = this;

@@ -1,7 +1,7 @@
 /**
  * Assembles a simulated cluster: the real state machines (*cores*) of masters and secondaries, on a simulated
- * clock, disks and broker. The simulation, the scenario tests and the console's lab all use it. The world
- * injects no faults beyond its `Faults`. Its owner starts and kills the nodes, and advances the timeline.
+ * clock, disks and broker. The simulation, the scenario tests and the console's lab all use it. The world has
+ * no script of its own: its owner starts and kills the nodes, and advances the timeline.
  */
 
 import type { ForcePlan } from '#master/core/election/force';
