@@ -1,6 +1,9 @@
 /**
- * Defines a command of `rlog`. Every one takes `--json`; one that talks to the log also takes what says
- * where it is, and gets a client.
+ * Provides the functions with which the files in `commands/` define the commands of `rlog`, and some options
+ * that several commands share.
+ *
+ * Every command takes `--json`. A command that talks to the log also takes the options that choose the nodes
+ * (target.ts), and is given a client.
  */
 
 import type { WriteConcern } from '#client/answers';
@@ -23,9 +26,15 @@ import { EXIT, WrongUse } from './outcome';
 import { Output } from './output';
 import { NODE_OPTIONS, type NodeValues, type Target, targetOf } from './target';
 
-/** A person waits: long enough for the next node to answer or a new master to be elected. */
+/**
+ * The default of `--retry`. It is short because a person is waiting, but long enough for the next node to
+ * answer or for a new master to be elected.
+ */
 const RETRY_MS = 2_000;
-/** A transfer of many entries should survive a slow failover or a restart of the master. */
+/**
+ * The default of `--retry` for a transfer of many entries, which should survive a slow failover or a restart
+ * of the master.
+ */
 const BULK_RETRY_MS = 30_000;
 
 const JSON_OPTION = { '--json': flag('print results and errors as JSON') };
@@ -39,13 +48,13 @@ const LOG_OPTIONS = {
   ),
 };
 
-/** What a command works with that needs no node. */
+/** The facilities that every command is given, including a command that needs no node. */
 export interface Local {
   readonly host: Host;
   readonly output: Output;
 }
 
-/** What a command works with. */
+/** The facilities of a command that talks to the log. */
 export interface Context extends Local, Target {
   /** The command line without the command's name, for advice that repeats it. */
   readonly args: readonly string[];
@@ -53,31 +62,41 @@ export interface Context extends Local, Target {
   readonly log: RlogClient;
   /** How long `log` retries failures. */
   readonly retryMs: number;
-  /** The retry budget for transfers of many entries. */
+  /** How long a transfer of many entries should retry failures. */
   readonly bulkRetryMs: number;
-  /** Another client with the same token. */
+  /** Creates another client with the same token. */
   connect(urls: readonly string[], retryMs: number): RlogClient;
 }
 
-/** An option as a shell completes it. */
+/** The description of an option that shell completion needs. */
 interface KnownOption {
-  /** As `--w`. */
+  /** The name with its dashes, such as `--w`. */
   readonly name: string;
   readonly help: string;
   readonly hasValue: boolean;
 }
 
 export interface Command {
+  /** The one-sentence summary that `rlog --help` shows. */
   readonly does: string;
   readonly usage: string;
   readonly options: readonly KnownOption[];
-  /** What its first operand may be, where that is one of a few words. */
+  /**
+   * The words that the shell offers as completions of the first operand. The list is empty if there is no
+   * fixed choice.
+   */
   readonly words: readonly string[];
-  /** Resolves with the exit code. @throws UsageError, RlogError */
+  /**
+   * Runs the command, and resolves with the exit code.
+   * @throws UsageError, RlogError
+   */
   start(args: readonly string[], host: Host): Promise<number>;
 }
 
-/** Defines a command that talks to the log. `words`: see `Command`. */
+/**
+ * Defines a command that talks to the log.
+ * @param words the shell's completions of the first operand
+ */
 export function defineCommand<Values>(
   program: Program<Values>,
   run: (given: Arguments<Values>, context: Context) => Promise<number>,
@@ -92,7 +111,10 @@ export function defineCommand<Values>(
   );
 }
 
-/** Defines a command that needs no node. `words`: see `Command`. */
+/**
+ * Defines a command that needs no node.
+ * @param words the shell's completions of the first operand
+ */
 export function defineLocal<Values>(
   program: Program<Values>,
   run: (given: Arguments<Values>, local: Local, args: readonly string[]) => Promise<number>,
@@ -121,14 +143,21 @@ export function defineLocal<Values>(
   return { does: program.does, usage, options, words, start };
 }
 
-/** `npm run rlog list --from 5` passes on only the 5. */
+/**
+ * Returns the hints for the error about an unexpected operand. The user may have meant a stream, or npm may
+ * have consumed an option's name: `npm run rlog list --from 5` passes on only `list 5`.
+ */
 function adviceOnStrayWord(options: object, { npm_lifecycle_event: script }: Environment): string {
   const selectors = ['--stream', '--prefix'].filter((name) => name in options);
   const naming = selectors.length === 0 ? '' : `; streams are selected with ${selectors.join(' or ')}`;
   return naming + (script === 'rlog' ? NPM_ADVICE : '');
 }
 
-/** What the command line says of the nodes goes before what the variables say of them. */
+/**
+ * Returns the environment without the variables that the command line overrides. If an option chooses the
+ * nodes, a variable that chooses them in another way would be refused as a conflict. `--context` also
+ * overrides RLOG_TOKEN, so that the context's own token is used.
+ */
 function variablesFor(args: readonly string[], environment: Environment): Environment {
   const has = (name: string) => args.some((arg) => arg === name || arg.startsWith(`${name}=`));
   if (has('--context')) return { ...environment, RLOG_URL: undefined, RLOG_TOKEN: undefined };
@@ -148,7 +177,7 @@ async function contextOf(
   return { ...local, urls, token, names, connect, retryMs, bulkRetryMs, log: connect(urls, retryMs) };
 }
 
-/** A whole number that may be left out. */
+/** Returns the field of an optional whole number, whose value is null if the option is not given. */
 export const numberField = (min: number, unit?: BaseUnit) =>
   wholeNumberField<null>({ unit, min, max: Number.MAX_SAFE_INTEGER, fallback: null });
 
@@ -165,13 +194,13 @@ const W_OPTION = option(
   { short: 'w' },
 );
 
-/** `--w` and `--timeout`: for appends and for waits. */
+/** The options of a write concern, for the commands that append an entry or wait for an entry. */
 export const CONCERN = {
   '--w': W_OPTION,
   '--timeout': option('MS', 'milliseconds to wait for the write concern (no limit)', numberField(0, 'ms')),
 };
 
-/** The options that were given; null stands for one that was not. */
+/** Returns the options without those whose value is null, which stands for an option that was not given. */
 export function given<Options extends object>(
   options: Options,
 ): { readonly [Name in keyof Options]?: Exclude<Options[Name], null> } {
@@ -179,7 +208,10 @@ export function given<Options extends object>(
   return Object.fromEntries(present) as { [Name in keyof Options]?: Exclude<Options[Name], null> };
 }
 
-/** The seq in an operand. */
+/**
+ * Parses an operand as a seq.
+ * @throws WrongUse
+ */
 export function seqIn(text: string | undefined): number {
   if (text === undefined || !/^[1-9][0-9]{0,14}$/.test(text))
     throw new WrongUse(`"${text}" is not a seq: expected a positive integer`);

@@ -1,6 +1,9 @@
 /**
- * Compares the logs of several nodes while they are read: each must have every seq once, no id twice,
- * and the entries that the others have. Only hashes of the ids are kept in memory.
+ * Compares the logs of several nodes for `rlog verify`, while they are being read.
+ *
+ * A log must have consecutive seqs and no repeated id, and its entries must equal those that the other nodes
+ * have at the same seqs. The logs may begin and end at different seqs. Only hashes of the ids are kept in
+ * memory.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Entry } from '#client/answers';
@@ -8,26 +11,30 @@ import { RlogError } from '#client/errors';
 import { messageOf } from './outcome';
 import { SeenIds } from './seen-ids';
 
-/** A node to compare; `entries` is null when it cannot be read, for the reason `trouble`. */
+/** A node to compare. If the node cannot be read, `entries` is null and `trouble` says why. */
 export interface Source {
   readonly name: string;
   readonly trouble: string;
   readonly entries: AsyncIterator<Entry> | null;
 }
 
+/** The result of the comparison for one node. */
 export interface Compared {
   readonly name: string;
-  /** Number of entries that were read. */
+  /** The number of entries that were read. */
   readonly count: number;
-  /** Seq of the last one; 0: none. */
+  /** The seq of the last entry that was read, or 0 if there was none. */
   readonly last: number;
-  /** The first fault, after which the node is read no further; null: none. */
+  /** The first fault in the node's log, or null if there is none. The node is not read beyond a fault. */
   readonly fault: string | null;
-  /** Why it could not be read to its end; '' when it was. */
+  /** The error that kept the node from being read to its end, or '' if there was no such error. */
   readonly trouble: string;
 }
 
-/** @param onSeq is called with each seq before it is compared */
+/**
+ * Reads all logs in step, one seq at a time, and resolves with a result for each source.
+ * @param onSeq is called with each seq before it is compared
+ */
 export async function compareLogs(
   sources: readonly Source[],
   onSeq: (seq: number) => void = () => undefined,
@@ -50,10 +57,10 @@ export async function compareLogs(
   }
 }
 
-/** One node's log and how far it was read. */
+/** A cursor in one node's log. */
 class ReadLog {
   readonly name: string;
-  /** The next one to compare; null: there is none. */
+  /** The next entry to compare, or null if the log has ended, cannot be read or has a fault. */
   entry: Entry | null = null;
   private count = 0;
   private last = 0;
@@ -89,7 +96,7 @@ class ReadLog {
     this.entry = null;
   }
 
-  /** Hangs up, if there is more to read. */
+  /** Cancels the read if it is unfinished, and returns the node's result. */
   async close(): Promise<Compared> {
     await this.entries?.return?.();
     const { name, count, last, fault, trouble } = this;

@@ -9,9 +9,9 @@ import { WrongUse } from './outcome';
 export const YES = flag('skip the confirmation prompt; required without a terminal');
 
 /**
- * Resolves once the user has typed `expected`.
- * @param unattended the arguments that skip the prompt
- * @throws RlogError for another answer, WrongUse without a terminal
+ * Asks the question, and resolves once the user has typed `expected`.
+ * @param unattended the arguments that skip the prompt, which the error names if there is no terminal
+ * @throws RlogError if the user types anything else, and WrongUse if there is no terminal
  */
 export async function confirm(
   question: string,
@@ -26,8 +26,8 @@ export async function confirm(
 }
 
 /**
- * Like `confirm`, and shows which log is affected. A prompt can stay open for hours, so the
- * confirmation is void if that log was replaced or forced meanwhile.
+ * Shows which log is affected, and asks for confirmation with `confirm`. A prompt can stay open for hours, so
+ * the function throws if the log was replaced or forced in the meantime.
  */
 export async function confirmChange(question: string, expected: string, context: Context): Promise<void> {
   const shown = await context.log.health();

@@ -1,7 +1,8 @@
 /**
- * Keeps the contexts of `rlog context`: names for the nodes of a log and their token. They are in one
- * file of the user's configuration folder (XDG Base Directory Specification), which only the user can
- * read.
+ * Reads and writes the saved contexts of `rlog context`.
+ *
+ * A context is a name for the URLs of a log's nodes and their token. All contexts are in one file in the
+ * user's configuration folder (XDG Base Directory Specification). Only the user can read that file.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -16,26 +17,31 @@ import { WrongUse } from './outcome';
 export interface SavedContext {
   readonly urls: readonly string[];
   readonly token?: string;
-  /** Absolute. */
+  /** The absolute path of a file that holds the token. */
   readonly tokenFile?: string;
 }
 
 export interface Contexts {
-  /** The one in use; null: none. */
+  /** The name of the context in use, or null if none is in use. */
   readonly current: string | null;
   readonly contexts: ReadonlyMap<string, SavedContext>;
 }
 
 const NONE: Contexts = { current: null, contexts: new Map() };
 
-/** Null: the environment names no home folder. */
+/**
+ * Returns the path of the contexts file, or null if the environment names no configuration or home folder.
+ */
 function fileIn({ XDG_CONFIG_HOME = '', HOME, USERPROFILE }: Environment): string | null {
   const home = HOME || USERPROFILE;
   const folder = isAbsolute(XDG_CONFIG_HOME) ? XDG_CONFIG_HOME : home && join(home, '.config');
   return folder ? join(folder, 'rlog', 'contexts.json') : null;
 }
 
-/** @throws WrongUse for a file that cannot be read */
+/**
+ * Reads the saved contexts. A missing file counts as an empty one.
+ * @throws WrongUse if the file cannot be read or parsed
+ */
 export async function readContexts(environment: Environment): Promise<Contexts> {
   const file = fileIn(environment);
   if (file === null) return NONE;
@@ -51,7 +57,10 @@ export async function readContexts(environment: Environment): Promise<Contexts> 
   }
 }
 
-/** The file is replaced at once, so that a reader sees all of it. @throws WrongUse without a home folder */
+/**
+ * Replaces the file atomically, so that a reader never sees a partly written file.
+ * @throws WrongUse if the environment names no configuration or home folder
+ */
 export async function writeContexts(environment: Environment, { current, contexts }: Contexts): Promise<void> {
   const file = fileIn(environment);
   if (file === null) throw new WrongUse('there is no folder for contexts: set HOME or XDG_CONFIG_HOME');

@@ -1,4 +1,7 @@
-/** Defines the options that select entries or set an entry's fields, validated by the master's rules. */
+/**
+ * Defines the options that select entries or set an entry's fields. Their values are validated by the same
+ * rules that the master applies.
+ */
 import { VALUES_MAX } from '#client/read/filter';
 import { option, selector } from '#process/cli/program';
 import { type textField, wrong } from '#process/setting-fields';
@@ -9,7 +12,7 @@ import { given, numberField } from './command';
 import { WrongUse } from './outcome';
 import { inOneLine } from './output';
 
-/** No command-line argument can contain it. */
+/** The character that joins the values of a repeated option. No command-line argument can contain a NUL. */
 export const SEPARATOR = '\0';
 
 export type EntryFields = Pick<NewEntry, 'stream' | 'type' | 'headers' | 'expectedVersion'>;
@@ -55,7 +58,7 @@ export const streamsField = settingField<readonly string[] | null>((text) => {
   return { value: names };
 }, null);
 
-/** The values of a filter, of which an entry has to match one. */
+/** Returns the field of a repeatable filter option. An entry has to match any one of the values. */
 function alternativesField(faultOf: (text: string) => string | null): typeof streamsField {
   return settingField<readonly string[] | null>((text) => {
     const values = [...new Set(text.split(SEPARATOR))];
@@ -68,7 +71,10 @@ function alternativesField(faultOf: (text: string) => string | null): typeof str
   }, null);
 }
 
-/** Retention moves the start of the log, so it can be named by a word. */
+/**
+ * Returns a field that takes a number or the word `oldest`. The word exists because retention keeps moving
+ * the first retained entry.
+ */
 export function numberOrOldest(min: number): ReturnType<typeof settingField<number | 'oldest' | null>> {
   return settingField<number | 'oldest' | null>((text) => {
     if (text === 'oldest') return { value: text };
@@ -81,7 +87,7 @@ export const FROM_VERSION = selector('N', 'with --stream: start at this version,
 
 const REPEATED = { isList: true, separator: SEPARATOR };
 
-/** What selects a consumer's input. The options can be combined. */
+/** The options that filter entries in the way that a consumer can filter its input. They can be combined. */
 export const FILTER_OPTIONS = {
   '--stream': STREAM_FILTER,
   '--prefix': option(
@@ -126,14 +132,21 @@ interface FieldValues {
   readonly '--expect-version': number | null;
 }
 
-/** @throws WrongUse */
+/**
+ * Returns the fields of an entry that the options set.
+ * @throws WrongUse
+ */
 export function fieldsIn(values: FieldValues): EntryFields {
   const { '--stream': stream, '--type': type, '--header': headers, '--expect-version': expectedVersion } = values;
   if (expectedVersion !== null && stream === null) throw new WrongUse('--expect-version needs --stream');
   return given({ stream, type, headers, expectedVersion });
 }
 
-/** Each line expects the version of the line before it. @param line from 1 */
+/**
+ * Returns the fields for one line of the input. `--expect-version` applies to the first line, and each later
+ * line expects the version that the line before it creates.
+ * @param line the line's number, counted from 1
+ */
 export function fieldsOfLine(fields: EntryFields, line: number): EntryFields {
   const { expectedVersion } = fields;
   return expectedVersion === undefined ? fields : { ...fields, expectedVersion: expectedVersion + line - 1 };

@@ -1,4 +1,9 @@
-/** Reads which entry a command means. A failover can give an uncommitted entry's seq to another one. */
+/**
+ * Parses the arguments that name one entry, as in `rlog get`, `rlog await` and `rlog history`.
+ *
+ * A failover can give the seq of an uncommitted entry to another entry. The user can therefore add the
+ * expected epoch or id, either as `SEQ:EPOCH:ID` or with `--epoch` and `--id`.
+ */
 import type { Position } from '#client/position';
 import { selector } from '#process/cli/program';
 import { textField } from '#process/setting-fields';
@@ -16,7 +21,10 @@ interface Identity {
   readonly '--epoch': number | null;
 }
 
-/** `entry` is a bare seq unless an id or epoch was given. @throws WrongUse */
+/**
+ * Parses the operand and the options. The returned `entry` is a bare seq unless an id or an epoch was given.
+ * @throws WrongUse
+ */
 export function entryIn(text: string, values: Identity): { readonly seq: number; readonly entry: number | Position } {
   const seq = seqIn(text.split(':')[0]);
   const flags = given({ id: values['--id'], epoch: values['--epoch'] });

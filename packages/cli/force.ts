@@ -1,12 +1,19 @@
 /**
- * Forces a new configuration after the permanent loss of a majority of the voters.
+ * Carries out `rlog force`, which makes a log continue after the permanent loss of a majority of the voters,
+ * or of every intact copy of an entry.
+ *
+ * The master computes a *plan*, which says what a force would keep and lose (`GET /members/force`). An
+ * *order* is the request to carry out a plan (`POST /members/force`).
  *
  *     get the plan ──▶ show and confirm it ──▶ order that plan ──▶ wait for a writable log
  *          ▲                                        │
  *          └──── not ready yet, or plan changed ────┘
  *
- * The order carries the id of the confirmed plan, and the master refuses it if the plan has changed.
- * Older nodes have no plan ids; their plan is compared here, immediately before each order.
+ * The order carries the id of the confirmed plan, and the master refuses the order if the plan has changed.
+ * Older releases have no plan ids, so this file compares their plan itself, immediately before each order.
+ *
+ * A force over a damaged entry takes two steps. The first order makes the nodes set the damaged part of their
+ * logs aside, and a later order forces the log that remains. Between the two, the force is *halfway*.
  */
 import type { Health } from '#client/answers';
 import type { RlogClient } from '#client/client';
@@ -16,30 +23,52 @@ import { keptEntries } from '#protocol/entry';
 
 const HALFWAY = 'Nodes may have set entries aside already. The log then takes no appends until a force completes.';
 const POLL_MS = 250;
-/** Time that the running members get to follow the forced log. */
+/**
+ * How long the command waits for the running members to follow the forced log, while that log is read-only.
+ */
 const FOLLOW_MS = 5_000;
-/** Refusals that pass while the master prepares, or while promotable nodes take turns as candidate. */
+/**
+ * The refusals that are retried. They occur while the master prepares the force, or while promotable nodes
+ * take turns as the candidate.
+ */
 const TRANSIENT = ['not-yet', 'plan-changed', 'no-master', 'shutting-down', 'not-ready'];
-/** A promotable node that loses the race for the lock is a standby briefly. A real standby stays one. */
+/**
+ * The shortest time for which the command retries if it meets only standbys and unreachable nodes. A
+ * promotable node that loses the race for the lock is a standby for a moment, whereas a real standby remains
+ * one.
+ */
 const SEARCH_MS_MIN = 3_000;
 
 interface Order {
-  /** The LOG_NAME that the master must have; null: any. */
+  /** The LOG_NAME that the master must have, or null if any name is accepted. */
   readonly log: string | null;
-  /** Bootstrap an empty log instead of continuing one. */
+  /** Whether to bootstrap an empty log instead of continuing an existing log. */
   readonly isNew: boolean;
-  /** Limit of each wait. Time at the prompt and a fetch that makes progress do not count. */
+  /**
+   * The timeout of the wait for an accepted order, and again of the wait for the forced log. It restarts
+   * after a prompt, and whenever the master makes progress in fetching entries.
+   */
   readonly timeoutMs: number;
-  /** For how long all nodes may be standbys or unreachable, unless the force is half done. */
+  /**
+   * How long the command retries while all nodes are standbys or unreachable. It is raised to
+   * `SEARCH_MS_MIN`, and does not apply once the force is halfway.
+   */
   readonly retryMs?: number;
 }
 
 interface Operator {
   tell(text: string): void;
-  /** Rejects unless the plan that was just shown is confirmed; null: every plan is (`--yes`). */
+  /**
+   * Asks the operator about the plan that was just shown, and rejects unless the operator confirms it. Null
+   * means that every plan is approved (`--yes`).
+   */
   readonly confirm: ((logName: string) => Promise<void>) | null;
 }
 
+/**
+ * A plan as the master reports it. `plan` is its id, `from` is the node whose log would be continued, and
+ * `lastSeq` is the last entry that would be kept. See services/master/core/election/force.ts.
+ */
 interface Plan {
   readonly state: 'refused' | 'listening' | 'fetching' | 'ready';
   readonly plan?: string;
@@ -49,12 +78,13 @@ interface Plan {
   readonly lastSeq?: number;
 }
 
-/** The body of `GET /members/force`. */
+/** The body of `GET /members/force`: the plan for continuing the log, and in `new` the plan for a new log. */
 export interface Plans extends Plan {
   readonly log: string;
   readonly new: Plan;
 }
 
+/** The master's answer to an order that it has accepted. */
 interface Accepted {
   readonly log: string;
   readonly from: string;
@@ -77,9 +107,9 @@ interface MasterHealth extends Health {
 }
 
 /**
- * Resolves once the forced log has a master.
- * @param clients one for each node, without retries. A client of several nodes avoids a master that has no
- *   quorum, and would send the order elsewhere.
+ * Forces the log, and resolves once the forced log has a master.
+ * @param clients a client without retries for each node. A single client of several nodes would avoid a
+ * master that has no quorum, and send the order elsewhere.
  * @throws RlogError
  */
 export function force(order: Order, clients: readonly RlogClient[], operator: Operator): Promise<Forced> {
@@ -87,13 +117,22 @@ export function force(order: Order, clients: readonly RlogClient[], operator: Op
 }
 
 class Force {
+  /** The id of the plan that was approved last, or null if no plan has been shown yet. */
   private approved: string | null = null;
+  /** The last text that was shown to the operator. A poll that yields the same text does not repeat it. */
   private told = '';
   private waitingSince = performance.now();
+  /** The number of times that the command has moved on to the next node. It selects the current client. */
   private turn = 0;
-  /** The last poll that met neither a standby nor an unreachable node. */
+  /**
+   * The time and the turn of the last transient refusal, or of the start if there was none. Such a refusal
+   * shows that a node is reachable and is not a standby.
+   */
   private served = { at: performance.now(), turn: 0 };
-  /** Nodes were ordered to set aside the entries after this one, because of damage. Null: they were not. */
+  /**
+   * The seq after which the nodes were ordered to set their entries aside because of damage, or null if there
+   * was no such order. The force is halfway if this is not null.
+   */
   private keptSeq: number | null = null;
 
   constructor(
@@ -117,7 +156,10 @@ class Force {
     }
   }
 
-  /** Turns to the next node, unless this one works on the order. Throws an error that ends the force. */
+  /**
+   * Handles an error of `tryOrder`. Returns null if the attempt may be repeated, and otherwise rethrows the
+   * error. The next attempt goes to the next node, unless the current node is working on the force.
+   */
   private tolerate(error: unknown): null {
     const isHalfway = this.keptSeq !== null;
     if (error instanceof RefusedError && TRANSIENT.includes(error.kind)) {
@@ -136,18 +178,24 @@ class Force {
     return null;
   }
 
-  /** Turns to the node that leads or tries to. If none is listed, the present one answers. */
+  /**
+   * Moves on to the node that leads or campaigns, and returns its health. If no client reaches such a node
+   * directly, the current node is asked for the way to the master.
+   */
   private async health(): Promise<MasterHealth> {
     for (const last = this.turn + this.clients.length; this.turn < last; this.turn += 1) {
       const health = await this.client.call<MasterHealth>('GET', '/health').catch(() => null);
       if (health !== null && health.role !== 'secondary' && health.status !== 'standby') return health;
     }
-    // Its redirection tells the client where the master is.
+    // A secondary redirects this request, and the client learns from the redirect where the master is.
     await this.client.call('GET', '/members/force');
     return this.client.call('GET', '/health');
   }
 
-  /** Null: there is no plan to order yet. */
+  /**
+   * Gets the plan, has it confirmed if it is new, and orders it. Resolves with the master's answer and its
+   * health before the order, or with null if there is no plan to order yet. A refused order rejects.
+   */
   private async tryOrder(): Promise<{ readonly accepted: Accepted; readonly before: MasterHealth } | null> {
     const { log, ...plan } = await this.currentPlan();
     const before = await this.health();
@@ -156,7 +204,10 @@ class Force {
       const accepted = await this.keepListening(log);
       return accepted === null ? null : { accepted, before };
     }
+    // Older releases send no id, so their plan is identified by its source or its description.
     const id = plan.plan ?? (plan.state === 'fetching' ? `fetching from ${plan.from}` : plan.detail);
+    // Halfway, the operator has already agreed to lose the entries after `keptSeq`. A plan that loses no more
+    // than those entries needs no second confirmation.
     const isApproved = id === this.approved || (this.keptSeq !== null && (plan.lastSeq ?? 0) >= this.keptSeq);
     if (!isApproved) this.tell(this.approved === null ? situationOf(before, log) : 'The plan has changed.');
     if (plan.state === 'fetching' && plan.detail !== this.told) this.waitingSince = performance.now();
@@ -174,6 +225,7 @@ class Force {
       this.tell('The nodes look for an intact copy once more.');
     }
     const accepted = await this.send(log, plan.plan).catch((error: unknown) => {
+      // The master has not acted on this order, so the order has set nothing aside.
       if (isRefusal(error, 'plan-changed')) this.keptSeq = keptSeq;
       throw error;
     });
@@ -181,8 +233,11 @@ class Force {
   }
 
   /**
-   * A candidate can release the lock before it has listened long enough to have a plan. An order
-   * that matches no plan prevents that. Older nodes reject it: with `--yes` they get the real order.
+   * Keeps a candidate listening for the other nodes until it has a plan.
+   *
+   * A candidate can release the lock before it has listened for long enough. An order whose id matches no
+   * plan makes it hold the lock, and forces nothing. Older releases reject the id as an invalid request. With
+   * `--yes` they are sent an unconditional order instead, and without `--yes` the result is null.
    */
   private async keepListening(log: string): Promise<Accepted | null> {
     try {
@@ -197,7 +252,11 @@ class Force {
     return this.client.call('POST', '/members/force', { log: this.order.isNew ? 'new' : log, plan });
   }
 
-  /** @throws RlogError for another log than the one that was named, and for a refusal */
+  /**
+   * Returns the master's current plan, together with the name of its log.
+   * @throws RlogError if the log has another name than the operator gave, or if the master refuses to force
+   * it
+   */
   private async currentPlan(): Promise<Plan & { readonly log: string }> {
     const { log, isNew } = this.order;
     const plans = await this.client.call<Plans>('GET', '/members/force');
@@ -211,7 +270,10 @@ class Force {
     return { ...plan, log: plans.log };
   }
 
-  /** An accepted order is void if its node loses the lock, so only the new branch proves success. */
+  /**
+   * Waits until a master leads the forced log. An accepted order is void if its node loses the lock, so only
+   * a new branch proves that an existing log was forced.
+   */
   private async untilLeading(accepted: Accepted, before: MasterHealth): Promise<Forced> {
     const { isNew } = this.order;
     this.waitingSince = performance.now();
@@ -231,6 +293,7 @@ class Force {
     }
   }
 
+  /** Pauses until the next poll, or throws `late` if the timeout has passed. */
   private async wait(late: RlogError): Promise<void> {
     if (performance.now() - this.waitingSince > this.order.timeoutMs) throw late;
     await pause(POLL_MS);
@@ -250,6 +313,7 @@ function hasBranched(now: MasterHealth, before: MasterHealth): boolean {
   return now.branch !== before.branch || now.forcedEpoch !== before.forcedEpoch;
 }
 
+/** Describes the master, the log and the members. The operator sees this text before the first plan. */
 function situationOf(health: MasterHealth, logName: string): string {
   const { node, status, waitingFor, log, branch, voters, secondaries = [], first = 1, head } = health;
   const rows: (readonly [string, string])[] = [
@@ -272,7 +336,10 @@ function resultOf({ from, lastSeq }: Accepted, health: MasterHealth, isNew: bool
   return [`${outcome} ${node} is ${status}.`, ...losses, ...nextSteps(health)].join(' ');
 }
 
-/** A force removes no member, so the absent ones still count towards the quorum. */
+/**
+ * Returns what the operator still has to do. A force removes no member, so absent members still count towards
+ * the quorum and can keep the log read-only.
+ */
 function nextSteps({ status, secondaries = [] }: MasterHealth): string[] {
   const steps = secondaries.flatMap(({ id, status: state, differsAt }) => {
     if (differsAt !== undefined) return `${id} holds abandoned entries: stop it, move its folder away and start it.`;

@@ -1,24 +1,36 @@
-/** What a command needs of the process that it runs in. Tests supply their own. */
+/**
+ * Defines the interface through which a command uses its process: standard streams, terminal and signals.
+ * process-host.ts implements it for a real process, and tests supply their own implementation.
+ */
 import type { Environment } from '#process/settings';
 
 export interface Host {
   readonly environment: Environment;
-  /** Standard output is a terminal: people read it. */
+  /** Whether standard output is a terminal, and thus read by a person. */
   readonly isTerminal: boolean;
-  /** Resolves when more may be written. Discards the text once `signal` has aborted. */
+  /**
+   * Writes to standard output, and resolves when more may be written. Discards the text once `signal` has
+   * aborted.
+   */
   write(text: string | Uint8Array): Promise<void>;
   /** Writes a line to standard error. */
   complain(line: string): void;
   /** Reports progress on standard error. The host limits the rate and removes the line. */
   progress(line: string): void;
-  /** Lets other processes of the machine go first from now on: nodes may be among them. */
+  /** Lowers the scheduling priority of this process for good, because nodes may run on the same machine. */
   giveWay(): void;
-  /** Asks a person at the terminal for a line; null: nobody is there. */
+  /** Asks the user for a line at the terminal. Resolves with null if there is no terminal. */
   ask(question: string): Promise<string | null>;
-  /** Standard input. */
+  /** Returns the bytes of standard input. */
   input(): AsyncIterable<Uint8Array>;
-  /** Until `run` settles, an interrupt (Ctrl-C) aborts its signal and does not end the process. */
+  /**
+   * Calls `run`. Until it settles, an interrupt (Ctrl-C) aborts the given signal instead of ending the
+   * process.
+   */
   interruptible<Result>(run: (signal: AbortSignal) => Promise<Result>): Promise<Result>;
-  /** Aborts when standard output is closed, as by `| head`. Readers then stop; writers finish. */
+  /**
+   * A signal that aborts when standard output is closed, as by `| head`. Commands that read the log then
+   * stop, whereas commands that append finish their work.
+   */
   readonly signal: AbortSignal;
 }

@@ -1,6 +1,8 @@
 /**
- * Talks to the launcher of a cluster on this machine, which `rlog up` or `npm start` runs. Its address
- * and token are in `control.json` of its data folder; docs/cli.md describes the requests.
+ * Provides a client of the launcher, the process that runs a local cluster for `rlog up` or `npm start`.
+ *
+ * The launcher's address and token are in `control.json` in its data folder. docs/cli.md describes the
+ * requests.
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,9 +14,12 @@ import { systemErrorCode } from '#process/system-error';
 
 /** The data folder unless an option or RLOG_DATA names another. */
 const DATA_DIR = 'data';
-/** A launcher answers within 10 s, or is frozen. */
+/** The timeout of a request. A launcher answers within 10 s unless it is frozen. */
 const ANSWER_MS_MAX = 20_000;
-/** It names its nodes at once. Nobody waits for one that is frozen only to learn their addresses. */
+/**
+ * The timeout for merely looking up the nodes' addresses. A running launcher lists its nodes at once, and a
+ * frozen launcher should not hold up the command.
+ */
 const ADDRESSES_MS_MAX = 2_000;
 
 export interface LaunchedNode {
@@ -30,7 +35,11 @@ export class LauncherClient {
     private readonly url: URL,
   ) {}
 
-  /** @param named the data folder; null: the usual one. @throws RlogError when no cluster runs with it */
+  /**
+   * Reads the launcher's address from its data folder.
+   * @param named the data folder, or null for the default folder
+   * @throws RlogError if the folder has no `control.json`, or that file cannot be read
+   */
   static async find(named: string | null): Promise<LauncherClient> {
     const dataDir = named ?? DATA_DIR;
     try {
@@ -47,7 +56,10 @@ export class LauncherClient {
     return this.ask('GET', '/nodes', answerMsMax);
   }
 
-  /** Resolves with the node as it is then. @throws RlogError */
+  /**
+   * Applies the action to a node, and resolves with the node's state afterwards.
+   * @throws RlogError
+   */
   tell(node: string, action: 'stop' | 'start' | 'pause' | 'resume'): Promise<LaunchedNode> {
     return this.ask('POST', `/nodes/${encodeURIComponent(node)}/${action}`);
   }
@@ -56,7 +68,8 @@ export class LauncherClient {
     const { port, password } = this.url;
     const headers = { Authorization: `Bearer ${password}` };
     const signal = AbortSignal.timeout(answerMsMax);
-    // Always this machine: a folder that came from elsewhere must not say where tokens go.
+    // The host in `control.json` is ignored. A folder that came from elsewhere must not be able to direct
+    // tokens to another machine.
     const response = await fetch(`http://127.0.0.1:${port}${path}`, { method, headers, signal }).catch(
       (cause: unknown) => {
         throw notRunning(this.dataDir, cause);
@@ -67,7 +80,7 @@ export class LauncherClient {
   }
 }
 
-/** The nodes of the cluster that runs here; none: there is no cluster. */
+/** Returns the nodes of the local cluster, or an empty list if no launcher can be found or asked. */
 export async function launchedNodes({ RLOG_DATA }: Environment): Promise<readonly LaunchedNode[]> {
   try {
     const launcher = await LauncherClient.find(RLOG_DATA || null);

@@ -1,5 +1,8 @@
 #!/usr/bin/env node
-/** The process of `rlog`. */
+/**
+ * Starts `rlog`. It either hands the process to a separate program such as `rlog up` (programs.ts), or runs a
+ * command (rlog.ts) and sets the exit code.
+ */
 import { bypassProxyOnLoopback } from '#process/loopback-proxy';
 import { ProcessHost } from './process-host';
 import { become, PROGRAMS } from './programs';

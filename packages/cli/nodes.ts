@@ -1,6 +1,10 @@
 /**
- * Finds the nodes of a log, and how each one is: the given ones, the master that they name where it is
- * not among them, and those that the master names.
+ * Discovers the nodes of a log and fetches the health of each, for commands such as `rlog status`,
+ * `rlog doctor` and `rlog verify`.
+ *
+ * The search begins at the *given* URLs, which the user or the launcher has supplied. A given URL may be a
+ * load balancer with several nodes behind it. If no master answers there, the search adds the master that
+ * those nodes name. Finally it adds the members that the master lists.
  */
 
 import type { Health } from '#client/answers';
@@ -13,10 +17,13 @@ import { masterNamedBy } from './report';
 
 const ANSWER_MS_MAX = 3_000;
 const NO_URL = '-';
-/** Requests to a given address, to detect a load balancer, and then to meet the nodes behind it. */
+/**
+ * The number of requests that are sent to a given URL: `detect` to see whether it is a load balancer, and
+ * `enumerate` in all to meet the nodes behind a balancer.
+ */
 const SAMPLES = { detect: 5, enumerate: 32 };
 
-/** A secondary in the health of its master. */
+/** A secondary as its master's `/health` describes it. */
 export interface KnownSecondary {
   readonly id: string;
   readonly status: string;
@@ -26,20 +33,22 @@ export interface KnownSecondary {
 }
 
 export interface SeenNode {
-  /** Its URL, when it did not answer and no other node names it. */
+  /**
+   * The node's name. The URL stands in for the name if the node did not answer and no other source names it.
+   */
   readonly name: string;
   readonly url: string;
-  /** Null: it does not answer. */
+  /** The node's health, or null if it could not be fetched. */
   readonly health: Health | null;
-  /** Why it does not; '' when it does. */
+  /** The reason why `health` is null, or '' if it is not null. */
   readonly trouble: string;
-  /** It runs, but has refused the token. */
+  /** The refusal of a node that is running but has not accepted the token. */
   readonly denial?: RefusedError;
   /** The URL is a load balancer's, so the next request may reach another node. */
   readonly isBalanced?: boolean;
 }
 
-/** Each node once, in the order in which they were given and named. */
+/** Returns each node once, in the order in which the nodes were given or discovered. */
 export async function findNodes(context: Context): Promise<readonly SeenNode[]> {
   const given = (await Promise.all(context.urls.map((url) => nodesBehind(url, context)))).flat();
   const seen = masterOf(given) === null ? [...given, ...(await mastersNamedBy(given, context))] : given;
@@ -55,9 +64,17 @@ export async function findNodes(context: Context): Promise<readonly SeenNode[]> 
 }
 
 /**
- * A dead node cannot say its name, so it may appear twice: under a given URL, and as a member whose
- * address is unknown, wrong or that of another network. Such a URL is taken for a dead member with its
- * port, or else for one that no given URL stands for.
+ * Merges the two appearances of a dead node into one.
+ *
+ * A dead node cannot report its name. It may therefore appear both under a given URL (an *alias*), and as a
+ * member whose advertised address is unknown, wrong or on another network. Each alias is attributed to a dead
+ * member by the first of these rules that finds one:
+ *
+ * 1. The member is free and has the same port as the alias.
+ * 2. The member is free.
+ * 3. The member has the same port.
+ *
+ * A member is *free* if it has no alias yet and its address is not a given URL that failed to answer.
  */
 function withoutAliases(nodes: readonly SeenNode[], given: readonly SeenNode[]): readonly SeenNode[] {
   const dead = nodes.filter(({ health }) => health === null);
@@ -86,30 +103,39 @@ function portOf(url: string): string | null {
   return URL.canParse(url) ? new URL(url).port : null;
 }
 
-/** The exit code if no node has said how it is; null: one has. */
+/** Returns the exit code for the case that no node has reported its health, or null if some node has. */
 export function exitCodeWithout(nodes: readonly SeenNode[]): number | null {
   if (nodes.some(({ health }) => health !== null)) return null;
   return nodes.some(({ denial }) => denial !== undefined) ? EXIT.refused : EXIT.unreachable;
 }
 
-/** For a decision that needs every running node. @throws RefusedError if one has refused the token */
+/**
+ * Returns the nodes unchanged, for a decision that needs the health of every running node.
+ * @throws RefusedError if a node has refused the token
+ */
 export function requireAccess(nodes: readonly SeenNode[]): readonly SeenNode[] {
   for (const { denial } of nodes) if (denial !== undefined) throw denial;
   return nodes;
 }
 
-/** The first that leads the log, or is about to; null: there is none among them. */
+/**
+ * Returns the first node that leads the log or is trying to, or null if there is none. A standby does not
+ * count.
+ */
 export function masterOf(nodes: readonly SeenNode[]): SeenNode | null {
   return nodes.find(({ health }) => health?.role === 'master' && health.status !== 'standby') ?? null;
 }
 
-/** The secondaries as the master among the nodes sees them; without one, as one that stands by does. */
+/**
+ * Returns the secondaries that the master lists. If there is no master among the nodes, a standby's list is
+ * used.
+ */
 export function secondariesOf(nodes: readonly SeenNode[]): readonly KnownSecondary[] {
   const { health } = masterOf(nodes) ?? nodes.find((node) => node.health?.role === 'master') ?? {};
   return (health?.secondaries ?? []) as readonly KnownSecondary[];
 }
 
-/** The node at a given address, or all those among which it balances requests. */
+/** Returns the node at a given URL, or all the nodes that were met there if the URL is a load balancer. */
 async function nodesBehind(url: string, context: Context): Promise<readonly SeenNode[]> {
   const first = await lookAt(url, context, context.names.get(url));
   if (first.health === null || context.names.has(url)) return [first];
@@ -143,7 +169,7 @@ async function bypassBalancer(url: string, nodes: readonly SeenNode[], context: 
   );
 }
 
-/** Looks at the masters that are named by these nodes and are not among them. */
+/** Fetches the health of each master that these nodes name and that is not among them. */
 async function mastersNamedBy(nodes: readonly SeenNode[], context: Context): Promise<readonly SeenNode[]> {
   const answering = nodes.filter(({ health }) => health !== null);
   const masters = (await Promise.all(answering.map(({ url }) => masterNamedBy(url, context)))).flatMap(
@@ -154,15 +180,20 @@ async function mastersNamedBy(nodes: readonly SeenNode[], context: Context): Pro
   return Promise.all(others.map(([url, name]) => (name === null ? lookAt(url, context) : lookFor(name, url, context))));
 }
 
-/** Whether this is the node of that name, or may be, since nothing answers at its address. */
+/**
+ * Returns whether this is the node with the name `id`, or may be that node because it is silent and has its
+ * address.
+ */
 function isAt({ name, url, health }: SeenNode, id: string, httpUrl: string | null): boolean {
   return name === id || (url === httpUrl && health === null);
 }
 
 /**
- * Looks at a node where the others say that it is. Another one may answer there: nodes on several
- * machines that lack PUBLIC_URL all say that they are on loopback. In a node's container, PEER_URLS
- * has the addresses that work there.
+ * Fetches the health of the node `id` at its advertised address, or at its address in PEER_URLS if there is
+ * one. Inside a node's container, PEER_URLS has the addresses that work from there.
+ *
+ * Another node may answer instead, because nodes on different machines all advertise a loopback address if
+ * they lack PUBLIC_URL. The node `id` is then reported without a health.
  */
 async function lookFor(id: string, advertised: string, context: Context): Promise<SeenNode> {
   const peers = nodeUrlsField().safeParse(context.host.environment.PEER_URLS).data ?? {};
@@ -173,15 +204,20 @@ async function lookFor(id: string, advertised: string, context: Context): Promis
   return { name: id, url, health: null, trouble };
 }
 
-/** A node that does not answer has the name by which the master knows its address. */
+/**
+ * Returns the name of a silent node. If only its URL is known, the name is looked up in the master's list of
+ * secondaries.
+ */
 function nameOf({ name, url }: SeenNode, known: readonly KnownSecondary[]): string {
   return (known.find(({ id }) => id === name) ?? known.find(({ httpUrl }) => httpUrl === url))?.id ?? name;
 }
 
+/** Describes a member that cannot be asked, because the master does not know its address. */
 async function silent(name: string): Promise<SeenNode> {
   return { name, url: NO_URL, health: null, trouble: 'the master does not know its address' };
 }
 
+/** Fetches the health of whichever node answers at `url`. `name` is used if the request fails. */
 async function lookAt(url: string, { connect }: Context, name = url): Promise<SeenNode> {
   if (urlOf(url) === null)
     return {

@@ -1,30 +1,42 @@
-/** Decides the exit code of a failed command and the line that explains it. docs/cli.md lists them. */
+/**
+ * Turns the error of a failed command into an exit code and a line that explains the failure. docs/cli.md
+ * lists the exit codes.
+ */
 import { RefusedError, type RlogError, TimeoutError, UnreachableError } from '#client/errors';
 import { inOneLine } from './output';
 
 export const EXIT = {
   done: 0,
-  /** Also: not found, not so in time, the nodes differ. */
+  /** The request was refused, something was not found, a wait timed out, or a check found a failure. */
   refused: 1,
   usage: 2,
-  /** An append that may be stored, or is, without the write concern that was asked for. */
+  /**
+   * The outcome is unknown or incomplete. For example, an append may be stored, or is stored without the
+   * requested write concern.
+   */
   unknown: 3,
-  /** Nothing is stored. */
+  /** No node was reached, and nothing was stored. */
   unreachable: 4,
 } as const;
 
 const READ_THE_REST = 'To read the rest, use --from-version oldest as the only start, without --reverse.';
 const GIVE_A_TOKEN = 'add --token or --token-file, or set RLOG_TOKEN unless you use --context';
 
-/** Arguments that are wrong together. */
+/**
+ * A usage error that a command finds after its options are parsed, such as two options that exclude each
+ * other.
+ */
 export class WrongUse extends Error {}
 
-/** Whether a node has refused the token, or what it was to do. That says nothing about the log. */
+/**
+ * Returns whether a node has refused the token (401), or the token lacks the right for the request (403).
+ * Such an error says nothing about the state of the log.
+ */
 export function isDenial(error: unknown): error is RefusedError {
   return error instanceof RefusedError && (error.status === 401 || error.status === 403);
 }
 
-/** The exit code for an error of the client. */
+/** Returns the exit code for an error of the client. */
 export function exitCodeOf(error: RlogError): number {
   if (error.stored !== false) return EXIT.unknown;
   const isSilent = error instanceof UnreachableError || (error instanceof TimeoutError && error.problem === null);
@@ -32,7 +44,8 @@ export function exitCodeOf(error: RlogError): number {
 }
 
 /**
- * Says what went wrong so that a person at the command line can fix it. A node's own text speaks of headers.
+ * Returns the error's message for a user of the command line. Where the node's own text is written for HTTP
+ * callers, it is replaced by a text that names the options of `rlog`.
  */
 export function messageOf(error: RlogError): string {
   if (!(error instanceof RefusedError)) return error.message;
@@ -45,7 +58,10 @@ export function messageOf(error: RlogError): string {
   return `${error.problem.title}: ${GIVE_A_TOKEN} (${error.status})`;
 }
 
-/** The error in one line: as a sentence or as JSON. @param more members of the JSON */
+/**
+ * Formats the error as one line, either as a sentence or as JSON.
+ * @param more additional members of the JSON object
+ */
 export function lineOf(error: RlogError, isJson: boolean, more: Readonly<Record<string, unknown>> = {}): string {
   const problem = error instanceof RefusedError || error instanceof TimeoutError ? error.problem : null;
   if (isJson) return JSON.stringify({ ...problem, ...more, error: messageOf(error), stored: error.stored });

@@ -1,13 +1,16 @@
 /**
- * Writes what a command found: JSON lines with `--json`, aligned columns at a terminal, and columns
- * that are separated by tabs for other programs.
+ * Formats the results of a command: as JSON lines with `--json`, as aligned columns at a terminal, and
+ * otherwise as tab-separated columns for other programs.
  */
 import type { Host } from './host';
 
-/** Of the first column of rows that are written one by one: seqs. */
+/** The width of the first column of rows that are written one by one. That column usually holds a seq. */
 const SEQ_WIDTH = 6;
 const [GREEN, YELLOW, RED, PLAIN] = ['\u001b[32m', '\u001b[33m', '\u001b[31m', '\u001b[0m'];
-/** States in which nothing is to be done. */
+/**
+ * At a terminal, a table cell that equals one of these states is green (good), yellow (doubtful) or red
+ * (bad).
+ */
 const GOOD = ['ok', 'Healthy', 'complete'];
 const DOUBTFUL = ['degraded', 'Suspected', 'warning'];
 const BAD = ['unreachable', 'Unhealthy', 'recovering', 'read-only', 'full', 'fault'];
@@ -19,14 +22,15 @@ export class Output {
   ) {}
 
   /**
-   * One of many rows; `value` is what `--json` shows.
-   * @param sentence for a terminal, where the cells alone would be a riddle
+   * Writes a single row.
+   * @param value the value that is printed with `--json`
+   * @param sentence replaces the cells at a terminal, for a row whose cells would be unclear without titles
    */
   row(value: unknown, cells: readonly (string | number)[], sentence?: string): Promise<void> {
     return this.host.write(this.rowText(value, cells, sentence));
   }
 
-  /** What `row` writes, for a caller that writes many rows at once. */
+  /** Returns the text that `row` would write, for a caller that writes many rows at once. */
   rowText(value: unknown, cells: readonly (string | number)[], sentence?: string): string {
     if (this.isJson) return `${JSON.stringify(value)}\n`;
     const texts = cells.map((cell) => inOneLine(String(cell)));
@@ -36,7 +40,10 @@ export class Output {
     return `${[first.padStart(SEQ_WIDTH), ...others].join('  ')}\n`;
   }
 
-  /** All rows at once, under their titles at a terminal; without titles if they are empty. */
+  /**
+   * Writes a whole table, or `value` with `--json`. The titles are shown only at a terminal, and only if some
+   * title is not empty.
+   */
   table(value: unknown, titles: readonly string[], rows: readonly (readonly (string | number)[])[]): Promise<void> {
     if (this.isJson) return this.host.write(`${JSON.stringify(value)}\n`);
     const texts = rows.map((row) => row.map((cell) => inOneLine(String(cell))));
@@ -48,7 +55,7 @@ export class Output {
     return this.host.write(lines.map((line) => `${line.trimEnd()}\n`).join(''));
   }
 
-  /** A sentence for people; with `--json` there is none. */
+  /** Writes a sentence for a human reader. With `--json` it writes nothing. */
   async say(text: string): Promise<void> {
     if (!this.isJson) await this.host.write(`${text}\n`);
   }
@@ -60,12 +67,12 @@ export class Output {
   }
 }
 
-/** Says on standard error what a result, such as an empty one, does not show. */
+/** Writes a notice to standard error that explains a result, such as why the result is empty. */
 export function notify({ host, output }: { readonly host: Host; readonly output: Output }, notice: string): void {
   host.complain(output.isJson ? JSON.stringify({ notice }) : `rlog: ${notice}`);
 }
 
-/** A message may hold line ends, and sequences that a terminal obeys. */
+/** Escapes control characters, so that a message cannot break the line or send commands to the terminal. */
 export function inOneLine(text: string): string {
   return text.replace(/\p{Cc}/gu, (unit) =>
     JSON.stringify(unit)
@@ -74,7 +81,10 @@ export function inOneLine(text: string): string {
   );
 }
 
-/** JSON leaves the characters from 7f on as they are. */
+/**
+ * Returns the `\uXXXX` escape of a character. `JSON.stringify` does not escape the control characters from
+ * U+007F on.
+ */
 function codeOf(unit: string): string {
   return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
@@ -83,7 +93,7 @@ export function entryCount(count: number): string {
   return count === 1 ? '1 entry' : `${count} entries`;
 }
 
-/** For people. */
+/** Formats a number of bytes in KiB, MiB or GiB. */
 export function sizeOf(bytes: number): string {
   if (bytes >= 2 ** 30) return `${(bytes / 2 ** 30).toFixed(1)} GiB`;
   return bytes >= 2 ** 20 ? `${Math.floor(bytes / 2 ** 20)} MiB` : `${Math.ceil(bytes / 2 ** 10)} KiB`;

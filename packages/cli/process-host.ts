@@ -1,4 +1,4 @@
-/** The `Host` of a real process: its standard streams, terminal and signals. */
+/** Implements `Host` with the standard streams, the terminal and the signals of the real process. */
 import { once } from 'node:events';
 import { createReadStream, fstatSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -11,7 +11,10 @@ import type { Host } from './host';
 const INTERRUPTS = ['SIGINT', 'SIGTERM'] as const;
 const URL_PASSWORD = /(:\/\/[^\s"/:]*):[^\s"/]*@/g;
 const ERASE_LINE = '\r\u001b[K';
-/** Time between progress lines: at a terminal each replaces the last, in a log file they add up. */
+/**
+ * The shortest time between two progress lines. At a terminal each line replaces the previous one, but in a
+ * log file the lines pile up.
+ */
 const PROGRESS_MS = { terminal: 200, file: 10_000 };
 
 export class ProcessHost implements Host {
@@ -23,9 +26,13 @@ export class ProcessHost implements Host {
   private showsProgress = false;
   private readsInput = false;
 
-  /** @param isJson programs parse standard error, unless it is a terminal */
+  /**
+   * @param isJson whether `--json` was given. Programs then parse standard error, so progress is shown only
+   * at a terminal.
+   */
   constructor(private readonly isJson: boolean) {
-    // `write` gets the errors of standard output; those of standard error cannot be reported.
+    // An `error` event without a listener would crash the process. `write` learns of the errors of standard
+    // output by itself, and an error of standard error cannot be reported anywhere.
     for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   }
 
@@ -54,7 +61,7 @@ export class ProcessHost implements Host {
   }
 
   giveWay(): void {
-    // Raising the priority of a process that runs under `nice` needs privileges.
+    // The process may already have a lower priority under `nice`, and raising a priority needs privileges.
     setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
   }
 
@@ -79,7 +86,7 @@ export class ProcessHost implements Host {
     return process.stdin;
   }
 
-  /** A second interrupt ends the process. */
+  /** Handles each signal only once, so that a second Ctrl-C ends the process. */
   async interruptible<Result>(run: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const interrupt = new AbortController();
     const abort = () => interrupt.abort();
@@ -91,7 +98,9 @@ export class ProcessHost implements Host {
     }
   }
 
-  /** The command has ended: an idle pipe on standard input must not keep the process alive. */
+  /**
+   * Cleans up after the command. Standard input is closed, because an idle pipe would keep the process alive.
+   */
   close(): void {
     this.clearProgress();
     if (this.readsInput) process.stdin.destroy();
@@ -103,7 +112,10 @@ export class ProcessHost implements Host {
   }
 }
 
-/** Resolves with the error, if any. For files and devices, `process.stdout` ignores a short write. */
+/**
+ * Writes to standard output, and resolves with the error if there is one. Files and devices are written
+ * directly, because `process.stdout` ignores a short write to them.
+ */
 async function writeOutput(data: string | Uint8Array): Promise<NodeJS.ErrnoException | null | undefined> {
   if (process.stdout instanceof Socket) return new Promise((resolve) => process.stdout.write(data, resolve));
   try {

@@ -1,7 +1,12 @@
 /**
- * Appends a stream of entries for `rlog append` and `rlog import`, through one fail-stop writer of the
- * client: the log gets a prefix of the input, in order. The first failure stops the input, and is
- * reported once, with its line and with the number of entries that were stored.
+ * Appends the input of `rlog append < FILE` and `rlog import` to the log, with many entries in flight.
+ *
+ * All entries go through one fail-stop writer of the client, which stores nothing after its first failure.
+ * The log thus gets a prefix of the input, in order. The first failure stops the input, and is reported once,
+ * with its line and the number of entries that were stored.
+ *
+ * A *unit* is one entry, or several entries that are appended atomically. A *run* is a series of separate
+ * entries that are passed to the writer in one call (`appendEach`), which saves CPU time.
  */
 import { setImmediate } from 'node:timers/promises';
 import type { BulkReceipt, Receipt } from '#client/answers';
@@ -17,10 +22,14 @@ import { EXIT, exitCodeOf, lineOf, messageOf } from './outcome';
 import { entryCount, inOneLine } from './output';
 import { Waits } from './waits';
 
-/** Entries without an answer, and their characters: one request in flight and the next one. */
+/**
+ * The limits on the entries that await an answer, and on their length in characters. The input pauses at
+ * either limit. They leave room for one request in flight and for the next request.
+ */
 const WINDOW = { entries: 2_000, length: 8 * 2 ** 20 };
 
 export interface InputEntry extends EntryContent {
+  /** The number of the input line on which the entry begins. */
   readonly line: number;
   readonly id?: string;
   readonly expectedVersion?: number | undefined;
@@ -29,70 +38,94 @@ export interface InputEntry extends EntryContent {
 /** One entry, or several that are appended atomically. */
 export type InputUnit = readonly [InputEntry, ...InputEntry[]];
 
-/** Of one call that appends separate entries. Several share a request. */
+/**
+ * The number of entries, and their length in characters, at which a run is sent. Several runs can share a
+ * request.
+ */
 const RUN = { entries: 250, length: 2 ** 18 };
 
 type Stored = Receipt | BulkReceipt | EachReceipt;
 type Outcome = Stored | Error;
 
-/** A call of the writer that is not accounted for yet. */
+/** A call of the writer whose outcome has not been processed yet. */
 interface Sent {
   readonly unit: InputUnit;
-  /** The entries are separate appends, not one unit. */
+  /** Whether `unit` holds a run of separate entries instead of a real unit. */
   readonly isRun: boolean;
   readonly length: number;
-  /** Null: it has no answer yet. */
+  /** The receipt or the error, or null while the call is pending. */
   outcome: Outcome | null;
 }
 
 interface Job {
   readonly options: Pick<AppendOptions, 'w' | 'timeoutMs'>;
-  /** The entries come from an export. */
+  /** Whether the entries are imported. See `WriterOptions.importing`. */
   readonly importing?: boolean;
-  /** Called before each unit is sent. Null: nothing to wait for; a rejection stops the input. */
+  /**
+   * Checks a unit before it is sent. It returns null if there is nothing to wait for, and a rejection stops
+   * the input.
+   */
   readonly check?: (unit: InputUnit) => Promise<void> | null;
-  /** Called in input order, with the receipts that have arrived for units of one entry. */
+  /** Receives the receipts of single entries, in input order. */
   readonly onStored?: (receipts: readonly Receipt[]) => Promise<void>;
-  /** How to continue. @param line the first one that is not stored; null: unknown */
+  /**
+   * Returns the advice on how to continue after a failure.
+   * @param line the first line that is not stored, or null if that is unknown
+   * @param refused the unit whose append failed, if the failure came from an append
+   */
   readonly advice: (line: number | null, error: RlogError, refused?: InputUnit) => string;
 }
 
 interface Failure {
   readonly line: number;
   readonly error: RlogError;
-  /** Absent if the failure is not the answer to an append. */
+  /** The unit whose append failed. It is absent if the failure is not the answer to an append. */
   readonly unit?: InputUnit;
 }
 
 export interface Produced {
-  /** The exit code. A failure has been reported. */
+  /** The exit code. If it is not 0, the failure has already been reported to the user. */
   readonly code: number;
-  /** Acknowledged entries, and those among them whose id was already in the log. */
+  /** The number of acknowledged entries. */
   readonly entries: number;
+  /** The number of acknowledged entries whose id was already in the log. */
   readonly repeated: number;
-  /** Their highest seq; 0: none. */
+  /** The highest seq among the receipts, or 0 if there are none. */
   readonly last: number;
 }
 
-/** @throws RlogError when it fails before the first entry is read or sent */
+/**
+ * Appends the input, reports any failure on standard error, and resolves with the counts and the exit code.
+ * @throws RlogError if the failure occurs before anything is sent, and is not an `InputError`
+ */
 export function produce(input: Batches<InputUnit>, context: Context, job: Job): Promise<Produced> {
   return context.host.interruptible((signal) => new Producer(context, job, signal).run(input));
 }
 
 class Producer {
   private readonly counts = { entries: 0, repeated: 0, last: 0 };
+  /** The number and the length of the entries in `sent`, which `WINDOW` limits. */
   private readonly open = { entries: 0, length: 0 };
   private readonly waits: Waits;
-  /** In input order. `accountAll` runs while there is one. */
+  /**
+   * The unprocessed calls of the writer, in input order. `accountAll` runs for as long as this list is not
+   * empty.
+   */
   private readonly sent: Sent[] = [];
   /** Settles once every entry that was sent has been accounted for. */
   private accounted: Promise<void> = Promise.resolve();
+  /** Wakes `submit` when it waits for room in the window. */
   private onRoom: () => void = () => undefined;
+  /** Wakes `accountAll` when it waits for the outcome of the oldest call. */
   private onAnswer: () => void = () => undefined;
   private readonly stop = new AbortController();
+  /** The line of the last entry that was passed to the writer, or 0 if nothing has been sent. */
   private lastSentLine = 0;
   private failure: Failure | null = null;
-  /** The last line from the failure on that may be in the log; 0: none. */
+  /**
+   * The last line that may be in the log although it is at or after the failure, or 0 if there is no such
+   * line.
+   */
   private doubtfulLine = 0;
 
   constructor(
@@ -123,6 +156,7 @@ class Producer {
     const { urls, connect, bulkRetryMs } = this.context;
     const writer = connect(urls, bulkRetryMs).writer({ importing: this.job.importing });
     const { check, onStored, options } = this.job;
+    // `appendEach` returns no receipt for each entry, and takes no timeout.
     const takesRuns = onStored === undefined && options.timeoutMs === undefined;
     let run: InputEntry[] = [];
     let length = 0;
@@ -146,16 +180,18 @@ class Producer {
           }
         }
       } finally {
-        // The entries before a bad line are stored, and those of a slow pipe do not wait for more.
+        // A partial run is sent at the end of each batch, and also when a bad line throws. The entries before
+        // a bad line are thus stored, and the entries from a slow pipe do not wait for more input.
         await sendRun();
       }
     }
   }
 
-  /** Resolves when there is room for more. */
+  /** Passes a unit or a run to the writer, and resolves when the window has room for more. */
   private async submit(unit: InputUnit, isRun: boolean, writer: Writer): Promise<void> {
     const signal = this.interrupt;
-    // The long retry budget is for failovers; a wrong address should fail quickly.
+    // The writer's long retry time is meant for failovers. A wrong address should fail quickly, so the first
+    // contact is made by the client with the short retry time.
     if (this.lastSentLine === 0) await this.context.log.call('GET', '/livez', undefined, { signal });
     if (this.stop.signal.aborted) return;
     const { w } = this.job.options;
@@ -176,6 +212,7 @@ class Producer {
     return writer.append(message, options satisfies EveryField<Omit<AppendOptions, 'expectedSeq'>>);
   }
 
+  /** Adds a call to `sent`, and starts `accountAll` unless it is running. */
   private track(sent: Sent, append: Promise<Stored>): void {
     const { unit } = sent;
     const settle = (outcome: Outcome): void => {
@@ -191,7 +228,10 @@ class Producer {
     this.accounted.catch((error: unknown) => this.stop.abort(error));
   }
 
-  /** Takes the answers that arrive together in one go, so that a line costs no timer and no write. */
+  /**
+   * Processes the outcomes in input order until `sent` is empty. Outcomes that arrive together are processed
+   * together, so that a timer and a write are not needed for every line.
+   */
   private async accountAll(): Promise<void> {
     const { sent } = this;
     while (sent.length > 0) {
@@ -214,6 +254,10 @@ class Producer {
     }
   }
 
+  /**
+   * Counts the receipts up to the first failure. From that failure on, the outcomes only decide which lines
+   * are in doubt.
+   */
   private async account(answered: readonly Sent[]): Promise<void> {
     const end = this.failure === null ? answered.findIndex(({ outcome }) => !isReceipt(outcome)) : 0;
     const stored = end < 0 ? answered : answered.slice(0, end);
@@ -228,7 +272,10 @@ class Producer {
     }
   }
 
-  /** The failure of a run's first entry without a receipt. Those before it are counted. */
+  /**
+   * Returns the failure of the first entry of a run that was not acknowledged, and counts the entries before
+   * it as stored. The error's `ids` are those of the unacknowledged entries.
+   */
   private failureIn(run: InputUnit, error: RlogError): Failure {
     const acknowledged = run.length - (error.ids?.length ?? run.length);
     const entry = run[acknowledged] as InputEntry;
@@ -246,12 +293,14 @@ class Producer {
       counts.last = Math.max(counts.last, 'last' in receipt ? receipt.last : receipt.seq);
       if ('seq' in receipt) singles.push(receipt);
     }
-    // A receipt that cannot be printed stops the input; the entries in flight still count.
+    // If the receipts cannot be printed, the input stops. The entries in flight are still counted.
     if (singles.length > 0) await this.job.onStored?.(singles).catch((error: unknown) => this.stop.abort(error));
     this.context.host.progress(`${entryCount(counts.entries)} stored`);
   }
 
-  /** @returns the exit code */
+  /**
+   * Writes the failure, the state of the input and the advice to standard error, and returns the exit code.
+   */
   private report({ line, error, unit }: Failure): number {
     const { host, output } = this.context;
     const { entries } = this.counts;
@@ -288,14 +337,20 @@ class Producer {
   }
 }
 
-/** The input lines that a refusal of an atomic append names. The master counts within the request. */
+/**
+ * Returns the input lines that the master blames when it refuses an atomic append. The master's line numbers
+ * count within the request, so they are translated.
+ */
 function linesNamedBy(error: RlogError, unit: InputUnit | undefined): number[] {
   if (!(error instanceof RefusedError) || unit === undefined || unit.length === 1) return [];
   const { line, lines = [line] } = error.problem as { readonly line?: number; readonly lines?: readonly number[] };
   return lines.flatMap((number = 0) => unit[number - 1]?.line ?? []);
 }
 
-/** Lists the fields, because a rest pattern takes several times as long. */
+/**
+ * Returns the entry without its line number. The fields are listed because a rest pattern takes several times
+ * as long.
+ */
 export function withoutLine(entry: InputEntry): NewEntry {
   const { id, stream, type, headers, position, message, expectedVersion } = entry;
   return { id, stream, type, headers, position, message, expectedVersion } satisfies EveryField<NewEntry>;
@@ -305,6 +360,10 @@ function isReceipt(outcome: Outcome | null): outcome is Stored {
   return outcome !== null && 'repeated' in outcome && !(outcome instanceof RlogError);
 }
 
+/**
+ * Returns how many of the call's entries were already in the log. A receipt has either a count or a flag for
+ * all its entries.
+ */
 function repeatedIn({ repeated }: Stored, { length }: InputUnit): number {
   return typeof repeated === 'number' ? repeated : Number(repeated) * length;
 }
@@ -318,15 +377,17 @@ function lengthOf(unit: InputUnit): number {
 }
 
 /**
- * Whether this run may have stored an entry at or after its first failure. After a definite refusal
- * only an older master, which does not stop there, stores more, and it sends receipts for them.
+ * Returns whether a call may have stored an entry at or after the command's first failure, `first`.
+ *
+ * After a definite refusal, only a master of an older release stores further entries, because it does not
+ * stop at the refusal. Such a master sends receipts for those entries.
  */
 function mayBeStored(outcome: Outcome, unit: InputUnit, first: RlogError): boolean {
   if (outcome instanceof RlogError) return first.stored !== false && outcome.stored !== false;
   return first.stored !== false || !isReceipt(outcome) || repeatedIn(outcome, unit) < unit.length;
 }
 
-/** Whether a failed run has receipts, before its refused entry or after it. */
+/** Returns whether a failed run has stored some of its entries, either before or after the refused entry. */
 function isPartlyStored(run: InputUnit, error: RlogError): boolean {
   if ((error.ids?.length ?? run.length) < run.length) return true;
   return error instanceof RefusedError && !isRetriable(error) && error.stored !== false;

@@ -1,13 +1,15 @@
 /**
- * Commands of `rlog` that are programs of their own. Node cannot replace a process by another program,
- * so it is loaded into this one: signals, terminal, pid and exit code are its own, and nothing has to be
- * passed on.
+ * Lists the commands of `rlog` that are separate programs, such as `rlog up`, and starts them.
+ *
+ * Node cannot replace its process with another program, so the program is loaded into this process. The
+ * program then owns the signals, the terminal, the pid and the exit code, and nothing has to be forwarded to
+ * a child.
  */
 import { join } from 'node:path';
 
 interface ProgramFile {
   readonly does: string;
-  /** Below the root of the build, without its ending. */
+  /** The path of the entry point, relative to the root of the build and without an extension. */
   readonly file: string;
 }
 
@@ -20,7 +22,7 @@ export const PROGRAMS: ReadonlyMap<string, ProgramFile> = new Map([
   ],
 ]);
 
-/** From now on this process is the program. */
+/** Loads the program into this process, as if it had been started with these arguments. */
 export function become({ file }: ProgramFile, args: readonly string[]): void {
   const path = require.resolve(join(__dirname, '../..', file));
   process.argv.splice(1, process.argv.length, path, ...args);

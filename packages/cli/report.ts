@@ -1,4 +1,4 @@
-/** Asks a node for what it says of itself and of the master in `GET /state`. */
+/** Fetches a node's report about itself from `GET /state`, and finds the master that the node follows. */
 
 import type { RlogClient } from '#client/client';
 import { RlogError } from '#client/errors';
@@ -7,10 +7,16 @@ import type { Context } from './command';
 import { isDenial } from './outcome';
 
 const ANSWER_MS_MAX = 3_000;
-/** Only the master serves it, and every grant may ask for it, because there is no entry 0. */
+/**
+ * A path that a secondary must redirect or forward, because only the master serves it. Every grant permits
+ * the request, because there is no entry 0.
+ */
 const MASTER_ONLY = '/messages/0/replication';
 
-/** Null: it does not answer. `denied`: the token may not read the report. */
+/**
+ * Returns the report of the node that answers. The result is `denied` if the token may not read the report,
+ * and null if the request fails for another reason.
+ */
 export async function reportOf(log: RlogClient): Promise<NodeReport | 'denied' | null> {
   try {
     const signal = AbortSignal.timeout(ANSWER_MS_MAX);
@@ -28,12 +34,15 @@ interface State {
 }
 
 export interface NamedMaster {
-  /** Null: only its address is known. */
+  /** The master's name, or null if only its address is known. */
   readonly node: string | null;
   readonly httpUrl: string;
 }
 
-/** The master that the node at this address follows; null: none, or it does not answer. */
+/**
+ * Returns the master that the node at `url` follows, or null if the node follows none or does not answer. If
+ * the token may not read `/state`, the master's address is taken from a redirect.
+ */
 export async function masterNamedBy(url: string, context: Context): Promise<NamedMaster | null> {
   const report = await reportOf(context.connect([url], 0));
   if (report !== 'denied') return report?.leader ?? null;
@@ -41,7 +50,10 @@ export async function masterNamedBy(url: string, context: Context): Promise<Name
   return httpUrl === null ? null : { node: null, httpUrl };
 }
 
-/** Where the node sends or forwards a request for the master. */
+/**
+ * Returns the address to which the node redirects or forwards requests for the master, or null if it does
+ * neither.
+ */
 async function redirectionAt(url: string, context: Context): Promise<string | null> {
   const request = { headers: authorizationOf(context), signal: AbortSignal.timeout(ANSWER_MS_MAX) };
   const { headers, body } = await fetch(url + MASTER_ONLY, { ...request, redirect: 'manual' });

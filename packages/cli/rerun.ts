@@ -1,25 +1,30 @@
-/** Words advice that ends with a command: the one that is running, with its log and its options. */
+/**
+ * Builds advice that ends with a command which the user can paste into a shell. The command repeats arguments
+ * of the current invocation, so that it reaches the same log.
+ */
 import { NODE_OPTIONS } from './target';
 
-/** The shell takes these words as they are. */
+/** Matches a word that needs no quotes in a shell. */
 const PLAIN_WORD = /^[\w@%+=:,./-]+$/;
 
 interface Rerun {
-  /** Continues with a colon and the command. */
+  /** The start of the advice. A colon and the command follow it. */
   readonly lead: string;
-  /** The shell's text up to the arguments, such as `rlog import`. */
+  /** The shell text before the arguments, such as `rlog import`. */
   readonly command: string;
   readonly args: readonly string[];
 }
 
-/** Leaves out the token, because errors end up in logs. */
+/**
+ * Returns the advice with its arguments quoted. The token is left out, because error messages end up in logs.
+ */
 export function rerunAdvice({ lead, command, args }: Rerun): string {
   const shown = args.filter((arg, at) => !/^--token(=|$)/.test(arg) && args[at - 1] !== '--token');
   const words = shown.map((word) => (PLAIN_WORD.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`));
   return `${lead}${shown.length < args.length ? ' (add your --token)' : ''}: ${[command, ...words].join(' ')}`;
 }
 
-/** The arguments that choose the log, for advice that names another command. */
+/** Returns the arguments that choose the log and the token, for advice that names another command. */
 export function logArgsIn(args: readonly string[]): string[] {
   const names = Object.keys(NODE_OPTIONS);
   return args.filter((arg, at) => names.includes(arg.split('=')[0] ?? '') || names.includes(args[at - 1] ?? ''));

@@ -1,4 +1,7 @@
-/** `rlog`: finds the command that is meant, and turns its errors into a line and an exit code. */
+/**
+ * Dispatches the command line of `rlog` to a command, prints the general help, and turns a command's error
+ * into a message and an exit code.
+ */
 
 import { debuglog } from 'node:util';
 import { RlogError } from '#client/errors';
@@ -87,10 +90,10 @@ Examples:
 Exit codes: 0 success; 1 refused or not found; 2 usage error; 3 outcome unknown, entries may be stored;
 4 no node is reachable, and the command stored nothing.`;
 
-/** Options that may stand before the command and have a value. */
+/** The options that take a value and may precede the command's name, as in `rlog --url URL status`. */
 const WITH_VALUE = ['--url', '--token', '--token-file', '--context', '--retry', '--data'];
 
-/** @returns the exit code */
+/** Runs the command line, and resolves with the exit code. */
 export async function rlog(args: readonly string[], host: Host): Promise<number> {
   try {
     return await dispatch(args, host);
@@ -125,13 +128,17 @@ async function dispatch(args: readonly string[], host: Host): Promise<number> {
   return command.start(others, host);
 }
 
+/** Returns the index of the command's name, which follows any leading options and their values. */
 function placeOfCommand(args: readonly string[]): number {
   let at = 0;
   while (args[at]?.startsWith('-')) at += WITH_VALUE.includes(args[at] ?? '') ? 2 : 1;
   return at;
 }
 
-/** `rlog --help`, `rlog help append`, `rlog --version`; without a word of what is wanted it is wrong use. */
+/**
+ * Handles `rlog --help`, `rlog help COMMAND` and `rlog --version`. If the user gave no command and did not
+ * ask for help either, the text goes to standard error as a usage error.
+ */
 async function help(args: readonly string[], topic: string | undefined, host: Host): Promise<number> {
   const text = args[0] === '--version' ? VERSION : (COMMANDS.get(topic ?? '')?.usage ?? HELP);
   const isAsked = ['help', '--help', '-h', '--version'].some((word) => args.includes(word));

@@ -1,20 +1,27 @@
 /**
- * Finds repeated ids for `rlog verify`. A `Map` ends at 2^24 keys, and its strings fill the heap, so
- * ids are kept as 96-bit hashes in open-addressed tables outside the heap: 32 to 64 bytes an id. Two
- * of a billion ids share a hash with a probability below 1e-11.
+ * Finds repeated ids for `rlog verify`.
+ *
+ * A `Map` holds at most 2^24 keys, and the strings would fill the heap. The ids are therefore kept as 96-bit
+ * hashes in open-addressed tables outside the heap, at 32 to 64 bytes per id. The probability that any two of
+ * a billion ids share a hash is below 1e-11.
  */
 import { createHash } from 'node:crypto';
 
-/** One for each value of a byte of the hash, so that growing copies little at a time. */
+/**
+ * The number of tables. One byte of the digest selects the table, so that each growth copies only a small
+ * part of the ids.
+ */
 const TABLES = 256;
-/** Numbers in a slot: two halves of the hash, and the seq, which is 0 in a free slot. */
+/**
+ * The length of a slot, which holds the two 48-bit halves of the hash and the seq. A free slot has the seq 0.
+ */
 const WIDTH = 3;
 const LOAD_MAX = 0.75;
 
 export class SeenIds {
   private readonly tables = Array.from({ length: TABLES }, () => new Table());
 
-  /** Returns the seq under which the id was added before; null: it is new. */
+  /** Adds the id. Returns the seq with which it was added before, or null if the id is new. */
   add(id: string, seq: number): number | null {
     const hash = createHash('sha256').update(id).digest();
     return (this.tables[hash.readUInt8(12)] as Table).add(hash.readUIntLE(0, 6), hash.readUIntLE(6, 6), seq);

@@ -1,4 +1,7 @@
-/** Defines which entries `rlog list` and `rlog tail` read, and finds where the last of them begin. */
+/**
+ * Defines the options that select the entries of `rlog list` and `rlog tail`, and finds the seq at which
+ * `rlog tail` begins.
+ */
 import type { RlogClient } from '#client/client';
 import { isRefusal } from '#client/errors';
 import { isFiltering } from '#client/read/filter';
@@ -36,7 +39,10 @@ export interface Selection extends Filter {
   readonly committed: boolean;
 }
 
-/** @throws WrongUse */
+/**
+ * Returns the start that `--from` or `--from-version` gives.
+ * @throws WrongUse
+ */
 export function startIn(
   values: Pick<SelectionValues, '--from' | '--from-version' | '--stream'>,
 ): Pick<Selection, 'from' | 'fromVersion'> {
@@ -47,7 +53,8 @@ export function startIn(
 }
 
 /**
- * Streams are read committed, because a failover can give an uncommitted version to another entry.
+ * Returns the read options for the given values. A stream is always read committed, because a failover can
+ * give an uncommitted version to another entry.
  * @throws WrongUse
  */
 export function selectionIn(values: SelectionValues): Selection {
@@ -63,7 +70,10 @@ export function selectionIn(values: SelectionValues): Selection {
   };
 }
 
-/** The seq from which on `count` entries are selected, or as many as are kept. Undefined: none is selected yet. */
+/**
+ * Returns the seq at which the last `count` selected entries begin. If fewer are retained, a read from that
+ * seq yields all of them. The result is undefined if a filter matches no entry yet.
+ */
 export async function startOfLast(count: number, selection: Selection, log: RlogClient): Promise<number | undefined> {
   if (count > 0 && isFiltering(selection)) return startOfLastMatches(count, selection, log);
   if (selection.stream !== undefined) return startOfLastIn(selection.stream, count, log);

@@ -1,7 +1,13 @@
 /**
- * Decides which nodes a command talks to, and with which token: the given ones, else those of the
- * context that is named or in use, else those of the cluster that runs in this folder, else the node on
- * this machine. A token of a context goes to its own nodes only.
+ * Decides which nodes a command talks to, and with which token. The first of these sources that applies is
+ * used:
+ *
+ * 1. The URLs of `--url`, or the local cluster whose folder `--data` names.
+ * 2. The saved context that `--context` names, or else the context in use.
+ * 3. The local cluster in the default data folder.
+ * 4. `URL_DEFAULT`.
+ *
+ * A context's token is used only together with that context's URLs.
  */
 import { readFileSync } from 'node:fs';
 import { urlOf } from '#client/transport/address';
@@ -27,7 +33,7 @@ const urlsField = settingField<readonly string[] | null>((text) => {
     : wrong(text, 'must be http:// or https:// URLs, comma-separated');
 }, null);
 
-/** The nodes and their token, as a context saves them. */
+/** The options for the URLs and the token, which are the values that a context saves. */
 export const ADDRESS_OPTIONS = {
   '--url': option('URL', 'node URLs, comma-separated; tried in order', urlsField, { isList: true }),
   '--token': option('TOKEN', 'bearer token, if the nodes require one', tokenField()),
@@ -62,15 +68,22 @@ export interface NodeValues extends AddressValues {
 
 export interface Target {
   readonly urls: readonly string[];
-  /** A function for a token from a file, which may be replaced while the command runs. */
+  /**
+   * The token, or null if there is none. A token from a file is a function, because the file may be replaced
+   * while the command runs.
+   */
   readonly token: string | (() => string) | null;
-  /** Names of nodes by URL, where they are known before the nodes are asked. */
+  /** The names of the nodes by URL. They are known in advance only for a local cluster. */
   readonly names: ReadonlyMap<string, string>;
 }
 
 const NO_NAMES: Target['names'] = new Map();
 
-/** @throws WrongUse for a context or a token that cannot be had */
+/**
+ * Returns the nodes and the token that the options and the environment select.
+ * @throws WrongUse if the options conflict, or the context or the token cannot be read
+ * @throws RlogError if the launcher of the `--data` folder cannot be asked
+ */
 export async function targetOf(values: NodeValues, environment: Environment): Promise<Target> {
   const { '--url': urls, '--token': token, '--token-file': file, '--context': name, '--data': folder = null } = values;
   const given = file === null ? token : followToken(file);
@@ -91,7 +104,10 @@ function localTarget(nodes: readonly LaunchedNode[], token: Target['token']): Ta
   return { urls: names.size > 0 ? [...names.keys()] : [URL_DEFAULT], token, names };
 }
 
-/** The one in use where `name` is null; null: there is none. */
+/**
+ * Returns the context with this name. If `name` is null, returns the context in use, or null if none is in
+ * use.
+ */
 async function contextNamed(name: string | null, environment: Environment): Promise<SavedContext | null> {
   const { current, contexts } = await readContexts(environment);
   const wanted = name ?? current;
@@ -107,7 +123,10 @@ function followToken(file: string): () => string {
   return () => source.current();
 }
 
-/** @throws WrongUse */
+/**
+ * Reads a token from a file.
+ * @throws WrongUse if the file cannot be read or holds no valid token
+ */
 export function readToken(file: string): string {
   let text: string;
   try {

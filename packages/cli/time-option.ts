@@ -1,4 +1,7 @@
-/** Reads a time from the command line: in ISO 8601 with a zone, or as an age by this machine's clock. */
+/**
+ * Parses the options that take a time. A time is written in ISO 8601 with a zone, or as an age such as `2h`,
+ * which counts back from this machine's clock.
+ */
 import { ageOf } from '#process/config/quantities';
 import { isoTimeOf, TIME_EXAMPLE, type TimeRules } from '#process/iso-time';
 import { wrong } from '#process/setting-fields';
@@ -10,13 +13,16 @@ const AGE = 'an age such as 90m, 2h or 7d (one whole number with a unit)';
 const TIME_RULE = `must be a time in ISO 8601 with a zone, such as ${TIME_EXAMPLE}, or ${AGE}`;
 const UNTIL_RULE = `must be a seq or a time with its zone, such as ${TIME_EXAMPLE}, or ${AGE}`;
 
-/** The field of an option that says where to begin. */
+/** The field of `--from-time` and `--to-time`, which say at what time to begin reading. */
 export const timeField = settingField<Date | null>((text) => {
   const time = timeOf(text, TIME_RULE);
   return 'fault' in time ? wrong(inOneLine(text), time.fault) : { value: time.time };
 }, null);
 
-/** The field of `--until`. It rounds down, so that a restore keeps nothing after the time. */
+/**
+ * The field of `--until`, which takes a seq or a time. A time is rounded down, so that a restore keeps
+ * nothing that is later.
+ */
 export const untilField = settingField<Until | null>((text) => {
   if (/^[1-9]\d{0,14}$/.test(text)) return { value: { seq: Number(text) } };
   // Eight digits can spell a date, but a mistyped seq must not become one.
@@ -25,7 +31,10 @@ export const untilField = settingField<Until | null>((text) => {
   return 'fault' in time ? wrong(inOneLine(text), time.fault) : { value: time };
 }, null);
 
-/** @param rule the fault of a text that is neither a time nor an age */
+/**
+ * Parses a time or an age.
+ * @param rule the fault that is returned if the text is neither
+ */
 function timeOf(text: string, rule: string, rules?: TimeRules): { readonly time: Date } | { readonly fault: string } {
   const age = ageOf(text);
   const parsed = age === null ? isoTimeOf(text, rules) : { ms: Math.max(0, Date.now() - age.ms) };

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** `rlog up` as a program of its own, for the released path dist/services/cli/up.js. */
+/** Runs `rlog up`. This entry point keeps the released path dist/services/cli/up.js working. */
 import { become, PROGRAMS } from './programs';
 
 const program = PROGRAMS.get('up');

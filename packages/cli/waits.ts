@@ -1,6 +1,8 @@
 /**
- * Tells a person what an append or `rlog await` waits for, once it takes longer than usual. Without a
- * time limit a write concern is waited for as long as it takes, and a node that is away may stay away.
+ * Tells the user what a command is waiting for, once the wait takes longer than usual.
+ *
+ * An append without a timeout waits indefinitely for its write concern, and an absent node may never return.
+ * So the command fetches the master's report and prints a reason, such as the nodes that lack the entry.
  */
 
 import { urlOf } from '#client/transport/address';
@@ -9,44 +11,57 @@ import { nodeLabel } from '#protocol/node-label';
 import type { Context } from './command';
 import { reportOf } from './report';
 
-/** An append that waits for a broker or an election has mostly ended by then. */
+/**
+ * The time after which a wait is explained. Most appends that wait for the broker or an election have ended
+ * by then.
+ */
 const QUIET_MS = 2_000;
 
-/** The entry that is waited for: an append knows its id at most. */
+/** The entry that the command waits for. An append does not know the seq yet, and may not know the id. */
 interface Wanted {
   readonly id?: string;
   readonly seq?: number;
 }
 
-/** Null: nothing is waited for any more. The report is null where no master answers. */
+/**
+ * Derives the reason for a wait from the master's report, which is null if no master answers. Returns null if
+ * the report shows no reason to wait.
+ */
 type ReasonOf = (master: MasterReport | null) => string | null;
 
 const NO_MASTER = 'no master answers';
 const DENIED = 'this token may not read the reason in /state; rlog status shows how the nodes are';
 const AT_MAJORITY = 'the change commits once a majority of the nodes holds it, even if you interrupt this command';
 
+/** Watches the waits of one command, and prints at most one explanation for all of them. */
 export class Waits {
   private isTold = false;
 
   constructor(private readonly context: Context) {}
 
-  /** Settles as `wait` does. Of several waits, the first one that lasts is explained. */
+  /**
+   * Awaits `wait`, which waits for a write concern. If that takes long, names the nodes that lack the entry.
+   */
   explained<Result>(wait: Promise<Result>, wanted: Wanted = {}): Promise<Result> {
     return this.watched(wait, (master) => reasonIn(master, wanted));
   }
 
-  /** Settles as `change` does, which is a trim or a configuration change. */
+  /** Awaits a trim or a configuration change. If that takes long, says why the change has not committed. */
   changed<Result>(change: Promise<Result>): Promise<Result> {
     return this.watched(change, (master) => {
       if (master === null) return NO_MASTER;
       if (master.closed === null) return null;
       const { reason, detail } = master.closed;
-      // A master that is closed for another reason has not taken the change.
+      // `closed` says why the master refuses appends. Only a master that lacks a quorum can have accepted the
+      // change.
       return reason === 'no-quorum' ? `${AT_MAJORITY}. ${detail}` : detail;
     });
   }
 
-  /** Settles as `request` does, which the master refuses and the client retries while appends are refused. */
+  /**
+   * Awaits a request that the client retries for as long as the master refuses appends. If that takes long,
+   * prints the reason for the refusals.
+   */
   retried<Result>(request: Promise<Result>): Promise<Result> {
     return this.watched(request, (master) => (master === null ? NO_MASTER : (master.closed?.detail ?? null)));
   }
@@ -79,7 +94,8 @@ export class Waits {
 
 function reasonIn(master: MasterReport | null, { seq, id }: Wanted): string | null {
   if (master === null) return NO_MASTER;
-  // The entries get their acks in order: the oldest one that waits explains the others.
+  // Entries are acknowledged in order. If the wanted entry is unknown, the oldest waiting entry explains the
+  // wait.
   const entry = seq ?? (master.waiting.find((each) => each.id === id) ?? master.waiting[0])?.seq;
   if (entry === undefined) return master.closed?.detail ?? null;
   const missing = master.members
@@ -88,7 +104,7 @@ function reasonIn(master: MasterReport | null, { seq, id }: Wanted): string | nu
   return missing.length === 0 ? null : `entry ${entry} is not known to be on ${missing.join(', ')}`;
 }
 
-/** Null: none answers. */
+/** Returns the master's report, `denied` if the token may not read it, or null if no master answers. */
 async function masterReport({ urls, connect }: Context): Promise<MasterReport | 'denied' | null> {
   const report = await reportOf(connect(urls, 0));
   if (report === 'denied') return report;

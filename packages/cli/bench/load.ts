@@ -1,65 +1,84 @@
 /**
- * Puts load on a log and measures it, in one of two ways:
+ * Generates the load of `rlog bench` and measures its latencies, in one of two ways:
  *
- *   closed loop   so many callers, each of which appends again once it is answered. The log sets the
- *                 pace: this finds its throughput
- *   open loop     appends at a fixed rate, answered or not. An append counts from the moment at which
- *                 it was due, so that a stall is seen by all that were due in it
+ * - In a closed loop, each of a fixed number of callers appends again as soon as it has an answer. The log
+ *   sets the pace, so this finds its throughput.
+ * - In an open loop, appends are sent at a fixed rate, whether or not earlier appends have been answered.
+ *   Latency counts from the time at which an append was due, so a stall shows in all appends that were due
+ *   during it.
  */
 import { setMaxListeners } from 'node:events';
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import { AbortedError, RlogError } from '#client/errors';
 import { pause } from '#client/transport/retries';
 
-/** A timer is late by a millisecond or more, so what is due is sent together. */
+/**
+ * The interval at which the open loop sends all appends that have become due. A timer for each append would
+ * be late by a millisecond or more.
+ */
 const STEP_MS = 2;
-/** After a failure a caller waits, so that a log that refuses everything is not stormed. */
+/**
+ * The pause of a closed-loop caller after a failure, so that a log that refuses everything is not flooded.
+ */
 const AFTER_FAILURE_MS = 100;
-/** The last answers may come so much later; an append that waits for an absent node would take for ever. */
+/**
+ * How long the last answers are awaited after the end of the duration. Without a limit, an append that needs
+ * an absent node would wait forever.
+ */
 const LATE_MS_MAX = 10_000;
-/** Appends without an answer, beyond which a log is no longer asked for more. */
+/** The open loop stops sending while this many appends await an answer. */
 const WAITING_MAX = 100_000;
 
 export interface LoadOptions {
   /** Appends one message. @throws RlogError */
   readonly append: (signal: AbortSignal) => Promise<unknown>;
   readonly durationMs: number;
-  /** Number of callers, or appends a second. */
+  /** The number of callers of a closed loop, or the appends per second of an open loop. */
   readonly shape: { readonly clients: number } | { readonly rate: number };
-  /** Ends it early. */
+  /** A signal that ends the load early. */
   readonly signal: AbortSignal;
 }
 
 export class Load {
-  /** In microseconds, to three significant digits. */
+  /** The latencies of the successful appends, in microseconds and to three significant digits. */
   readonly latencies: RecordableHistogram = createHistogram();
   failures = 0;
-  /** Of the last failure; '' when there was none. */
+  /** The message of the last failure, or '' if there was none. */
   lastFailure = '';
-  /** Appends that were given up when `signal` ended the load. They may be stored. */
+  /** The number of appends that were abandoned when `signal` ended the load. They may be stored. */
   unanswered = 0;
-  /** Appends that wait for an answer now. */
+  /** The number of appends that currently await an answer. */
   waiting = 0;
   private readonly startedAt = performance.now();
   private endedAt: number | null = null;
-  /** The first append failed: there is nothing to measure. */
+  /**
+   * The error of an append that failed before any append had succeeded, or null. It ends the load, because
+   * there is nothing to measure.
+   */
   private fatal: RlogError | null = null;
 
+  /**
+   * A signal that aborts the pending appends, when `options.signal` aborts or the last answers are overdue.
+   */
   private readonly patience: AbortSignal;
 
   constructor(private readonly options: LoadOptions) {
     const late = AbortSignal.timeout(options.durationMs + LATE_MS_MAX);
     this.patience = AbortSignal.any([late, options.signal]);
-    // Each caller that waits listens to it.
+    // Every pending append listens to this signal, which would exceed Node's limit for a warning about leaked
+    // listeners.
     setMaxListeners(0, this.patience);
   }
 
-  /** From the first append to now, or to the last answer. */
+  /** The time from the start of the load until now, or until the last answer once the load has ended. */
   get elapsedMs(): number {
     return (this.endedAt ?? performance.now()) - this.startedAt;
   }
 
-  /** Returns after the last answer. @throws RlogError when no append was possible */
+  /**
+   * Runs the load, and resolves after the last answer.
+   * @throws RlogError if an append fails before any append has succeeded
+   */
   async run(): Promise<void> {
     const { shape } = this.options;
     if ('rate' in shape) await this.sendAt(shape.rate);
@@ -93,7 +112,7 @@ export class Load {
     await Promise.all(answers);
   }
 
-  /** Returns whether it succeeded. */
+  /** Appends one message, and records its latency from `dueAt`. Returns whether the append succeeded. */
   private async appendDueAt(dueAt: number): Promise<boolean> {
     this.waiting += 1;
     try {

@@ -1,4 +1,4 @@
 #!/usr/bin/env node
-/** The `bin` entry of `replicated-log`, which is `rlog up`. */
+/** Runs `rlog up`. This is the `bin` entry of `replicated-log`. */
 process.argv.splice(2, 0, 'up');
 require('./rlog.js');

@@ -1,7 +1,9 @@
 #!/usr/bin/env node
 /**
- * The `bin` entry of `rlog`. It is committed because npx links a clone's programs only once: if the
- * file were missing then, `npx rlog` would keep failing after the build.
+ * Runs the built `rlog`. This is the package's `bin` entry.
+ *
+ * The file is committed instead of built, because npx links a clone's programs only once. If the file were
+ * missing at that time, `npx rlog` would keep failing even after the build.
  */
 const { existsSync } = require('node:fs');
 const { join } = require('node:path');

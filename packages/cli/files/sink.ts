@@ -1,4 +1,10 @@
-/** Writes through to a FILE operand that must not be replaced: standard output, a pipe or a device. */
+/**
+ * Writes the output of `rlog export` or `rlog backup` directly to a *sink*: standard output, a pipe or a
+ * device.
+ *
+ * A regular file is written under a temporary name and then moved into place (backup/new-file.ts). A sink
+ * must not be replaced in that way.
+ */
 import { open, stat } from 'node:fs/promises';
 import { RlogError } from '#client/errors';
 import { fileReason } from '#process/file-error';
@@ -8,7 +14,10 @@ import type { Host } from '../host';
 /** Writes all of `data`, or rejects. */
 export type Write = (data: string | Uint8Array) => Promise<void>;
 
-/** A descriptor that the shell has opened, possibly on a regular file. */
+/**
+ * Matches the path of a descriptor that the shell has opened. It counts as a sink even if it refers to a
+ * regular file.
+ */
 const DESCRIPTOR = /^\/(?:dev|proc\/self)\/fd\/\d+$/;
 
 export function isStandardOutput(path: string): boolean {
@@ -21,7 +30,10 @@ export async function isSink(path: string): Promise<boolean> {
   return found !== null && !found.isFile() && !found.isDirectory();
 }
 
-/** Opens the sink before `work` begins, so that the reader of a named pipe also sees a failure end. */
+/**
+ * Calls `work` with a function that writes to the sink. The sink is opened before `work` begins, so that the
+ * reader of a named pipe gets an end of file even if `work` fails.
+ */
 export async function writeThrough<Result>(
   { path, overwrite }: NewFile,
   host: Host,

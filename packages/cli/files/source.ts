@@ -1,4 +1,4 @@
-/** Reads what a FILE operand names: a file, a pipe, a device or standard input. */
+/** Reads the input that a FILE operand names: a file, a pipe, a device or standard input. */
 import { createReadStream, fstatSync, open } from 'node:fs';
 import { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
@@ -14,12 +14,17 @@ export function sourceName(path: string): string {
   return isStandardInput(path) ? 'standard input' : path;
 }
 
-/** @param signal closes a file, even during a read of an idle pipe @throws RlogError */
+/**
+ * Yields the bytes of the input.
+ * @param signal closes the file, even during a read of an idle pipe. It has no effect on standard input.
+ * @throws RlogError
+ */
 export async function* bytesFrom(path: string, host: Host, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
   try {
     if (isStandardInput(path)) return yield* host.input();
     const fd = await promisify(open)(path, 'r');
-    // A blocking read in the thread pool cannot be cancelled, and would keep the process alive.
+    // A pipe is read as a socket. A blocking read in the thread pool cannot be cancelled, and would keep the
+    // process alive.
     const stream = fstatSync(fd).isFIFO() ? new Socket({ fd, writable: false }) : createReadStream(path, { fd });
     yield* signal === undefined ? stream : addAbortSignal(signal, stream);
   } catch (error) {

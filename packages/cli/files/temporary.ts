@@ -1,4 +1,4 @@
-/** Removes temporary files when their work ends, also if a signal ends the process. */
+/** Removes temporary files when the work on them ends, or when a signal ends the process. */
 import { existsSync, rmSync } from 'node:fs';
 import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -8,6 +8,10 @@ import { FileError } from '#process/file-error';
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const WHOLE = { force: true, recursive: true };
 
+/**
+ * Runs `work`, and then removes the file or folder at `path`. A signal in `SIGNALS` removes it at once, and
+ * is then raised again to end the process.
+ */
 export async function removedAfter<Result>(path: string, work: () => Promise<Result>): Promise<Result> {
   const exit = (signal: NodeJS.Signals): void => {
     rmSync(path, WHOLE);
@@ -23,8 +27,8 @@ export async function removedAfter<Result>(path: string, work: () => Promise<Res
 }
 
 /**
- * Calls `use` with an empty file in a private folder under TMPDIR. Where /dev/fd can name it, it is unlinked
- * first, so that not even SIGKILL leaves its content behind.
+ * Calls `use` with an empty file in a private folder under TMPDIR. If the system can name the open file
+ * through /dev/fd, the file is unlinked first, so that not even SIGKILL leaves its content behind.
  */
 export async function withTemporaryFile<Result>(
   use: (path: string, file: FileHandle) => Promise<Result>,

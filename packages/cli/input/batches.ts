@@ -1,9 +1,11 @@
 /**
- * Input passes through its stages a chunk at a time, because an `await` for each line and stage costs
- * more than parsing the line. A batch is lazy, so the items before a bad one are still delivered.
+ * Defines the batches in which input passes through the stages of `rlog append` and `rlog import`.
+ *
+ * A batch holds the items of one chunk of input, because an `await` for each line and stage costs more than
+ * parsing the line. A batch is evaluated lazily, so the items before a bad item are still delivered.
  */
 
-/** Each batch holds what has arrived. Iterate it to its end before taking the next. */
+/** A sequence of batches. The consumer must iterate each batch to its end before it takes the next. */
 export type Batches<Item> = AsyncIterable<Iterable<Item>>;
 
 export async function* mapBatches<From, To>(input: Batches<From>, convert: (item: From) => To): Batches<To> {

@@ -1,7 +1,11 @@
 /**
- * Makes the bookkeeping of consumers importable: the master takes a position only with an expected
- * version. Release 0.3.0 imported these entries without a position. Those that it stored are sent that
- * way again, because a retry with a position would be an id conflict.
+ * Prepares the consumers' bookkeeping entries for `rlog import --drop-positions`.
+ *
+ * exported-entry.ts has already reset each position to 0. The master accepts a position only together with an
+ * expected version, so this stage adds a version where the input has none.
+ *
+ * Release 0.3.0 imported these entries without a position. The entries that such an import has stored are
+ * sent without a position again, because a retry with a position would be an id conflict.
  */
 import type { RlogClient } from '#client/client';
 import { RefusedError } from '#client/errors';
@@ -11,13 +15,19 @@ import type { InputEntry, InputUnit } from '../produce';
 import type { Batches } from './batches';
 
 interface ConsumerStream {
-  /** Its last version in the input so far. */
+  /** The stream's last version in the input so far. */
   version: number;
-  /** The target holds the versions up to this one without a position. */
+  /**
+   * The target log holds the stream's versions up to and including this one without a position. It is 0 if
+   * there are none.
+   */
   readonly plainUntil: number;
 }
 
-/** Input without versions must begin the consumer's stream. */
+/**
+ * Gives each entry that has a position an expected version. If the input has no versions, they are counted
+ * from 0, so the input must then begin at the start of the consumer's stream.
+ */
 export async function* withConditionalPositions(
   input: Batches<InputUnit>,
   target: RlogClient,
@@ -33,7 +43,11 @@ export async function* withConditionalPositions(
     if (entry.position === undefined) return entry;
     return { ...entry, expectedVersion, position: expectedVersion < stream.plainUntil ? undefined : entry.position };
   };
-  /** The unit that ended a batch early, because the target must be asked first. */
+  /**
+   * The unit that ended a batch early, or null. It is the first unit of some consumer's stream, and the
+   * target must be asked about that stream first. A batch is synchronous, so the request is made between two
+   * batches.
+   */
   let held = null as InputUnit | null;
   function* untilUnseen(units: Iterator<InputUnit>): Generator<InputUnit> {
     for (let unit = held ?? units.next().value; unit !== undefined; unit = units.next().value) {
@@ -53,11 +67,14 @@ export async function* withConditionalPositions(
   }
 }
 
+/** Returns whether the entry is a consumer's position or fence. */
 export function isOfConsumer(entry: InputEntry): entry is InputEntry & { readonly stream: string } {
   return entry.stream !== undefined && isBookkeeping(entry);
 }
 
-/** The last version before the stream's first position. */
+/**
+ * Returns the last version that the target holds before the stream's first position, or 0 if there is none.
+ */
 async function plainVersions(stream: string, target: RlogClient, signal: AbortSignal): Promise<number> {
   let last = 0;
   try {
@@ -66,7 +83,8 @@ async function plainVersions(stream: string, target: RlogClient, signal: AbortSi
       last = version;
     }
   } catch (error) {
-    // The stream is trimmed, or the log has no streams. The append reports what matters of that.
+    // Other refusals mean that the stream is trimmed or that the log has no streams. They are ignored here,
+    // because the append fails with its own error if they matter.
     if (!(error instanceof RefusedError) || error.status >= 500 || isDenial(error)) throw error;
   }
   return last;

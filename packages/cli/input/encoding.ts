@@ -1,9 +1,14 @@
-/** Converts input to UTF-8 by its byte order mark. PowerShell's `>` writes UTF-16 with one. */
+/**
+ * Converts input to UTF-8 according to its byte order mark. PowerShell's `>` writes UTF-16 with such a mark.
+ */
 import { StringDecoder } from 'node:string_decoder';
 
 export type Bytes = AsyncIterable<Uint8Array>;
 
-/** Stands for invalid UTF-16, so that the reader of the UTF-8 refuses the line that holds it. */
+/**
+ * A byte that is invalid in UTF-8. It replaces invalid UTF-16, so that the later decoding refuses the line
+ * that holds it.
+ */
 const INVALID = Buffer.from([0xff]);
 
 /** Yields the input as UTF-8 without a byte order mark. Invalid input stays invalid. */
@@ -17,6 +22,7 @@ export async function* asUtf8(input: Bytes): AsyncGenerator<Uint8Array> {
     }
     start = Buffer.concat([start, chunk]);
     const hex = start.toString('hex', 0, 3);
+    // The bytes so far may be the start of a mark, so the decision needs more input.
     if (MARKS.some(({ mark }) => mark.length > hex.length && mark.startsWith(hex))) continue;
     const { mark, converter } = MARKS.find((each) => hex.startsWith(each.mark)) ?? { mark: '', converter: fromUtf8 };
     convert = converter();
@@ -25,7 +31,7 @@ export async function* asUtf8(input: Bytes): AsyncGenerator<Uint8Array> {
   yield convert === null ? start : convert(null);
 }
 
-/** Null: the input has ended. */
+/** Converts the next chunk to UTF-8. It is called with null at the end of the input. */
 type Converter = (chunk: Uint8Array | null) => Uint8Array;
 
 const MARKS = [
@@ -40,6 +46,7 @@ function fromUtf8(): Converter {
 
 function fromUtf16(toLittleEndian: (units: Buffer) => Buffer): Converter {
   const decoder = new StringDecoder('utf16le');
+  // The first byte of a code unit that the end of a chunk has split.
   let odd = Buffer.alloc(0);
   return (chunk) => {
     if (chunk === null) return odd.length + decoder.end().length > 0 ? INVALID : odd;

@@ -1,11 +1,13 @@
 /**
- * Splits another system's file into the texts of its events. While each line is one JSON value, the
- * line is the event, with its white space. From the first other line on, the input is split as an
- * export is (json-values.ts).
+ * Splits the input of `rlog import --raw`, which is another system's file, into the texts of its events.
  *
- * A top-level array is a list of events or a row, such as `["tag",1,{}]`, which is one event. Arrays
- * are rows after a line that was an event, and if the input begins with several arrays that hold
- * anything but objects. Input that could be meant either way gets a warning.
+ * As long as each line holds one JSON value, the whole line is the event, including its white space. From the
+ * first line that does not, the input is split in the same way as an export (json-values.ts).
+ *
+ * A top-level array is either a *list*, whose elements are the events, or a *row* such as `["tag",1,{}]`,
+ * which is one event. Arrays count as rows if an earlier line was an event, or if the input begins with
+ * several arrays that hold values other than objects. The user gets a warning if the input could be meant
+ * either way.
  */
 import type { Batches } from './batches';
 import { asUtf8, type Bytes } from './encoding';
@@ -13,7 +15,10 @@ import { Splitter } from './json-values';
 import { InputError, LINE_FEED, type Line, PendingText } from './lines';
 import { EVENT_MIB_MAX, type EventText, textFault } from './raw-event';
 
-/** A line or an array that is still open after this many bytes is no single event. */
+/**
+ * The limit on the bytes that are buffered to decide how to split the input. A line or an array that is
+ * longer cannot be a single event.
+ */
 const HELD_BYTES_MAX = EVENT_MIB_MAX * 2 ** 20;
 
 interface Framing {
@@ -22,7 +27,10 @@ interface Framing {
   readonly warn: (text: string) => void;
 }
 
-/** Blank lines are no events. @throws InputError */
+/**
+ * Yields the text of each event, and skips blank lines.
+ * @throws InputError
+ */
 export async function* eventTextsIn(input: Bytes, { keepArrays, warn }: Framing): Batches<EventText> {
   const chunks = asUtf8(input);
   const reader = new Reader(chunks);
@@ -59,7 +67,11 @@ export async function* eventTextsIn(input: Bytes, { keepArrays, warn }: Framing)
   }
 }
 
-/** Reads no further than needed, so that a list of objects is stored while it arrives. */
+/**
+ * Decides whether the input begins with a list, with rows, or with something other than an array. The bytes
+ * stay in the reader. The function reads no further than it needs to, so that a list of objects is stored
+ * while it arrives.
+ */
 async function startOf(reader: Reader): Promise<'list' | 'rows' | 'other'> {
   const probe = new Splitter();
   let [size, hasObjects, hasOthers] = [0, false, false];
@@ -73,7 +85,7 @@ async function startOf(reader: Reader): Promise<'list' | 'rows' | 'other'> {
       size = reader.held.length;
     }
   } catch (error) {
-    // It is thrown again, after the events before it.
+    // The real split meets the same error, and throws it after it has yielded the events before it.
     if (!(error instanceof InputError)) throw error;
   }
   if (!probe.hasList) return 'other';
@@ -86,15 +98,15 @@ class Reader {
   /** The line on which `held` begins. */
   line = 1;
   isEnded = false;
-  /** Each line so far was blank or one JSON value. */
+  /** Whether each line so far was blank or held one JSON value. */
   isByLines = true;
-  /** A line was taken as an event. */
+  /** Whether some line has been taken as an event. */
   hasTaken = false;
   private readonly pending = new PendingText(Number.POSITIVE_INFINITY);
 
   constructor(private readonly chunks: AsyncIterator<Uint8Array>) {}
 
-  /** False: the input has ended. */
+  /** Adds the next chunk to `held`. Resolves with false if the input has ended. */
   async readMore(): Promise<boolean> {
     const { done, value } = await this.chunks.next();
     this.isEnded = done === true;
@@ -108,7 +120,10 @@ class Reader {
     return bytes;
   }
 
-  /** The complete lines, up to the first that is not one JSON value. @throws InputError */
+  /**
+   * Takes and yields the complete lines in `held`, up to the first line that is not one JSON value.
+   * @throws InputError
+   */
   *takeLines(): Generator<EventText> {
     while (this.held.length > 0) {
       const feed = this.held.indexOf(LINE_FEED);

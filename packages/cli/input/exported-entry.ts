@@ -9,21 +9,24 @@ import { duplicateIn, type Fields, isOrdinal, looseStampIn, unknownIn } from './
 import { likelyOptions } from './raw-event';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
-/** An entry to append, and its position in the log that it was exported from. */
+/** An entry to append, with its seq and its part in the log from which it was exported. */
 export interface ExportedEntry {
   readonly entry: InputEntry;
   readonly seq: number | undefined;
   readonly part: Part;
-  /** Members of the input that the entry lacks, apart from the stamp of an export. */
+  /**
+   * The names of the input's members that are not stored. A complete stamp (`seq`, `epoch` and `ts`) is not
+   * listed.
+   */
   readonly dropped: readonly string[];
 }
 
-/** What the import may change. */
+/** The changes that the user's options allow the import to make. */
 export interface Changes {
   readonly dropPositions: boolean;
   readonly dropUnknown: boolean;
   readonly renumber: boolean;
-  /** Left out: streams keep their names. */
+  /** Maps the names of streams. Without it, streams keep their names. */
   readonly streamOf?: StreamOf;
 }
 
@@ -37,8 +40,10 @@ const DROP_POSITIONS: Remedy = {
 const AS_EVENTS = 'To store each event whole, with the fields that --stream-field, --type-field and --id-field name';
 
 /**
- * The exported version becomes a condition, so the master refuses to give another.
- * @param isFirst only then can `--raw` help: later it would store the earlier entries again
+ * Parses and validates one value of an export. Unless `renumber` is set, the exported version becomes an
+ * expected version, so that the master refuses to give the entry another version.
+ * @param isFirst whether this is the first value of the input. Only then does an error suggest `--raw`,
+ * because a rerun with `--raw` would store the earlier entries a second time.
  * @throws InputError
  */
 export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean): ExportedEntry {
@@ -54,7 +59,8 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   if (position !== undefined) fields.position = undefined;
   const named = fields.stream;
   const mapped = typeof named === 'string' ? streamOf?.(named, line) : undefined;
-  // An invalid name is reported last, because its options do not help input that is no export.
+  // A placeholder hides the stream's name from `faultsOf`. An invalid name is reported later, because the
+  // options that repair a name do not help if the input is not an export at all.
   if (mapped !== undefined) fields.stream = 'valid';
   const faults = faultsOf(fields);
   if (faults.length > 0) throw new InputError(line, `is not an exported entry: ${faults.join(', ')}`, asEvents());
@@ -79,14 +85,19 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   }
   const before = stream === undefined || version === undefined ? exported.expectedVersion : version - 1;
   const expectedVersion = renumber ? undefined : before;
-  // Without a position the entry would become input, and its stream an ordinary one.
+  // A position is reset to 0 instead of removed. Without a position the entry would count as input for
+  // consumers, and the consumer's stream would become an ordinary stream.
   const reset = stream === undefined || position === undefined ? undefined : 0;
   const entry = { line, id, stream, type, headers, position: reset, message, expectedVersion };
   const dropped = unknown.concat(looseStampIn(fields));
   return { entry: entry satisfies EveryField<InputEntry>, seq: isOrdinal(seq) ? seq : undefined, part, dropped };
 }
 
-/** An object with a list of objects and no usual field may be a wrapper, which `--raw` keeps whole. */
+/**
+ * Returns the advice to use `--raw`. An object that holds a list of objects and none of the usual event
+ * fields may be a wrapper such as `{"events": […]}`. `--raw` would store the wrapper as one entry, so the
+ * advice is then to unwrap it.
+ */
 function rawRemedy(lead: string, options: string[], text: string): Remedy {
   const list = lead === AS_EVENTS && options.length === 1 ? /"([\w-]{1,80})"\s*:\s*\[\s*\{/.exec(text)?.[1] : undefined;
   if (list === undefined) return { lead, options };

@@ -1,4 +1,4 @@
-/** Says how to continue after `rlog import` has stopped. */
+/** Builds the advice that tells the user how to continue after `rlog import` has failed. */
 import { isRefusal, type RlogError } from '#client/errors';
 import type { InputUnit } from '../produce';
 import { rerunAdvice } from '../rerun';
@@ -8,11 +8,11 @@ import { requestBytes } from './pending-unit';
 export interface ImportRun {
   readonly args: readonly string[];
   readonly isPiped: boolean;
-  /** Where the ids come from. */
+  /** The source of the ids: the export itself, the field that `--id-field` names, or a hash of the input. */
   readonly ids: 'export' | 'field' | 'hash';
 }
 
-/** They are for exports, and cannot be combined with `--raw`. */
+/** The flags that apply only to exports, and cannot be combined with `--raw`. */
 export const EXPORT_FLAGS = ['--drop-positions', '--drop-unknown', '--renumber', '--allow-partial'] as const;
 
 const SKIPS = 'it skips the entries that are stored';
@@ -40,13 +40,15 @@ export function importAdvice(error: RlogError, unit: InputUnit | undefined, run:
   if (isRefusal(error, 'ids-known'))
     return 'This log holds only some entries of that atomic append. To add the others separately, remove "part" from its lines.';
   if (isRefusal(error, 'ids-expired')) {
-    // The lines that the error reports as being in doubt include later appends, which may not be stored.
+    // The advice names the last line of this append. The range that the report calls doubtful also includes
+    // later appends, which may not be stored.
     const end = unit === undefined ? '' : `, up to and including the entry on line ${unit.at(-1)?.line}`;
     return `If an earlier import stored that atomic append, remove its lines and all before them from the input${end}.`;
   }
   return `Running the import again is safe: ${SKIPS}.`;
 }
 
+/** Returns advice to repeat the command with the remedy's options. They are inserted before any `--`. */
 function adviceOf({ lead, options }: Remedy, { args, isPiped }: ImportRun): string {
   const unfit: readonly string[] = options.includes('--raw') ? EXPORT_FLAGS : [];
   const kept = args.filter((arg) => !unfit.includes(arg));

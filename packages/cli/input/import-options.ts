@@ -56,7 +56,10 @@ Examples:
 
 export type ImportValues = ValuesOf<typeof IMPORT_PROGRAM>;
 
-/** Null: the input is an export. @throws WrongUse */
+/**
+ * Returns how the events of another system are mapped to entries, or null if the input is an export.
+ * @throws WrongUse
+ */
 export function mappingIn(values: ImportValues): Mapping | null {
   // jq and JSONPath begin a path with "." and "$.".
   const pathOf = (field: 'stream' | 'type' | 'id') => values[`--${field}-field`]?.replace(/^\$?\./, '') ?? null;

@@ -1,12 +1,14 @@
 /**
- * Finds the members of a JSON text as they are written. `JSON.parse` rounds large numbers, and keeps
- * only the last of two members with one name. Every text here must be valid JSON.
+ * Finds the members of a JSON text as they are written, for `rlog import`.
+ *
+ * `JSON.parse` cannot do that, because it rounds large numbers and keeps only the last of two members with
+ * the same name. The functions here do not validate: the text must be valid JSON.
  */
 
 export interface Member {
-  /** For an element of an array, its index. */
+  /** The member's name, or the index of an array's element. */
   readonly name: string;
-  /** The value as JSON. */
+  /** The JSON text of the value. */
   readonly text: string;
 }
 
@@ -15,7 +17,7 @@ const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLO
 /** Errors list at most this many names, and this many characters of each. */
 const SHOWN = { names: 20, length: 80 };
 
-/** The members of an object or the elements of an array, in order. Other values have none. */
+/** Returns the members of an object or the elements of an array, in order. Other values have no members. */
 export function membersOf(json: string): Member[] {
   const members: Member[] = [];
   let depth = 0;
@@ -40,7 +42,7 @@ export function membersOf(json: string): Member[] {
   return members;
 }
 
-/** The number of object members at all levels, without allocating. */
+/** Counts the members of the objects at all levels, without allocating memory. */
 export function memberCount(json: string): number {
   let count = 0;
   for (let at = 0; at < json.length; at += 1) {
@@ -51,7 +53,10 @@ export function memberCount(json: string): number {
   return count;
 }
 
-/** The values at a dotted path. A name may itself contain dots, so several can match. */
+/**
+ * Returns the JSON texts of the values at a dotted path. A name may be repeated or may itself contain dots,
+ * so several values can match.
+ */
 export function valuesAt(members: readonly Member[], path: string): string[] {
   const values: string[] = [];
   for (const { name, text } of members) {
@@ -62,20 +67,20 @@ export function valuesAt(members: readonly Member[], path: string): string[] {
   return values;
 }
 
-/** A string's content, or a number as it is written; null for other values. */
+/** Returns a string's content, or a number as it is written. Returns null for any other value. */
 export function scalarIn(json: string): string | null {
   if (json.startsWith('"')) return stringIn(json);
   return /^[-\d]/.test(json) ? json : null;
 }
 
-/** For errors: "an object", "a string", "null". */
+/** Names the kind of a value for an error message, such as "an object", "a string" or "null". */
 export function kindOf(value: unknown): string {
   if (value === null) return 'null';
   if (Array.isArray(value)) return 'an array';
   return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
 }
 
-/** For errors: the texts in quotes, within a bounded length. */
+/** Quotes and joins the texts for an error message, and shortens them to the limits of `SHOWN`. */
 export function quoted(texts: readonly string[]): string {
   const shown = texts
     .slice(0, SHOWN.names)
@@ -87,6 +92,10 @@ function stringIn(json: string): string {
   return json.includes('\\') ? (JSON.parse(json) as string) : json.slice(1, -1);
 }
 
+/**
+ * Returns the index of the quote that closes a string, which is the first quote after an even number of
+ * backslashes.
+ */
 function closingQuote(json: string, opening: number): number {
   for (let at = json.indexOf('"', opening + 1); at >= 0; at = json.indexOf('"', at + 1)) {
     let before = at - 1;

@@ -1,16 +1,21 @@
 /**
- * Splits input into the texts of JSON values, in constant memory: NDJSON, pretty-printed objects as
- * `jq` writes them, or the elements of arrays as `GET /messages` returns them. It only finds where
- * each value ends and on which line it begins; `JSON.parse` validates it.
+ * Splits input into the texts of JSON values, and holds only one value in memory at a time.
+ *
+ * The input may be NDJSON, pretty-printed objects as `jq` writes them, or arrays as `GET /messages` returns
+ * them. An array is split into its elements. The splitter only finds where each value ends and on which line
+ * it begins. The caller validates the text with `JSON.parse`.
  */
 import type { Batches } from './batches';
 import { asUtf8, type Bytes } from './encoding';
 import { InputError, LINE_FEED, type Line, PendingText } from './lines';
 
-/** The largest message, 2.5 MiB, takes 15 MiB if every character is escaped. */
+/**
+ * The limit on the size of one value. The largest message, 2.5 MiB, takes 15 MiB if every character is
+ * escaped.
+ */
 const VALUE_MIB_MAX = 16;
 
-/** A table with 1 at each of their bytes. */
+/** Returns a lookup table that has a 1 for each byte in the UTF-8 encoding of these characters. */
 function bytesOf(characters: string): Uint8Array {
   const table = new Uint8Array(256);
   for (const byte of Buffer.from(characters)) table[byte] = 1;
@@ -23,7 +28,10 @@ const AFTER_SCALAR = bytesOf(' \t\r\n]');
 const BEFORE_VALUE = bytesOf(':,[');
 const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
 
-/** @throws InputError */
+/**
+ * Yields the text and the first line of each JSON value in the input.
+ * @throws InputError
+ */
 export async function* jsonValuesIn(input: Bytes): Batches<Line> {
   const splitter = new Splitter();
   for await (const chunk of asUtf8(input)) yield splitter.split(chunk);
@@ -31,7 +39,8 @@ export async function* jsonValuesIn(input: Bytes): Batches<Line> {
 }
 
 /**
- * Within a string, returns the next position whose byte can change the state, or the chunk's last position.
+ * Skips the ordinary bytes inside a string. Returns the position of the next byte that can change the
+ * splitter's state, or the chunk's last position.
  */
 function skipText(chunk: Uint8Array, from: number): number {
   const last = chunk.length - 1;
@@ -46,22 +55,30 @@ function skipText(chunk: Uint8Array, from: number): number {
   return at;
 }
 
+/**
+ * Finds the boundaries of JSON values across chunks. A *list* is a top-level array that is split into its
+ * elements.
+ */
 export class Splitter {
-  /** Values that have begun outside any list, and lists. */
+  /** The number of top-level values that have begun. A list counts as one value. */
   topValues = 0;
-  /** An array was split into its elements. */
+  /** Whether a list has begun. */
   hasList = false;
   private readonly pending = new PendingText(VALUE_MIB_MAX);
+  /** Whether the splitter is inside a list. Arrays within a value are counted by `depth` instead. */
   private isInArray = false;
   private isInValue = false;
   private isInString = false;
   private isEscaped = false;
-  /** Open brackets of the current value. */
+  /** The number of open brackets and braces in the current value. */
   private depth = 0;
   /** The last byte outside strings that is not blank. */
   private previous = 0;
 
-  /** @param keepArrays an array is one value @param line on which the first chunk begins */
+  /**
+   * @param keepArrays whether a top-level array is one value instead of a list
+   * @param line the line on which the first chunk begins
+   */
   constructor(
     private readonly keepArrays: boolean = false,
     private line: number = 1,
@@ -77,8 +94,8 @@ export class Splitter {
   }
 
   /**
-   * Collects up to the end of the next value.
-   * @returns the position behind it, or -1 if the chunk ended first
+   * Adds the bytes of the next value to `pending`. Returns the position after the value, or -1 if the chunk
+   * ends first.
    */
   private collect(chunk: Uint8Array, start: number): number {
     let from = start;
@@ -99,6 +116,7 @@ export class Splitter {
     return -1;
   }
 
+  /** Processes a byte between two values, and returns whether the byte begins a value. */
   private beginsValue(byte: number): boolean {
     if (BLANK[byte] === 1 || byte === COMMA) return false;
     if (!this.isInArray) this.topValues += 1;
@@ -109,19 +127,25 @@ export class Splitter {
     return this.isInValue;
   }
 
-  /** In an array, white space or the closing bracket ends a number, string or literal. */
+  /**
+   * Returns whether the byte comes just after a number, string or literal in a list. White space or the
+   * list's closing bracket ends such a value.
+   */
   private followsScalar(byte: number): boolean {
     return this.depth === 0 && this.isInArray && !this.isInString && AFTER_SCALAR[byte] === 1;
   }
 
+  /** Processes a byte inside a value, and returns whether the value ends there. */
   private endsValue(byte: number): boolean {
     if (this.isInString) {
       this.isInString = this.isEscaped || byte !== QUOTE;
       this.isEscaped = !this.isEscaped && byte === BACKSLASH;
-      // No string holds a raw line feed: the line is truncated.
+      // A valid string cannot hold a raw line feed, so the line must be truncated. The value ends here and
+      // fails to parse.
       return byte === LINE_FEED;
     }
-    // Without this check, an NDJSON line that lacks its "}" would swallow all later lines.
+    // An object can only begin after ":", "," or "[". Without this check, an NDJSON line that lacks its "}"
+    // would swallow all later lines.
     if (byte === OPEN_OBJECT && this.depth > 0 && BEFORE_VALUE[this.previous] === 0) return true;
     if (BLANK[byte] === 0) this.previous = byte;
     if (byte === QUOTE) this.isInString = true;

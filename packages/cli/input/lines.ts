@@ -1,28 +1,31 @@
 /**
- * Reads a file or standard input by lines. `node:readline` is not used: from Node 24 on it also ends
- * a line at U+2028 and U+2029, which a message may hold, and it replaces invalid UTF-8.
+ * Splits a file or standard input into lines, and defines the error for bad input.
+ *
+ * `node:readline` is not used, for two reasons. From Node 24 on it also ends a line at U+2028 and U+2029,
+ * which a message may contain. It also replaces invalid UTF-8 instead of refusing it.
  */
 import { RlogError } from '#client/errors';
 import type { Batches } from './batches';
 import { asUtf8, type Bytes } from './encoding';
 
 export const LINE_FEED = 0x0a;
-/** Above the highest MAX_MESSAGE_BYTES, 2.5 MiB. */
+/** The limit on the size of a line. It is above the highest MAX_MESSAGE_BYTES, which is 2.5 MiB. */
 const LINE_MIB_MAX = 4;
 
 export interface Line {
-  /** From 1 on. */
+  /** The number of the line on which the text begins, counted from 1. */
   readonly line: number;
   readonly text: string;
 }
 
-/** Options with which the same command accepts the input. */
+/** A suggestion to run the same command again with further options, with which it accepts the input. */
 export interface Remedy {
-  /** Continues with ", run: COMMAND". */
+  /** The start of the advice. Words such as ", run: COMMAND" follow it. */
   readonly lead: string;
   readonly options: readonly string[];
 }
 
+/** A fault in the input. `fault` continues the sentence "line N …". */
 export class InputError extends RlogError {
   constructor(
     readonly line: number,
@@ -33,7 +36,10 @@ export class InputError extends RlogError {
   }
 }
 
-/** Yields each line without its end, LF or CRLF. @throws InputError */
+/**
+ * Yields each line without its LF or CRLF.
+ * @throws InputError
+ */
 export async function* linesIn(input: Bytes): Batches<Line> {
   const pending = new PendingText(LINE_MIB_MAX);
   for await (const chunk of asUtf8(input)) yield linesEndingIn(chunk, pending);
@@ -55,18 +61,30 @@ function* linesEndingIn(chunk: Uint8Array, pending: PendingText): Generator<Line
   pending.add(chunk.subarray(from));
 }
 
-/** Also drops a byte order mark at the start of a line, which concatenated files have. */
+/**
+ * The decoder throws on invalid UTF-8. It also drops a byte order mark at the start of a line, where
+ * concatenated files have one.
+ */
 const decoder = new TextDecoder('utf-8', { fatal: true });
-/** ASCII in UTF-16 or UTF-32 is valid UTF-8, with NULs between the characters. */
+/**
+ * Matches ASCII text in UTF-16 or UTF-32. The decoder would accept such text as UTF-8 with NULs between the
+ * characters.
+ */
 const WIDE_CHARACTERS = /^\0{0,3}[^\0]\0{1,3}(?:[^\0]\0|$)/;
-/** Four Latin, Greek, Cyrillic, Hebrew or Arabic characters in UTF-16, which `>>` can add to any file. */
+/**
+ * Matches four Latin, Greek, Cyrillic, Hebrew or Arabic characters in UTF-16. PowerShell's `>>` can append
+ * such text to any file, so it may begin at any line.
+ */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the high bytes of the characters
 const WIDE_RUN = /^[\0\x03-\x06]?(?:[^\0-\x06][\0\x03-\x06]){4}/;
 const GZIP = '\x1f\x8b';
-/** `GZIP` and `WIDE_RUN` have a control character, a byte below this one, among their first two. */
+/**
+ * Text that matches `GZIP` or `WIDE_RUN` has a byte below this value among its first two bytes. Other lines
+ * can skip those checks.
+ */
 const SPACE = 0x20;
 
-/** @throws InputError */
+/** Throws an `InputError` if the line's first bytes look like gzip, UTF-16 or UTF-32. */
 function checkStart(bytes: Uint8Array, line: number): void {
   if (line > 1 && (bytes[0] ?? 0) >= SPACE && (bytes[1] ?? 0) >= SPACE) return;
   const start = String.fromCharCode(...bytes.subarray(0, 16));
@@ -77,7 +95,7 @@ function checkStart(bytes: Uint8Array, line: number): void {
 
 /** Collects the bytes of one line or JSON value across chunks. */
 export class PendingText {
-  /** The line on which it begins. */
+  /** The line on which the text begins. */
   line = 1;
   private parts: Uint8Array[] = [];
   private size = 0;
@@ -88,14 +106,17 @@ export class PendingText {
     return this.size === 0;
   }
 
-  /** @throws InputError */
+  /** Adds bytes to the text. Throws an `InputError` if the text becomes too long. */
   add(bytes: Uint8Array): void {
     this.parts.push(bytes);
     this.size += bytes.length;
     if (this.size > this.mibMax * 2 ** 20) throw new InputError(this.line, `is too long: over ${this.mibMax} MiB`);
   }
 
-  /** @throws InputError */
+  /**
+   * Returns the decoded text without a final CR, and begins the next text. Throws an `InputError` if the
+   * bytes are not UTF-8.
+   */
   take(): Line {
     const { line } = this;
     const bytes = this.parts.length === 1 ? (this.parts[0] as Uint8Array) : Buffer.concat(this.parts);

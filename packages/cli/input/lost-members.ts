@@ -1,6 +1,8 @@
 /**
- * Finds the members of an input object that an imported entry would not keep. What a log adds to an
- * entry or a receipt is no loss, but other systems use the same names, so the value must fit too.
+ * Finds the members of an input object that `rlog import` would lose, because an entry cannot keep them.
+ *
+ * The members that a log adds to an entry or a receipt, such as `seq` and `ts`, do not count as lost. Other
+ * systems use the same names for real data, so the value must also look like one that a log has written.
  */
 import { NEW_ENTRY_FIELDS } from '#protocol/entry';
 import { memberCount, membersOf } from './json-members';
@@ -15,6 +17,10 @@ const always: Rule = () => true;
 const inStream: Rule = (_, { stream }) => stream !== undefined;
 const inReceipt: Rule = (_, { seq, acks }) => seq !== undefined && Array.isArray(acks);
 
+/**
+ * The members that an export or a receipt may have, each with the condition under which it counts as such a
+ * member.
+ */
 const EXPECTED: ReadonlyMap<string, Rule> = new Map([
   ...NEW_ENTRY_FIELDS.map((name): [string, Rule] => [name, always]),
   ['part', always],
@@ -29,12 +35,17 @@ const EXPECTED: ReadonlyMap<string, Rule> = new Map([
   ['repeated', inReceipt],
 ]);
 
+/**
+ * The *stamp* consists of the members that the source log gave to every entry. The target log assigns new
+ * values.
+ */
 const STAMP = ['seq', 'epoch', 'ts'];
 
 export function isOrdinal(value: unknown): boolean {
   return Number.isSafeInteger(value) && (value as number) > 0;
 }
 
+/** Returns the names of the members that belong to neither an exported entry nor a receipt. */
 export function unknownIn(fields: Fields): string[] {
   const names = [];
   for (const name in fields)
@@ -42,14 +53,22 @@ export function unknownIn(fields: Fields): string[] {
   return names;
 }
 
-/** The parts of an incomplete stamp. They come from a filtered export or from another system. */
+/**
+ * Returns the names of the stamp's members that are present, if the stamp is incomplete. Such input comes
+ * from a filtered export or from another system.
+ */
 export function looseStampIn(fields: Fields): string[] {
   if (fields.seq !== undefined && fields.epoch !== undefined && fields.ts !== undefined) return [];
   return STAMP.filter((name) => fields[name] !== undefined);
 }
 
-/** A member or header that occurs twice in `json`; null: none. @param fields the parsed text */
+/**
+ * Returns the name of a member or header that occurs twice in `json`, or null if there is none.
+ * @param fields the result of parsing `json`
+ */
 export function duplicateIn(json: string, fields: Fields): string | null {
+  // If parsing has kept as many members as the text has, there is no duplicate, and the slower search is
+  // skipped.
   if (memberCount(json) === Object.keys(fields).length + Object.keys(fields.headers ?? {}).length) return null;
   const members = membersOf(json);
   const headers = membersOf(members.find(({ name }) => name === 'headers')?.text ?? '');

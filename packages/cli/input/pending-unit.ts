@@ -1,29 +1,45 @@
-/** Collects the entries of one atomic append, within limits, in their shortest form. */
+/**
+ * Collects the entries of one atomic append (a unit) in memory, for `rlog import` and `rlog append --bulk`.
+ * It refuses a unit that is too large to send, and omits redundant expected versions to keep the request
+ * short.
+ */
 import { getHeapStatistics } from 'node:v8';
 import { contentLength, hasPosition } from '#protocol/entry';
 import { sizeOf } from '../output';
 import type { InputEntry, InputUnit } from '../produce';
 import { InputError } from './lines';
 
-/** No master accepts more, besides one entry with a position. */
+/** The most entries that a master accepts in one unit, not counting one entry with a position. */
 const ENTRIES_MAX = 100_000;
-/** A request is one string, which V8 limits to 512 MiB, and sending it takes several copies. */
+/**
+ * The limit on the size of a unit's request. The request is one string, which V8 limits to 512 MiB, and
+ * sending it needs several copies on the heap.
+ */
 const BYTES_MAX = Math.min(500 * 2 ** 20, getHeapStatistics().heap_size_limit / 12);
 
-/** Of a line: its names, punctuation and numbers; and of one character, as `\u0000`. */
+/** An upper bound on the bytes of an entry's NDJSON line that are member names, punctuation and numbers. */
 const FRAME_BYTES_MAX = 200;
+/** The most bytes that one character takes in JSON, as in `\u0000`. */
 const ESCAPED_BYTES_MAX = 6;
 
 export class PendingUnit {
   private entries: InputEntry[] = [];
-  /** The exact size of the first entries, and an upper bound for the others, which is cheaper. */
+  /**
+   * `bytes` is the exact size of the first `entries` entries, and `othersMax` is an upper bound for the rest.
+   * The bound is cheaper, so entries are measured only when the sum exceeds the limit.
+   */
   private size = { entries: 0, bytes: 0, othersMax: 0 };
-  /** The version of each stream after the entries so far, where a condition has fixed it. */
+  /**
+   * The version that each stream has after the entries so far. A stream is listed only if an expected version
+   * has determined it.
+   */
   private readonly versions = new Map<string, number>();
 
   constructor(private readonly bytesMax: number = BYTES_MAX) {}
 
-  /** @throws InputError for the unit's first line */
+  /**
+   * Adds an entry. If the unit becomes too large, throws an `InputError` that names the unit's first line.
+   */
   add(given: InputEntry): void {
     const entry = this.withoutImpliedVersion(given);
     const { line } = this.entries[0] ?? entry;
@@ -37,7 +53,7 @@ export class PendingUnit {
       );
   }
 
-  /** Returns the unit, unless it is empty, and begins the next. */
+  /** Returns the unit in a list, or an empty list if there are no entries, and begins the next unit. */
   take(): [InputUnit] | [] {
     const [first, ...others] = this.entries;
     this.entries = [];
@@ -55,7 +71,10 @@ export class PendingUnit {
     return bytes > bytesMax;
   }
 
-  /** Nothing can come between the entries, so one condition for each stream is enough. */
+  /**
+   * Removes an expected version that follows from an earlier entry of the unit. No other append can come
+   * between the entries of a unit, so one condition for each stream is enough.
+   */
   private withoutImpliedVersion(entry: InputEntry): InputEntry {
     const { stream, expectedVersion } = entry;
     if (stream === undefined) return entry;
@@ -66,7 +85,7 @@ export class PendingUnit {
   }
 }
 
-/** The size of these entries as NDJSON. */
+/** Returns the size of these entries as NDJSON, in bytes. */
 export function requestBytes(entries: readonly InputEntry[]): number {
   return entries.reduce((sum, { line: _, ...entry }) => sum + Buffer.byteLength(JSON.stringify(entry)) + 1, 0);
 }

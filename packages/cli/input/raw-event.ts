@@ -1,10 +1,14 @@
 /**
- * Turns another system's events into entries whose message is the event's text, unchanged.
+ * Turns another system's events into entries, for `rlog import --raw`. An entry's message is the unchanged
+ * text of its event.
  *
- * Without an id field, an id is a hash of the event and of all events before it. A rerun thus repeats
- * the ids, also after the failing line was corrected or the file has grown, while equal events in one
- * file get different ids. A hash of the whole file would change with the correction, and a hash of the
- * event and its line number would skip the events that another file has on the same line.
+ * Without an id field, an entry's id is a hash of its event and of all events before it. A rerun thus
+ * produces the same ids, even after the failing line was corrected or the file has grown. Equal events in one
+ * file still get different ids.
+ *
+ * Two simpler ids would fail. A hash of the whole file would change with every correction. A hash of the
+ * event and its line number would make the log skip an event if another file had an equal event on the same
+ * line.
  */
 import { createHash } from 'node:crypto';
 import { jsonFault } from '#protocol/bounded-json';
@@ -15,8 +19,12 @@ import { kindOf, type Member, membersOf, quoted, scalarIn, valuesAt } from './js
 import { InputError, type Line, type Remedy } from './lines';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
+/**
+ * The fields of an entry that can be taken from an event. `usual` matches the names that other systems
+ * commonly give to the field, which `likelyOptions` suggests.
+ */
 const FIELDS = {
-  // Options can replace an invalid name, so it is checked later.
+  // Options such as `--rename-stream` can replace an invalid name, so the name is checked later.
   stream: { noun: 'a stream', faultOf: (): null => null, usual: /^(stream(_?(id|name))?|aggregate_?id)$/i },
   type: { noun: 'a type', faultOf: idFault, usual: /^(event_?)?type$/i },
   // A plain "id" may be that of the order or the user, which several events share.
@@ -26,21 +34,26 @@ const FIELDS = {
 type FieldName = keyof typeof FIELDS;
 
 export interface Mapping {
-  /** Where each event has these, as dotted paths. */
+  /** The dotted paths at which each event has its stream, its type and its id. */
   readonly paths: Partial<Record<FieldName, string>>;
-  /** For the events without that field, or for all if there is no path. */
+  /**
+   * The stream and the type of the events that lack that field, or of all events if the field has no path.
+   */
   readonly fixed: { readonly stream?: string; readonly type?: string };
   readonly idPrefix: string;
 }
 
 export interface EventText extends Line {
-  /** `textFault` has found nothing. */
+  /** Whether the text has already passed `textFault`. */
   readonly isChecked?: boolean;
 }
 
-/** In base64: 132 bits. */
+/** The length of a hashed id in base64url characters, which hold 132 bits. */
 export const HASHED_ID_LENGTH = 22;
-/** The highest MAX_MESSAGE_BYTES. It also bounds the heap that `JSON.parse` takes. */
+/**
+ * The limit on the size of an event, which is the highest MAX_MESSAGE_BYTES. It also bounds the heap that
+ * `JSON.parse` uses.
+ */
 export const EVENT_MIB_MAX = 2.5;
 
 export class RawEvents {
@@ -52,15 +65,21 @@ export class RawEvents {
     private readonly mapping: Mapping,
     private readonly streamOf: StreamOf,
   ) {
-    // The paths are not hashed: a rerun with other paths must conflict, not store the events again.
+    // The hash chain starts from the fixed stream and type, where they apply to all events. The paths are
+    // left out, so that a rerun with other paths gets an id conflict instead of storing the events again.
     const { paths, fixed } = mapping;
     this.hash = JSON.stringify((['stream', 'type'] as const).map((field) => (field in paths ? null : fixed[field])));
   }
 
-  /** Call it in input order. @throws InputError */
+  /**
+   * Returns the entry for the next event. The calls must be in input order, because each hash depends on the
+   * previous hash.
+   * @throws InputError
+   */
   entryOf({ line, text, isChecked }: EventText): InputEntry {
     const { paths, fixed, idPrefix } = this.mapping;
     this.count += 1;
+    // If several events share a line, an error also gives the event's number.
     const place = line === this.lastLine ? `(event ${this.count}) ` : '';
     this.lastLine = line;
     const refuse = (fault: string, remedy?: Remedy): never => {
@@ -76,7 +95,7 @@ export class RawEvents {
       const found = fieldIn(members, field, { path, prefix });
       if ('value' in found) return found.value;
       if (field === 'id' || found.isAbsent !== true) return refuse(found.fault);
-      // In the first event, a mistyped option is more likely.
+      // If the very first event lacks the field, the option is probably mistyped, so no default is suggested.
       return fixed[field] ?? refuse(found.fault, this.count > 1 ? defaultFor(field) : undefined);
     };
     const named = read('stream');
@@ -87,7 +106,8 @@ export class RawEvents {
         STREAM_REMEDY,
       );
     const stream = named === undefined ? fixed.stream : mapped(named);
-    // It counts in the hash, so that the other events keep their ids in a rerun that does not skip it.
+    // A skipped event still advances the hash, so that the other events keep their ids in a rerun that does
+    // not skip it.
     if (stream === SKIPPED) return { line, id: this.nextHash(text), stream, message: text };
     const type = read('type') ?? fixed.type;
     return { line, id: read('id', idPrefix) ?? idPrefix + this.nextHash(text), stream, type, message: text };
@@ -99,7 +119,11 @@ export class RawEvents {
   }
 }
 
-/** The options for the fields that this event has under a usual name. @param json valid JSON */
+/**
+ * Returns the options to suggest for importing this event: `--raw`, and an option for each field that the
+ * event has under a usual name.
+ * @param json valid JSON, or an empty string
+ */
 export function likelyOptions(json: string): string[] {
   const members = membersOf(json);
   const options = (Object.keys(FIELDS) as FieldName[]).flatMap((field) => {
@@ -115,7 +139,7 @@ function defaultFor(field: FieldName): Remedy {
   return { lead, options: [`--${field}`, 'unknown'] };
 }
 
-/** Why the text is no event; null: it is one. */
+/** Returns why the text cannot be an event, or null if it can. */
 export function textFault(text: string): string | null {
   if (text.length > EVENT_MIB_MAX * 2 ** 20) return `is too long: no log accepts a message over ${EVENT_MIB_MAX} MiB`;
   try {
@@ -149,7 +173,10 @@ function fieldIn(
   return { fault: `has ${quoted([scalar])} in the field "${path}", but ${noun} ${fault}` };
 }
 
-/** Two levels, which also shows how a nested field is written. */
+/**
+ * Returns the paths of the members to a depth of two, for an error message. The second level also shows the
+ * user how to write a nested path.
+ */
 function pathsIn(members: readonly Member[]): string[] {
   return members.flatMap(({ name, text }) => {
     const inner = text.startsWith('{') ? membersOf(text) : [];

@@ -1,4 +1,6 @@
-/** Decides the stream that `rlog import` gives an event: its own, another one, or none because it is skipped. */
+/**
+ * Defines the options with which `rlog import` renames or skips streams, and applies them to a stream's name.
+ */
 import { createHash } from 'node:crypto';
 import { option, selector } from '#process/cli/program';
 import { wordField, wrong } from '#process/setting-fields';
@@ -8,7 +10,7 @@ import { SEPARATOR } from '../entry-options';
 import { inOneLine } from '../output';
 import type { Remedy } from './lines';
 
-/** The stream of an entry that is to be left out. No real stream has this name. */
+/** The stream name that marks an entry as skipped. No real stream has this name. */
 export const SKIPPED = '';
 
 export const STREAM_REMEDY: Remedy = {
@@ -52,10 +54,16 @@ interface StreamValues {
   readonly '--invalid-streams': 'escape' | 'skip' | null;
 }
 
-/** As `importedStream`. */
+/**
+ * Maps the name of a stream on the given input line to a valid name or to `SKIPPED`. Returns null if the name
+ * is invalid and no option applies to it.
+ */
 export type StreamOf = (name: string, line: number) => string | null;
 
-/** A valid name or `SKIPPED`; null: the name is invalid, and no option applies. */
+/**
+ * Returns the name under which a stream is imported, or `SKIPPED`. Returns null if the name is invalid and no
+ * option applies to it.
+ */
 export function importedStream(name: string, values: StreamValues): string | null {
   const renamed = values['--rename-stream']?.get(name);
   if (renamed !== undefined) return renamed;
@@ -68,8 +76,11 @@ export function importedStream(name: string, values: StreamValues): string | nul
 }
 
 /**
- * The hash keeps `a+b` and `a/b` apart. An invalid start gets an `x` and is not dropped, or `$$account-1`
- * would match the prefix `account-`. A rerun depends on getting the same names.
+ * Turns an invalid name into a valid name. The result must be stable, because a rerun depends on getting the
+ * same names.
+ *
+ * The hash keeps `a+b` and `a/b` apart. An invalid start is prefixed with `x` instead of being dropped,
+ * because `$$account-1` would otherwise match the prefix `account-`.
  */
 function escaped(name: string): string {
   const readable = name.replace(/[^\w.:@-]/gu, '_').replace(/^(?![A-Za-z0-9])/, 'x');

@@ -1,6 +1,9 @@
 /**
- * Groups exported entries into the units that their `part` describes. A unit is held in memory until
- * its last entry is read, so a truncated input stores nothing of it.
+ * Groups exported entries into the units (atomic appends) in which they were first stored, for `rlog import`.
+ *
+ * An entry's `part` is `[number, count]`: the entry's number within its unit, and the size of the unit. A
+ * unit is held in memory until its last entry is read. If the input is truncated inside a unit, nothing of
+ * that unit is stored without `--allow-partial`.
  */
 import type { InputEntry, InputUnit } from '../produce';
 import type { Batches } from './batches';
@@ -11,8 +14,9 @@ import { PendingUnit } from './pending-unit';
 const REMEDY: Remedy = { lead: 'If it was filtered on purpose, as by export --stream', options: ['--allow-partial'] };
 
 /**
- * The first unit may lack its beginning, because a trim or `export --from` can split one.
- * @param allowPartial any unit may lack entries; the remaining ones form a unit
+ * Yields the units of the input. The first unit may lack its beginning, because a trim or `export --from` can
+ * split a unit.
+ * @param allowPartial whether any unit may lack entries. Its remaining entries then form a unit.
  * @throws InputError
  */
 export async function* unitsIn(input: Batches<ExportedEntry>, allowPartial: boolean): Batches<InputUnit> {
@@ -36,7 +40,10 @@ export async function* unitsIn(input: Batches<ExportedEntry>, allowPartial: bool
   yield unit.take();
 }
 
-/** The remaining entries of a unit stay one unit. */
+/**
+ * Removes the entries that `isOmitted` selects, and calls `onOmitted` for each. The remaining entries of a
+ * unit stay one unit.
+ */
 export async function* without(
   input: Batches<InputUnit>,
   isOmitted: (entry: InputEntry) => boolean,

@@ -1,4 +1,7 @@
-/** An inspection as lines for a terminal: one fact a line, its name in front. */
+/**
+ * Formats the result of `rlog inspect` for a human reader. Each line has a label and one fact about the data
+ * folder.
+ */
 import type { Voter } from '#protocol/record';
 import type { Inspection } from '#storage/inspect';
 import type { DamageFound } from '#storage/log-walk';
