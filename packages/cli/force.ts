@@ -39,7 +39,7 @@ const TRANSIENT = ['not-yet', 'plan-changed', 'no-master', 'shutting-down', 'not
  */
 const SEARCH_MS_MIN = 3_000;
 
-interface Order {
+interface ForceOptions {
   /** The LOG_NAME that the master must have, or null if any name is accepted. */
   readonly log: string | null;
   /** Whether to bootstrap an empty log instead of continuing an existing log. */
@@ -112,8 +112,8 @@ interface MasterHealth extends Health {
  * master that has no quorum, and send the order elsewhere.
  * @throws RlogError
  */
-export function force(order: Order, clients: readonly RlogClient[], operator: Operator): Promise<Forced> {
-  return new Force(order, clients, operator).run();
+export function force(options: ForceOptions, clients: readonly RlogClient[], operator: Operator): Promise<Forced> {
+  return new Force(options, clients, operator).run();
 }
 
 class Force {
@@ -128,7 +128,7 @@ class Force {
    * The time and the turn of the last transient refusal, or of the start if there was none. Such a refusal
    * shows that a node is reachable and is not a standby.
    */
-  private served = { at: performance.now(), turn: 0 };
+  private lastTransient = { at: performance.now(), turn: 0 };
   /**
    * The seq after which the nodes were ordered to set their entries aside because of damage, or null if there
    * was no such order. The force is halfway if this is not null.
@@ -136,7 +136,7 @@ class Force {
   private keptSeq: number | null = null;
 
   constructor(
-    private readonly order: Order,
+    private readonly options: ForceOptions,
     private readonly clients: readonly RlogClient[],
     private readonly operator: Operator,
   ) {}
@@ -163,18 +163,21 @@ class Force {
   private tolerate(error: unknown): null {
     const isHalfway = this.keptSeq !== null;
     if (error instanceof RefusedError && TRANSIENT.includes(error.kind)) {
-      if (error.kind !== 'plan-changed' && error.problem.state === undefined) {
+      // A node that is preparing the force reports the state of its plan, or that the plan has changed.
+      const isWorkingOnForce = error.kind === 'plan-changed' || error.problem.state !== undefined;
+      if (!isWorkingOnForce) {
         this.tell(error.problem.detail ?? error.message);
         this.turn += 1;
       }
-      this.served = { at: performance.now(), turn: this.turn };
+      this.lastTransient = { at: performance.now(), turn: this.turn };
       return null;
     }
     const mayRepeat = error instanceof RlogError && isRetriable(error) && (isHalfway || error.stored === false);
     if (!mayRepeat && !isRefusal(error, 'standby')) throw error;
     this.turn += 1;
-    const isLate = performance.now() - this.served.at > Math.max(this.order.retryMs ?? 0, SEARCH_MS_MIN);
-    if (isLate && !isHalfway && this.turn - this.served.turn >= this.clients.length) throw error;
+    const isLate = performance.now() - this.lastTransient.at > Math.max(this.options.retryMs ?? 0, SEARCH_MS_MIN);
+    const hasTriedAll = this.turn - this.lastTransient.turn >= this.clients.length;
+    if (isLate && !isHalfway && hasTriedAll) throw error;
     return null;
   }
 
@@ -249,7 +252,7 @@ class Force {
   }
 
   private send(log: string, plan: string | undefined): Promise<Accepted> {
-    return this.client.call('POST', '/members/force', { log: this.order.isNew ? 'new' : log, plan });
+    return this.client.call('POST', '/members/force', { log: this.options.isNew ? 'new' : log, plan });
   }
 
   /**
@@ -258,7 +261,7 @@ class Force {
    * it
    */
   private async currentPlan(): Promise<Plan & { readonly log: string }> {
-    const { log, isNew } = this.order;
+    const { log, isNew } = this.options;
     const plans = await this.client.call<Plans>('GET', '/members/force');
     if (log !== null && log !== plans.log)
       throw new RlogError(`This log is named ${plans.log}, not ${log}. Nothing was forced.`, false);
@@ -275,7 +278,7 @@ class Force {
    * a new branch proves that an existing log was forced.
    */
   private async untilLeading(accepted: Accepted, before: MasterHealth): Promise<Forced> {
-    const { isNew } = this.order;
+    const { isNew } = this.options;
     this.waitingSince = performance.now();
     for (;;) {
       const health = await this.health().catch((error: unknown) => {
@@ -295,7 +298,7 @@ class Force {
 
   /** Pauses until the next poll, or throws `late` if the timeout has passed. */
   private async wait(late: RlogError): Promise<void> {
-    if (performance.now() - this.waitingSince > this.order.timeoutMs) throw late;
+    if (performance.now() - this.waitingSince > this.options.timeoutMs) throw late;
     await pause(POLL_MS);
   }
 

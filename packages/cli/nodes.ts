@@ -55,7 +55,7 @@ export async function findNodes(context: Context): Promise<readonly SeenNode[]> 
   const known = secondariesOf(seen);
   const others = known.filter(({ id, httpUrl }) => !seen.some((node) => isAt(node, id, httpUrl)));
   const members = await Promise.all(
-    others.map(({ id, httpUrl }) => (httpUrl === null ? silent(id) : lookFor(id, httpUrl, context))),
+    others.map(({ id, httpUrl }) => (httpUrl === null ? withoutAddress(id) : fetchNamedNode(id, httpUrl, context))),
   );
   const nodes = [...seen, ...members]
     .map((node) => (node.health === null ? { ...node, name: nameOf(node, known) } : node))
@@ -137,11 +137,11 @@ export function secondariesOf(nodes: readonly SeenNode[]): readonly KnownSeconda
 
 /** Returns the node at a given URL, or all the nodes that were met there if the URL is a load balancer. */
 async function nodesBehind(url: string, context: Context): Promise<readonly SeenNode[]> {
-  const first = await lookAt(url, context, context.names.get(url));
+  const first = await fetchNodeAt(url, context, context.names.get(url));
   if (first.health === null || context.names.has(url)) return [first];
   const nodes = new Map([[first.name, first]]);
   for (let count = 1; count < (nodes.size === 1 ? SAMPLES.detect : SAMPLES.enumerate); count += 1) {
-    const node = await lookAt(url, context);
+    const node = await fetchNodeAt(url, context);
     if (node.health === null && node.denial === undefined) break;
     nodes.set(node.name, node);
   }
@@ -163,7 +163,7 @@ async function bypassBalancer(url: string, nodes: readonly SeenNode[], context: 
     nodes.map(async (node) => {
       const own = advertised.get(node.name) ?? url;
       const isShared = own === url || [...advertised].some(([id, other]) => id !== node.name && other === own);
-      const direct = isShared ? null : await lookFor(node.name, own, context);
+      const direct = isShared ? null : await fetchNamedNode(node.name, own, context);
       return direct?.health ? direct : { ...node, isBalanced: true };
     }),
   );
@@ -177,7 +177,9 @@ async function mastersNamedBy(nodes: readonly SeenNode[], context: Context): Pro
   );
   const names = new Map(masters.map(({ node, httpUrl }) => [httpUrl, node]));
   const others = [...names].filter(([url, name]) => !nodes.some((node) => isAt(node, name ?? url, url)));
-  return Promise.all(others.map(([url, name]) => (name === null ? lookAt(url, context) : lookFor(name, url, context))));
+  return Promise.all(
+    others.map(([url, name]) => (name === null ? fetchNodeAt(url, context) : fetchNamedNode(name, url, context))),
+  );
 }
 
 /**
@@ -195,10 +197,10 @@ function isAt({ name, url, health }: SeenNode, id: string, httpUrl: string | nul
  * Another node may answer instead, because nodes on different machines all advertise a loopback address if
  * they lack PUBLIC_URL. The node `id` is then reported without a health.
  */
-async function lookFor(id: string, advertised: string, context: Context): Promise<SeenNode> {
+async function fetchNamedNode(id: string, advertised: string, context: Context): Promise<SeenNode> {
   const peers = nodeUrlsField().safeParse(context.host.environment.PEER_URLS).data ?? {};
   const url = new Map(Object.entries(peers)).get(id) ?? advertised;
-  const found = await lookAt(url, context, id);
+  const found = await fetchNodeAt(url, context, id);
   if (found.health === null || found.name === id) return found;
   const trouble = `its address, ${url}, leads to ${found.name}: set PUBLIC_URL of ${id}, or name all nodes in --url`;
   return { name: id, url, health: null, trouble };
@@ -213,12 +215,12 @@ function nameOf({ name, url }: SeenNode, known: readonly KnownSecondary[]): stri
 }
 
 /** Describes a member that cannot be asked, because the master does not know its address. */
-async function silent(name: string): Promise<SeenNode> {
+async function withoutAddress(name: string): Promise<SeenNode> {
   return { name, url: NO_URL, health: null, trouble: 'the master does not know its address' };
 }
 
 /** Fetches the health of whichever node answers at `url`. `name` is used if the request fails. */
-async function lookAt(url: string, { connect }: Context, name = url): Promise<SeenNode> {
+async function fetchNodeAt(url: string, { connect }: Context, name = url): Promise<SeenNode> {
   if (urlOf(url) === null)
     return {
       name,

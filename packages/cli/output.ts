@@ -6,7 +6,10 @@ import type { Host } from './host';
 
 /** The width of the first column of rows that are written one by one. That column usually holds a seq. */
 const SEQ_WIDTH = 6;
-const [GREEN, YELLOW, RED, PLAIN] = ['\u001b[32m', '\u001b[33m', '\u001b[31m', '\u001b[0m'];
+const GREEN = '\u001b[32m';
+const YELLOW = '\u001b[33m';
+const RED = '\u001b[31m';
+const PLAIN = '\u001b[0m';
 /**
  * At a terminal, a table cell that equals one of these states is green (good), yellow (doubtful) or red
  * (bad).
@@ -61,9 +64,9 @@ export class Output {
   }
 
   private tinted(cell: string, padded: string): string {
-    const place = [GOOD, DOUBTFUL, BAD].findIndex((states) => states.includes(cell));
+    const severity = [GOOD, DOUBTFUL, BAD].findIndex((states) => states.includes(cell));
     const hasColors = (this.host.environment.NO_COLOR ?? '') === '';
-    return place < 0 || !hasColors ? padded : `${[GREEN, YELLOW, RED][place]}${padded}${PLAIN}`;
+    return severity < 0 || !hasColors ? padded : `${[GREEN, YELLOW, RED][severity]}${padded}${PLAIN}`;
   }
 }
 
@@ -74,10 +77,10 @@ export function notify({ host, output }: { readonly host: Host; readonly output:
 
 /** Escapes control characters, so that a message cannot break the line or send commands to the terminal. */
 export function inOneLine(text: string): string {
-  return text.replace(/\p{Cc}/gu, (unit) =>
-    JSON.stringify(unit)
+  return text.replace(/\p{Cc}/gu, (character) =>
+    JSON.stringify(character)
       .slice(1, -1)
-      .replace(/^[^\\]$/, codeOf),
+      .replace(/^[^\\]$/, unicodeEscape),
   );
 }
 
@@ -85,8 +88,8 @@ export function inOneLine(text: string): string {
  * Returns the `\uXXXX` escape of a character. `JSON.stringify` does not escape the control characters from
  * U+007F on.
  */
-function codeOf(unit: string): string {
-  return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+function unicodeEscape(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
 
 export function entryCount(count: number): string {

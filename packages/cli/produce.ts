@@ -105,7 +105,7 @@ export function produce(input: Batches<InputUnit>, context: Context, job: Job): 
 class Producer {
   private readonly counts = { entries: 0, repeated: 0, last: 0 };
   /** The number and the length of the entries in `sent`, which `WINDOW` limits. */
-  private readonly open = { entries: 0, length: 0 };
+  private readonly inFlight = { entries: 0, length: 0 };
   private readonly waits: Waits;
   /**
    * The unprocessed calls of the writer, in input order. `accountAll` runs for as long as this list is not
@@ -146,7 +146,9 @@ class Producer {
       await Promise.race([this.send(input), stopped]).finally(() => this.accounted);
       this.stop.signal.throwIfAborted();
     } catch (error) {
-      if (!(error instanceof RlogError) || (this.lastSentLine === 0 && !(error instanceof InputError))) throw error;
+      if (!(error instanceof RlogError)) throw error;
+      const hasLineToReport = this.lastSentLine !== 0 || error instanceof InputError;
+      if (!hasLineToReport) throw error;
       this.failure ??= { line: error instanceof InputError ? error.line : this.lastSentLine + 1, error };
     }
     return { ...this.counts, code: this.failure === null ? EXIT.done : this.report(this.failure) };
@@ -162,7 +164,8 @@ class Producer {
     let length = 0;
     const sendRun = async (): Promise<void> => {
       const entries = run;
-      [run, length] = [[], 0];
+      run = [];
+      length = 0;
       if (entries.length > 0) await this.submit(entries as unknown as InputUnit, true, writer);
     };
     for await (const batch of input) {
@@ -197,7 +200,7 @@ class Producer {
     const { w } = this.job.options;
     const stored = isRun ? writer.appendEach(unit.map(withoutLine), { w, signal }) : this.append(unit, writer);
     this.track({ unit, isRun, length: lengthOf(unit), outcome: null }, stored);
-    while (this.open.entries >= WINDOW.entries || this.open.length >= WINDOW.length)
+    while (this.inFlight.entries >= WINDOW.entries || this.inFlight.length >= WINDOW.length)
       await new Promise<void>((resolve) => {
         this.onRoom = resolve;
       });
@@ -221,8 +224,8 @@ class Producer {
     };
     append.then(settle, settle);
     this.lastSentLine = lastLineOf(unit);
-    this.open.entries += unit.length;
-    this.open.length += sent.length;
+    this.inFlight.entries += unit.length;
+    this.inFlight.length += sent.length;
     if (this.sent.push(sent) > 1) return;
     this.accounted = this.accountAll();
     this.accounted.catch((error: unknown) => this.stop.abort(error));
@@ -247,8 +250,8 @@ class Producer {
       await this.account(answered);
       sent.splice(0, answered.length);
       for (const { unit, length } of answered) {
-        this.open.entries -= unit.length;
-        this.open.length -= length;
+        this.inFlight.entries -= unit.length;
+        this.inFlight.length -= length;
       }
       this.onRoom();
     }
@@ -305,9 +308,9 @@ class Producer {
     const { host, output } = this.context;
     const { entries } = this.counts;
     const isLost = error instanceof RefusedError && error.kind === 'predecessor-lost';
-    const isExact = !isLost && this.doubtfulLine === 0;
+    const isPrefixKnown = !isLost && this.doubtfulLine === 0;
     const named = linesNamedBy(error, unit);
-    const advice = this.job.advice(isExact ? line : null, error, unit);
+    const advice = this.job.advice(isPrefixKnown ? line : null, error, unit);
     if (output.isJson) {
       host.complain(
         lineOf(error, true, {
@@ -322,18 +325,19 @@ class Producer {
     } else {
       const count = entries === 1 ? '1 entry was' : `${entries} entries were`;
       const doubtful = line === this.doubtfulLine ? `line ${line}` : `lines ${line} to ${this.doubtfulLine}`;
-      const rest = isExact ? 'and the input stopped there' : `and ${doubtful} may be in the log too`;
+      const rest = isPrefixKnown ? 'and the input stopped there' : `and ${doubtful} may be in the log too`;
       const state = isLost
         ? `${count} acknowledged, but a failover lost the last of them; --w majority prevents that.`
         : `${count} stored, ${rest}.`;
-      const blamed = isRefusal(error, 'ids-known') || !isExact ? line : (named[0] ?? line);
+      const blamed = isRefusal(error, 'ids-known') || !isPrefixKnown ? line : (named[0] ?? line);
       const cause = `${error instanceof InputError ? '' : `line ${blamed}: `}${inOneLine(messageOf(error))}`;
       const unitNote = blamed === line ? '' : ` Nothing of its atomic append, from line ${line}, was added.`;
       host.complain(`rlog: ${cause.replace(/\.$/, '')}; ${state}${unitNote} ${advice}`);
     }
     const code = exitCodeOf(error);
     // Exit code 4 promises that nothing was stored.
-    return !isExact || (code === EXIT.unreachable && entries > 0) ? EXIT.unknown : code;
+    const isPartlyLoaded = code === EXIT.unreachable && entries > 0;
+    return !isPrefixKnown || isPartlyLoaded ? EXIT.unknown : code;
   }
 }
 

@@ -113,9 +113,9 @@ export async function rlog(args: readonly string[], host: Host): Promise<number>
 }
 
 async function dispatch(args: readonly string[], host: Host): Promise<number> {
-  const at = placeOfCommand(args);
+  const at = indexOfCommand(args);
   const name = args[at];
-  const others = args.filter((_, place) => place !== at);
+  const others = args.filter((_, index) => index !== at);
   if (name === undefined || name === 'help') return help(args, others[0], host);
   const command = COMMANDS.get(name);
   if (command === undefined) {
@@ -129,7 +129,7 @@ async function dispatch(args: readonly string[], host: Host): Promise<number> {
 }
 
 /** Returns the index of the command's name, which follows any leading options and their values. */
-function placeOfCommand(args: readonly string[]): number {
+function indexOfCommand(args: readonly string[]): number {
   let at = 0;
   while (args[at]?.startsWith('-')) at += WITH_VALUE.includes(args[at] ?? '') ? 2 : 1;
   return at;

@@ -59,8 +59,9 @@ export function startIn(
  */
 export function selectionIn(values: SelectionValues): Selection {
   const { '--from-time': fromTime } = values;
-  const rival = (['--from', '--from-version'] as const).find((name) => values[name] !== null);
-  if (fromTime !== null && rival !== undefined) throw new WrongUse(`${rival} and --from-time are mutually exclusive`);
+  const otherStart = (['--from', '--from-version'] as const).find((name) => values[name] !== null);
+  if (fromTime !== null && otherStart !== undefined)
+    throw new WrongUse(`${otherStart} and --from-time are mutually exclusive`);
   return {
     ...filterIn(values),
     ...given({ headers: values['--header'], fromTime }),

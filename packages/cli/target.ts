@@ -87,8 +87,8 @@ const NO_NAMES: Target['names'] = new Map();
 export async function targetOf(values: NodeValues, environment: Environment): Promise<Target> {
   const { '--url': urls, '--token': token, '--token-file': file, '--context': name, '--data': folder = null } = values;
   const given = file === null ? token : followToken(file);
-  const ways = (['--context', '--url', '--data'] as const).filter((way) => values[way] != null);
-  if (ways.length > 1) throw new WrongUse(`${ways.join(' and ')} are mutually exclusive`);
+  const sources = (['--context', '--url', '--data'] as const).filter((source) => values[source] != null);
+  if (sources.length > 1) throw new WrongUse(`${sources.join(' and ')} are mutually exclusive`);
   if (urls !== null) return { urls, token: given, names: NO_NAMES };
   if (folder !== null) return localTarget(await (await LauncherClient.find(folder)).nodes(), given);
   const context = await contextNamed(name, environment);

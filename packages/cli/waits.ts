@@ -77,12 +77,12 @@ export class Waits {
     }
   }
 
-  private async explain(reasonOf: ReasonOf, over: AbortSignal): Promise<void> {
+  private async explain(reasonOf: ReasonOf, ended: AbortSignal): Promise<void> {
     if (this.isTold) return;
     this.isTold = true;
     const master = await masterReport(this.context);
     const reason = master === 'denied' ? DENIED : reasonOf(master);
-    if (reason === null || over.aborted) this.isTold = false;
+    if (reason === null || ended.aborted) this.isTold = false;
     else this.tell(reason);
   }
 

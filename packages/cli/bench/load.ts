@@ -60,14 +60,14 @@ export class Load {
   /**
    * A signal that aborts the pending appends, when `options.signal` aborts or the last answers are overdue.
    */
-  private readonly patience: AbortSignal;
+  private readonly abandonSignal: AbortSignal;
 
   constructor(private readonly options: LoadOptions) {
     const late = AbortSignal.timeout(options.durationMs + LATE_MS_MAX);
-    this.patience = AbortSignal.any([late, options.signal]);
+    this.abandonSignal = AbortSignal.any([late, options.signal]);
     // Every pending append listens to this signal, which would exceed Node's limit for a warning about leaked
     // listeners.
-    setMaxListeners(0, this.patience);
+    setMaxListeners(0, this.abandonSignal);
   }
 
   /** The time from the start of the load until now, or until the last answer once the load has ended. */
@@ -88,21 +88,21 @@ export class Load {
   }
 
   private get isStopped(): boolean {
-    return this.patience.aborted || this.fatal !== null;
+    return this.abandonSignal.aborted || this.fatal !== null;
   }
 
   private async repeat(): Promise<void> {
     while (!this.isStopped && this.elapsedMs < this.options.durationMs) {
       const isDone = await this.appendDueAt(performance.now());
-      if (!isDone) await pause(AFTER_FAILURE_MS, this.patience);
+      if (!isDone) await pause(AFTER_FAILURE_MS, this.abandonSignal);
     }
   }
 
   private async sendAt(rate: number): Promise<void> {
     const answers = new Set<Promise<unknown>>();
-    const all = Math.ceil((this.options.durationMs * rate) / 1_000);
-    for (let sent = 0; sent < all && !this.isStopped; ) {
-      const due = Math.min(all, Math.floor((this.elapsedMs * rate) / 1_000) + 1);
+    const total = Math.ceil((this.options.durationMs * rate) / 1_000);
+    for (let sent = 0; sent < total && !this.isStopped; ) {
+      const due = Math.min(total, Math.floor((this.elapsedMs * rate) / 1_000) + 1);
       for (; sent < due && this.waiting < WAITING_MAX; sent += 1) {
         const answer = this.appendDueAt(this.startedAt + (sent * 1_000) / rate).finally(() => answers.delete(answer));
         answers.add(answer);
@@ -116,7 +116,7 @@ export class Load {
   private async appendDueAt(dueAt: number): Promise<boolean> {
     this.waiting += 1;
     try {
-      await this.options.append(this.patience);
+      await this.options.append(this.abandonSignal);
       this.latencies.record(Math.max(1, Math.round(1_000 * (performance.now() - dueAt))));
       return true;
     } catch (error) {

@@ -74,9 +74,13 @@ export async function* eventTextsIn(input: Bytes, { keepArrays, warn }: Framing)
  */
 async function startOf(reader: Reader): Promise<'list' | 'rows' | 'other'> {
   const probe = new Splitter();
-  let [size, hasObjects, hasOthers] = [0, false, false];
+  let size = 0;
+  let hasObjects = false;
+  let hasOthers = false;
+  // An array of objects is a list. An array with other values is a row only if a second top-level value follows.
+  const isUndecided = (): boolean => (hasOthers ? probe.topValues < 2 : !hasObjects);
   try {
-    while (size <= HELD_BYTES_MAX && (hasOthers ? probe.topValues < 2 : !hasObjects) && (await reader.readMore())) {
+    while (size <= HELD_BYTES_MAX && isUndecided() && (await reader.readMore())) {
       for (const { text } of probe.split(reader.held.subarray(size))) {
         if (!probe.hasList) return 'other';
         if (text.startsWith('{')) hasObjects = true;

@@ -50,8 +50,8 @@ export function importAdvice(error: RlogError, unit: InputUnit | undefined, run:
 
 /** Returns advice to repeat the command with the remedy's options. They are inserted before any `--`. */
 function adviceOf({ lead, options }: Remedy, { args, isPiped }: ImportRun): string {
-  const unfit: readonly string[] = options.includes('--raw') ? EXPORT_FLAGS : [];
-  const kept = args.filter((arg) => !unfit.includes(arg));
+  const incompatible: readonly string[] = options.includes('--raw') ? EXPORT_FLAGS : [];
+  const kept = args.filter((arg) => !incompatible.includes(arg));
   const end = kept.includes('--') ? kept.indexOf('--') : kept.length;
   return rerunAdvice({
     lead: `${lead}, ${isPiped ? 'pipe the same input to' : 'run'}`,

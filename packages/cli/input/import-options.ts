@@ -67,14 +67,18 @@ export function mappingIn(values: ImportValues): Mapping | null {
   const fixed = given({ stream: values['--stream'], type: values['--type'] });
   const idPrefix = values['--id-prefix'] ?? '';
   if (!values['--raw'] && Object.keys(paths).length === 0) {
-    const needy = (['--stream', '--type', '--id-prefix', '--keep-arrays'] as const).find((name) => values[name]);
-    if (needy !== undefined) throw new WrongUse(`${needy} needs --raw: an export keeps its own fields`);
+    const rawOnly = (['--stream', '--type', '--id-prefix', '--keep-arrays'] as const).find((name) => values[name]);
+    if (rawOnly !== undefined) throw new WrongUse(`${rawOnly} needs --raw: an export keeps its own fields`);
     return null;
   }
-  const unfit = EXPORT_FLAGS.find((name) => values[name]);
-  if (unfit !== undefined) throw new WrongUse(`${unfit} is for exports, not for --raw and the options that imply it`);
-  const idle = (Object.keys(STREAM_OPTIONS) as (keyof typeof STREAM_OPTIONS)[]).find((name) => values[name] !== null);
-  if (idle !== undefined && paths.stream === undefined) throw new WrongUse(`with --raw, ${idle} needs --stream-field`);
+  const exportOnly = EXPORT_FLAGS.find((name) => values[name]);
+  if (exportOnly !== undefined)
+    throw new WrongUse(`${exportOnly} is for exports, not for --raw and the options that imply it`);
+  const streamOption = (Object.keys(STREAM_OPTIONS) as (keyof typeof STREAM_OPTIONS)[]).find(
+    (name) => values[name] !== null,
+  );
+  if (streamOption !== undefined && paths.stream === undefined)
+    throw new WrongUse(`with --raw, ${streamOption} needs --stream-field`);
   const fault = idFault(idPrefix + 'x'.repeat(paths.id === undefined ? HASHED_ID_LENGTH : 1));
   if (fault !== null) throw new WrongUse(`an id with this --id-prefix ${fault}`);
   return { paths, fixed, idPrefix };

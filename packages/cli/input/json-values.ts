@@ -105,11 +105,11 @@ export class Splitter {
       if (!this.isInValue && this.beginsValue(byte)) from = at;
       if (byte === LINE_FEED) this.line += 1;
       if (!this.isInValue) continue;
-      const isBehind = this.followsScalar(byte);
-      if (!isBehind && !this.endsValue(byte)) continue;
+      const isAfterScalar = this.followsScalar(byte);
+      if (!isAfterScalar && !this.endsValue(byte)) continue;
       this.isInValue = false;
-      if (isBehind && byte === CLOSE_ARRAY) this.isInArray = false;
-      this.pending.add(chunk.subarray(from, isBehind || byte === LINE_FEED || byte === COMMA ? at : at + 1));
+      if (isAfterScalar && byte === CLOSE_ARRAY) this.isInArray = false;
+      this.pending.add(chunk.subarray(from, isAfterScalar || byte === LINE_FEED || byte === COMMA ? at : at + 1));
       return at + 1;
     }
     if (this.isInValue) this.pending.add(chunk.subarray(from));

@@ -22,7 +22,8 @@ const renamesField = settingField<ReadonlyMap<string, string> | null>((text) => 
   const renames = new Map<string, string>();
   for (const pair of text.split(SEPARATOR)) {
     const at = pair.lastIndexOf('=');
-    const [from, to] = [pair.slice(0, at), pair.slice(at + 1)];
+    const from = pair.slice(0, at);
+    const to = pair.slice(at + 1);
     const fault = at < 0 ? 'must be OLD=NEW' : streamNameFault(to)?.replace(/^/, 'needs a NEW name that ');
     if (fault !== undefined) return wrong(inOneLine(pair), fault);
     if ((renames.get(from) ?? to) !== to) return { fault: `renames "${inOneLine(from)}" twice` };
