@@ -77,7 +77,8 @@ async function startOf(reader: Reader): Promise<'list' | 'rows' | 'other'> {
   let size = 0;
   let hasObjects = false;
   let hasOthers = false;
-  // An array of objects is a list. An array with other values is a row only if a second top-level value follows.
+  // An array of objects is a list. An array with other values is a row only if a second top-level value
+  // follows.
   const isUndecided = (): boolean => (hasOthers ? probe.topValues < 2 : !hasObjects);
   try {
     while (size <= HELD_BYTES_MAX && isUndecided() && (await reader.readMore())) {
