@@ -1,20 +1,23 @@
 /**
- * Builds the console to dist/console: one page and its assets, whose names have a hash of their
- * content. The page runs under a policy that allows no inline script or style, so nothing is
- * inlined, except in the lab's own file. `npm run build` calls it (tools/build-console.ts).
+ * Builds the console into dist/console: one page, and assets whose names contain a hash of their content.
+ * `npm run build` runs Vite with this file (tools/build-console.ts).
+ *
+ * The page's content security policy allows no inline script or style. So nothing is inlined, except in the
+ * single-file lab (tools/lab-file-plugin.mts).
  */
 import type { UserConfig } from 'vite';
 import { codeTour } from '../../tools/code-tour-plugin.mjs';
 import { labFile } from '../../tools/lab-file-plugin.mjs';
 
-/** The first with light-dark(), which the colours are made of. */
+/** The oldest browser versions that support `light-dark()`, with which the page's colours are defined. */
 const BROWSERS = ['chrome123', 'firefox120', 'safari17.5'];
 
 const config: UserConfig = {
   root: 'packages/console/page',
-  // A reverse proxy may serve a node below a path.
+  // Asset URLs are relative, because a reverse proxy may serve a node below a path.
   base: './',
-  // The checkout may be reached through a link (tools/build-console.ts).
+  // Vite reads paths as URLs, so tools/build-console.ts passes a checkout such as "C#" through a symlink with
+  // a plain name. Resolving the symlink would undo that.
   resolve: { preserveSymlinks: true },
   plugins: [codeTour, labFile(BROWSERS)],
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
@@ -26,7 +29,7 @@ const config: UserConfig = {
     cssTarget: BROWSERS,
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
-    // On a slow machine it would warn of the time that its own plugins take.
+    // On a slow machine, the bundler would warn about the time that the plugins take.
     rolldownOptions: { checks: { pluginTimings: false } },
   },
 };

@@ -22,7 +22,8 @@ interface System {
 }
 
 export function foldParameters({ React }: System): object {
-  // The form keeps and sends entered values after its operation was closed, so it never folds again.
+  // An operation that was unfolded never folds again. The form keeps entered values after the operation is
+  // closed, and would send them while they are hidden.
   const unfolded = new Set<string>();
   const parameters = (original: unknown) => (props: Props) => {
     const operation = props.pathMethod.join();

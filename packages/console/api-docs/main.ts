@@ -1,9 +1,9 @@
 /**
  * Starts Swagger UI on the page /docs.
  *
- * The document needs a token if the node has any. Until one is accepted, the page shows a document
- * without operations, which has only the Authorize button. The token is shared with the
- * console in this tab.
+ * If the node has access tokens, loading its OpenAPI document needs one. Until a token is accepted, the page
+ * shows a placeholder document that has only the Authorize button. The page shares the token with the console
+ * in the same tab.
  */
 import './api-docs.css';
 import { pastedToken } from '#console/model/pasted-token';
@@ -21,10 +21,11 @@ interface Viewer {
 
 declare const SwaggerUIBundle: (options: object) => Viewer;
 
-/** As in live/live-source.ts. */
+/** The token's key in `sessionStorage`. The console uses the same key (../live/live-source.ts). */
 const TOKEN = 'rlog.token';
 
 const baseUrl = new URL('..', (document.currentScript as HTMLScriptElement).src).href;
+/** The paths of the node's OpenAPI document. The object is empty until the document has been loaded. */
 let paths: Document['paths'] = {};
 
 const node: Node = {
@@ -36,7 +37,7 @@ const node: Node = {
     ),
 };
 
-/** A document that only says why the real one is missing. */
+/** Returns a placeholder document that only says why the real document is missing. */
 function notice(description: string): Document {
   const components = { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } };
   const info = { title: 'replicated-log', version: '', description };
@@ -82,7 +83,7 @@ async function start(): Promise<void> {
     dom_id: '#swagger-ui',
     spec: await load(),
     plugins: [foldParameters, () => keepToken((shown) => viewer.specActions.updateSpec(JSON.stringify(shown)))],
-    // Its default is a badge from swagger.io.
+    // By default, Swagger UI would load a validator badge from swagger.io.
     validatorUrl: null,
     deepLinking: true,
     tryItOutEnabled: true,

@@ -1,23 +1,24 @@
 /**
  * Sends the requests of the page /docs, which may call only the node that served it.
  *
- * A redirect means that nothing was done, and a script cannot see its target. So the request is sent
- * again through this node's `/nodes/<master>/…` if that route exists; otherwise the page names the master.
- * Swagger UI shows a response only once it has ended, so an event stream is cut off.
+ * A node that redirects a request has done nothing with it, and a script cannot see the redirect's target. So
+ * the request is sent again through this node's proxy route `/nodes/<master>/…`. If the node has no such
+ * route, the response tells the user where the master is.
  */
 
-/** Long enough to see the existing entries. */
+/** The time after which an event stream is cut off. It is long enough to receive the existing entries. */
 const EVENT_STREAM_MS = 3_000;
-/** More characters would freeze the page. */
+/** An event stream is also cut off after this many characters, because more would freeze the page. */
 const EVENT_STREAM_LENGTH_MAX = 200_000;
 
 export interface Node {
-  /** With a trailing slash. */
+  /** The node's URL, with a trailing slash. */
   readonly baseUrl: string;
   /** Whether the node has an operation for this method and path. */
   serves(method: string, path: string): boolean;
 }
 
+/** The part of the response to `GET /state` that names the master. */
 interface State {
   readonly from: string;
   readonly nodes: Readonly<Record<string, { readonly leader: { node: string; httpUrl: string } | null }>>;
@@ -53,6 +54,10 @@ async function masterOf({ baseUrl }: Node, authorization: string | null): Promis
   return nodes[from]?.leader ?? null;
 }
 
+/**
+ * Cuts an event stream off, because Swagger UI shows a response only once it has ended. Any other response is
+ * returned as it is.
+ */
 async function finite(response: Response): Promise<Response> {
   const { body, headers } = response;
   if (body === null || !headers.get('Content-Type')?.startsWith('text/event-stream')) return response;

@@ -1,9 +1,13 @@
-/** Draws two clients beside the master: above it one that waits, and below it one that was answered. */
+/**
+ * Draws up to two clients in the flow diagram: a waiting client above the master, and an answered one below.
+ */
 import type { ClientStatus } from './play/calls';
 
 interface ClientsViewProps {
   readonly clients: readonly ClientStatus[];
-  /** The node that is drawn as the master. The client of another node names that node, and has no arrow. */
+  /**
+   * The node that is drawn as the master. A client that asked another node shows its name, and has no arrow.
+   */
   readonly master: string | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** What only the lab has: its clock, its scenes, and more ways to break things than live clusters offer. */
+/**
+ * Renders the panels that the lab adds to the console: the simulated clock, the scenes, the messages in
+ * flight, and more faults than a live cluster offers.
+ */
 
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import type { ClusterSource } from '../model/source';
@@ -22,7 +25,7 @@ import { TrafficView } from './traffic-view';
 import './controls/controls.css';
 import './controls/scenes.css';
 
-/** `source` is what `createLabSource()` returned; with any other one nothing is shown. */
+/** Renders the lab's panels, or nothing if `source` was not made by `createLabSource()`. */
 export function LabControls({ source }: { readonly source: ClusterSource }) {
   return source instanceof LabSource ? <Controls lab={source} /> : null;
 }
@@ -35,7 +38,7 @@ function Controls({ lab }: { readonly lab: LabSource }) {
   const act = useAct(lab);
   useEffect(() => act(async () => setTitles(await lab.call('scenes'))), [lab]);
   const view = useConsole().view.value;
-  // The page's scale depends on it (controls/scenes.css).
+  // The page's font size depends on the number of nodes (controls/scenes.css).
   const nodeCount = view?.nodes.length ?? 0;
   useLayoutEffect(() => document.documentElement.style.setProperty('--lab-nodes', `${nodeCount}`), [nodeCount]);
   if (status === null || view === null) return null;
@@ -80,7 +83,7 @@ function Controls({ lab }: { readonly lab: LabSource }) {
         )}
         <RunReport status={status} />
       </section>
-      {/* Scenes share seeds, and thus log ids: the lanes must not keep the entries of another one. */}
+      {/* Scenes share seeds, and thus log ids. The key keeps the lanes from showing another scene's entries. */}
       <Lanes key={`${status.scene?.id} ${setup?.without}`} view={view} />
       <LastSteps status={status} />
       <section class="panel lab-tools" aria-label="Cluster">
@@ -93,9 +96,12 @@ function Controls({ lab }: { readonly lab: LabSource }) {
   );
 }
 
-/** While a run of the simulation is shown. */
+/**
+ * The setup that the form for a new cluster offers while a run of `npm run sim`, which has none, is shown.
+ */
 const OFFERED: Setup = { seed: 0, nodes: 3, leaders: 'master' };
 
+/** Returns the sentence that says which invariants are checked, and whether one is violated. */
 function rulesOf({ setup, failure, isFullyChecked }: LabStatus): string {
   if (setup?.without !== undefined) return 'A rule is removed, so the invariants of the log are not checked.';
   if (failure !== null) return 'An invariant is violated. This should never happen: please report the link.';

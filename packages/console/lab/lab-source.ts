@@ -1,6 +1,10 @@
 /**
- * The lab as a source of the console: what the page shows and does goes to the worker, where a cluster
- * runs in simulated time. `call` is for the lab's own controls.
+ * Implements the console's `ClusterSource` for the lab, a cluster that runs in simulated time in a web
+ * worker.
+ *
+ * This is the page's end of the protocol in play/calls.ts, and play/host.ts is the worker's end. The console
+ * uses the methods of `ClusterSource`, as it does for a live cluster. The lab's own controls also use `call`
+ * and `perform`.
  */
 import { type AppendOutcome, type AppendRequest, type ClusterSource, Refusal } from '../model/source';
 import type { ClusterView, Faults } from '../model/view';
@@ -8,10 +12,10 @@ import { randomId } from '../page/state/random-id';
 import type { Act } from './cluster/acts';
 import type { Call, FromWorker, LabCalls, LabStatus } from './play/calls';
 
-/** The way to the worker. */
+/** The message channel to the worker. */
 export interface LabPort {
   send(call: Call): void;
-  /** Called once. */
+  /** Registers the only listener. `LabSource` calls this method once. */
   listen(listener: (message: FromWorker) => void): void;
 }
 
@@ -24,13 +28,14 @@ type Listener = Parameters<ClusterSource['subscribe']>[0];
 
 export class LabSource implements ClusterSource {
   readonly kind = 'lab';
-  /** What the controls show; it changes with every state. Null until the worker has spoken. */
+  /** The status in the worker's latest `state` message, or null before the first one. */
   status: LabStatus | null = null;
-  /** What is wrong with the link that was to be opened; null: nothing. */
+  /** The reason why the last link could not be opened, or null if it was opened. */
   problem: string | null = null;
   private view: ClusterView | null = null;
   private readonly listeners = new Set<Listener>();
   private readonly pending = new Map<number, Pending>();
+  /** The functions that resolve the waiting calls of `append`, by entry id. */
   private readonly appends = new Map<string, (outcome: AppendOutcome) => void>();
   private failure: Refusal | null = null;
   private calls = 0;
@@ -39,7 +44,7 @@ export class LabSource implements ClusterSource {
     port.listen((message) => this.hear(message));
   }
 
-  /** Asks the worker. Rejects with a `Refusal`. */
+  /** Calls a method in the worker. Rejects with a `Refusal` if that method throws. */
   call<Name extends keyof LabCalls>(
     name: Name,
     ...args: Parameters<LabCalls[Name]>
@@ -52,7 +57,9 @@ export class LabSource implements ClusterSource {
     });
   }
 
-  /** Shows what a link to the lab names, and something new if the link is damaged. */
+  /**
+   * Opens the part of a link after `#lab`. If it is invalid, sets `problem` and opens the default cluster.
+   */
   async open(address: string): Promise<void> {
     this.problem = null;
     try {
@@ -64,7 +71,7 @@ export class LabSource implements ClusterSource {
     }
   }
 
-  /** Tells the page that the worker has not started. */
+  /** Tells the subscribers that the worker could not start. */
   fail(message: string): void {
     this.failure = new Refusal(message, 'unreachable');
     for (const listener of this.listeners) listener(null, this.failure);
@@ -80,12 +87,15 @@ export class LabSource implements ClusterSource {
     return () => this.listeners.delete(listener);
   }
 
-  /** Nobody asks for a token here. */
+  /** Does nothing, because the lab needs no access token. */
   useToken(): void {
     return undefined;
   }
 
-  /** The client that goes (`gone`) leaves the entry where it is. */
+  /**
+   * Appends an entry, and waits for the outcome. Aborting `gone` ends the wait, but does not remove the
+   * entry.
+   */
   async append(request: AppendRequest, gone: AbortSignal): Promise<AppendOutcome> {
     gone.throwIfAborted();
     const id = request.id ?? randomId();

@@ -1,13 +1,13 @@
-/** Connects the lab to its worker, and shows what the page's address names. */
+/** Connects the page to the lab's worker, and keeps the lab in step with the URL's fragment. */
 import { LabSource } from './lab-source';
 
-/** Where the address of the page begins to be the lab's. */
+/** The prefix of every URL fragment that belongs to the lab. */
 const LAB = '#lab';
 
 const NO_WORKER =
   'The lab could not start its simulation. It needs a current browser, and a site that allows web workers.';
 
-/** @param worker runs worker.ts */
+/** Creates the lab's source, and opens what the URL names. `worker` must run worker.ts. */
 export function createLabSource(worker: Worker): LabSource {
   const source = new LabSource({
     send: (call) => worker.postMessage(call),
@@ -21,13 +21,19 @@ export function createLabSource(worker: Worker): LabSource {
   return source;
 }
 
-/** What follows `#lab`; null: the fragment names something else, such as a section of the code tour. */
+/**
+ * Returns the part of the URL after `#lab`, or '' if the URL has no fragment. Returns null if the fragment
+ * names something else, such as a section of the code tour.
+ */
 function labAddress(): string | null {
   if (location.hash === '') return '';
   return location.hash.startsWith(LAB) ? location.hash.slice(LAB.length) : null;
 }
 
-/** A reader who visits another fragment and returns finds the lab as it was left. */
+/**
+ * Opens the lab's address now, and again whenever it changes. A reader who visits another fragment and
+ * returns finds the lab as it was left.
+ */
 function followAddress(source: LabSource): void {
   let opened = labAddress() ?? '';
   let isAway = labAddress() === null;
@@ -40,14 +46,15 @@ function followAddress(source: LabSource): void {
     void source.open(address);
   };
   addEventListener('hashchange', follow);
-  // Next and the user's acts do not change the address, so a link may name it already.
+  // "Next" and the user's acts change the lab, but not the URL. A link to the current fragment must therefore
+  // reopen it, although the browser fires no `hashchange`.
   addEventListener('click', ({ target }) => {
     if (target instanceof HTMLAnchorElement && target.getAttribute('href') === location.hash) follow();
   });
   void source.open(opened);
 }
 
-/** Nobody sees what happens meanwhile, and it would take a processor. */
+/** Pauses the simulation while the tab is hidden, where it would use a processor although nobody watches. */
 function restWhileHidden(source: LabSource): void {
   let wasPlaying = false;
   document.addEventListener('visibilitychange', () => {

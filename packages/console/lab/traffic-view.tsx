@@ -1,4 +1,6 @@
-/** Moves the messages in flight across the flow diagram, and opens one to drop, delay or duplicate it. */
+/**
+ * Draws the messages in flight on the flow diagram, and lets the user inspect, drop, delay or duplicate one.
+ */
 
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
@@ -23,14 +25,14 @@ const TAMPERINGS: readonly (readonly [Tampering, string])[] = [
   ['delay', `Delay ${duration(DELAY_MS)}`],
   ['duplicate', 'Duplicate'],
 ];
-/** Typical height of the diagram over its width, so that messages keep their speed around corners. */
+/** The diagram's typical ratio of height to width. It keeps a message's speed constant around corners. */
 const ASPECT = 0.2;
 
 interface TrafficViewProps {
   readonly lab: LabSource;
   readonly status: LabStatus;
   readonly view: ClusterView;
-  /** More buttons for the line below the diagram. */
+  /** Further buttons for the line below the diagram. */
   readonly children: ComponentChildren;
 }
 
@@ -131,11 +133,15 @@ function directionOf({ isToBroker, node }: MessageInFlight): string {
   return `${isToBroker ? 'from' : 'to'} ${nodeLabel(node)}`;
 }
 
-/** Stays clear of both ends of the route, where a message would cover the name of a box. */
+/**
+ * Returns how far along its route a message is drawn, as a fraction. The result stays clear of both ends,
+ * where the message would cover the name of a box.
+ */
 function progressOf({ sentAtMs, arrivesAtMs }: MessageInFlight, nowMs: number): number {
   return 0.15 + 0.7 * Math.min(1, (nowMs - sentAtMs) / (arrivesAtMs - sentAtMs));
 }
 
+/** Returns the point at the fraction `progress` of a polyline's length on the screen. */
 function pointAlong(route: readonly Point[], progress: number): Point {
   const segments = route.slice(1).map(([toX, toY], at) => {
     const [x, y] = route[at] ?? [toX, toY];

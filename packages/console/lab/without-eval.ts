@@ -1,6 +1,6 @@
 /**
- * Tells zod to compile nothing: the page's policy forbids it, and a try alone counts as a violation.
- * It has to be imported before every module that makes a schema.
+ * Stops zod from compiling schemas to code. The page's content security policy forbids `eval`, and even a
+ * failed attempt counts as a violation. This module must be imported before any module that creates a schema.
  */
 import { config } from 'zod';
 

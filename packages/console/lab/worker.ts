@@ -1,4 +1,7 @@
-/** The lab's worker: a cluster that runs beside the page, so that neither holds up the other. */
+/**
+ * Starts the lab's web worker. The cluster runs here, so that the simulation and the page never block each
+ * other.
+ */
 import './without-eval';
 import type { Call } from './play/calls';
 import { FRAME_MS, LabHost } from './play/host';

@@ -1,6 +1,9 @@
 /**
- * Defines what a user can do to a cluster of the lab. An act is plain data, so that a list of acts
- * with their times repeats what was done: a link holds it (play/address.ts).
+ * Defines the acts: the things that a user or a scene can do to a cluster in the lab. performing.ts carries
+ * them out.
+ *
+ * An act is plain data, so a list of timed acts can replay a session. Saved links contain such lists
+ * (../play/address.ts), which makes the names in this schema a stored format.
  */
 import { z } from 'zod';
 import { ID_LENGTH_MAX } from '#protocol/entry';
@@ -11,9 +14,12 @@ const writeConcern = z.union([z.number().int().min(1).max(99), z.enum(['majority
 const rate = z.number().min(0).max(1).optional();
 const ms = z.number().int().min(0).max(600_000);
 
-/** Characters of a message. The lab's broker would take more; a link would not. */
+/**
+ * The longest message, in characters. The simulated broker would take more, but the message must fit in a
+ * link.
+ */
 const MESSAGE_LENGTH_MAX = 10_000;
-/** Appends a second of the load: more than the simulation runs in real time. */
+/** The highest load, in appends per second. It is more than the simulation can run in real time. */
 export const LOAD_MAX = 10_000;
 
 const act = <Name extends string, Fields extends z.ZodRawShape>(name: Name, fields: Fields) =>
@@ -29,30 +35,30 @@ export const actSchema = z.discriminatedUnion('do', [
     stream: z.string().optional(),
     type: z.string().optional(),
     expectedVersion: z.number().optional(),
-    /** The master that is asked; left out: the one that leads. */
+    /** The node that the client asks. By default, it asks the current master (leader.ts). */
     to: node.optional(),
   }),
-  /** The client of the append with this id goes away before it is answered. */
+  /** The client of the append with this id disconnects before it is answered. */
   act('leave', { id: z.string().min(1).max(ID_LENGTH_MAX) }),
-  /** Clients append so many entries a second from now on; 0: none. */
+  /** Background clients append at this rate from now on. A rate of 0 stops them. */
   act('load', { perSecond: z.number().min(0).max(LOAD_MAX), w: writeConcern }),
 
   act('start', { node }),
-  /** In order: the node says that it leaves. */
+  /** The node shuts down gracefully, and tells the others that it leaves. */
   act('stop', { node }),
   act('kill', { node }),
-  /** SIGSTOP: the process stands still, and does not know it. */
+  /** The process is suspended without noticing it, as by SIGSTOP. */
   act('freeze', { node }),
   act('thaw', { node }),
-  /** An operator wants this node to lead. */
+  /** An operator asks the master to transfer leadership to this node. */
   act('transfer', { to: node }),
 
-  /** The node and the broker do not reach each other. */
+  /** The node is cut off from the broker, until `join` or `heal`. */
   act('cut', { node }),
   act('join', { node }),
-  /** The node's connection breaks; the node connects again. */
+  /** The node's connection breaks once, and the node reconnects. */
   act('blink', { node }),
-  /** The faults that a secondary can be told to have (PUT /faults). */
+  /** A secondary's injected faults change, as with `PUT /faults`. */
   act('faults', {
     node,
     change: z.strictObject({
@@ -65,34 +71,37 @@ export const actSchema = z.discriminatedUnion('do', [
     }),
   }),
 
-  /** Every write and every sync takes so much longer. */
+  /** Every write and every sync takes `ms` milliseconds longer. */
   act('slow disk', { node, ms }),
   act('fill disk', { node, isFull: z.boolean() }),
-  /** The node ends, and finds an empty disk at its next start. */
+  /** The node is killed, and finds an empty disk at its next start. */
   act('lose disk', { node }),
-  /** A bit flips: the node ends, and its next start keeps what is before the damage, as another store. */
+  /** A bit flips, and the node is killed. It keeps the records before the damage, under a new store id. */
   act('damage disk', { node }),
 
   act('stop broker', { losesData: z.boolean() }),
   act('start broker', {}),
-  /** The broker's memory alarm: it takes nothing from publishers. */
+  /** The broker's memory alarm is raised or cleared. During the alarm, the broker accepts no publishes. */
   act('block publishers', { isBlocked: z.boolean() }),
-  /** As a broker does that was parted: the next master gets the lock while the former one believes to have it. */
+  /**
+   * The broker forgets who holds the lock, as it does after a network partition. The next master gets the
+   * lock, while the former master still believes that it holds it.
+   */
   act('forget lock', {}),
-  /** What waits in the node's queue is lost. */
+  /** The messages that wait in the node's queue are lost. */
   act('purge queue', { node }),
 
-  /** Interferes with one message in flight (traffic/traffic.ts). */
+  /** The message in flight with the id `hop` is dropped, delayed or duplicated (../traffic/traffic.ts). */
   act('tamper', { hop: z.number().int().min(1), how: z.enum(['drop', 'delay', 'duplicate']) }),
 
-  /** Ends every fault, and starts every node. */
+  /** Every fault ends, and every stopped node starts. */
   act('heal', {}),
 ]);
 
 export type Act = Readonly<z.infer<typeof actSchema>>;
 export type ActOf<Name extends Act['do']> = Extract<Act, { readonly do: Name }>;
 
-/** An act and when it is done, in simulated milliseconds since the cluster began. */
+/** An act with its time, in simulated milliseconds since the cluster started. */
 export interface TimedAct {
   readonly atMs: number;
   readonly act: Act;

@@ -1,7 +1,10 @@
-/** Counts answered appends by write concern and latency, in the form of a node's own histogram. */
+/** Counts acknowledged appends by write concern and latency, in the form of a real node's histogram. */
 import { type AnsweredAppends, LATENCY_BOUNDS_MS } from '#console/model/view';
 
 export class AnswerCounts {
+  /**
+   * The cumulative buckets of each write concern: one for each of `LATENCY_BOUNDS_MS`, and then the total.
+   */
   private readonly within = new Map<string, number[]>();
 
   get all(): readonly AnsweredAppends[] {

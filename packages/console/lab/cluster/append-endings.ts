@@ -1,4 +1,4 @@
-/** Says in words of the console how an append ended, from the core's answer. */
+/** Translates the master core's answer to an append into the outcome that the console shows. */
 
 import type { AppendOutcome, AppendRequest } from '#console/model/source';
 import { versionConflict } from '#console/model/version-conflict';
@@ -7,7 +7,7 @@ import { nodeLabel } from '#protocol/node-label';
 
 type Failed = Exclude<AppendOutcome, { status: 'acknowledged' }>;
 
-/** @param elapsedMs since the client asked */
+/** Returns the outcome for an answer that arrived `elapsedMs` after the client's request. */
 export function endingOf(request: AppendRequest, answer: AppendAnswer, elapsedMs: number): AppendOutcome {
   const refused = (detail: string, stored: Failed['stored'] = false): Failed => {
     return { status: 'refused', seq: null, detail, stored, elapsedMs };
@@ -46,7 +46,7 @@ export function endingOf(request: AppendRequest, answer: AppendAnswer, elapsedMs
   }
 }
 
-/** The master's process has ended, and the connection with it. */
+/** Returns the outcome for a client whose master's process ended before it answered. */
 export function lostConnection(node: string, elapsedMs: number): AppendOutcome {
   const detail = `The connection to ${nodeLabel(node)} was lost. Retry with the same id to find out.`;
   return { status: 'unknown', seq: null, detail, stored: 'unknown', elapsedMs };

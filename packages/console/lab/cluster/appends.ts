@@ -1,6 +1,8 @@
 /**
- * The clients of a cluster in the lab: single appends that the user asked for, and the load. What they
- * are told is what an HTTP client would be told.
+ * Simulates the clients of a cluster in the lab. They get the same outcomes that an HTTP client would get.
+ *
+ * There are two kinds. A single append comes from the user or a scene, and its outcome is reported. The
+ * *load* is a steady stream of background appends, which are only counted.
  */
 
 import type { AppendOutcome } from '#console/model/source';
@@ -18,28 +20,31 @@ import { foremostMaster } from './leader';
 
 type Append = ActOf<'append'>;
 
-/** An append without an answer. */
+/** A single append that still waits for its answer. */
 interface Open {
   readonly append: Append;
   readonly process: MasterProcess;
   readonly beganAt: number;
-  /** Its number at that process; null: a process that stands still has not taken it yet. */
+  /**
+   * The request's number in that process, or null while a frozen process has not yet received the request.
+   */
   request: number | null;
 }
 
-/** How often the load appends, in simulated milliseconds; at a higher rate several at once. */
+/** The load's timer interval, in simulated milliseconds. At a high rate, each tick sends several appends. */
 const LOAD_EVERY_MS = 5;
-/** Entries after which the load ends by itself: many more would fill the memory of a browser's tab. */
+/** The load stops appending at this seq, because many more entries would fill the memory of a browser tab. */
 const LOAD_SEQ_MAX = 200_000;
 
 export class Appends {
-  /** How the last append with each id ended; the load's are not kept. */
+  /** The outcome of the latest single append with each id. */
   readonly outcomes = new Map<string, AppendOutcome>();
   private readonly open = new Set<Open>();
   private readonly counts = new AnswerCounts();
   private load: ActOf<'load'> = { do: 'load', perSecond: 0, w: 1 };
-  /** Rises with each change of the load: the former one ends. */
+  /** Rises with each change of the load, which tells the timer of the previous load to stop. */
   private loads = 0;
+  /** The number of appends that the load has sent. It makes each message unique. */
   private texts = 0;
   private readonly acknowledged: { readonly id: string; readonly client: ClientStatus }[] = [];
   private lastEnded: ClientStatus | null = null;
@@ -57,7 +62,10 @@ export class Appends {
     return this.load.perSecond;
   }
 
-  /** The client that has waited longest, and one whose entry is lost or else the last one answered. */
+  /**
+   * Returns up to two clients for the diagram. The first has waited longest. The second is the latest client
+   * whose acknowledged entry is on no disk, or else the client that was answered last.
+   */
   get clients(): readonly ClientStatus[] {
     const [open] = this.open;
     const waiting = open === undefined ? null : clientOf(open.append, 'waits', open.process.node);
@@ -86,7 +94,7 @@ export class Appends {
     if (timeoutMs !== null) this.world.timeline.after(timeoutMs, () => this.giveUp(open, 'timeout'));
   }
 
-  /** The client of this append does not wait for its answer any more. */
+  /** Disconnects every client that waits for an append with this id. No outcome is reported. */
   leave(id: string): void {
     for (const open of this.open) if (open.append.id === id) this.giveUp(open, 'gone');
   }
@@ -97,7 +105,7 @@ export class Appends {
     if (load.perSecond > 0) this.keepLoading(this.loads, 0);
   }
 
-  /** Clients of processes that have ended: they lose their connection. */
+  /** Reports a lost connection to every waiting client whose master's process has ended. */
   dropLost(): void {
     for (const open of this.open) {
       const { append, process, beganAt } = open;
@@ -138,7 +146,11 @@ export class Appends {
     this.onOutcome(append.id, outcome);
   }
 
-  /** @param owed appends that are due by now, and parts of one */
+  /**
+   * Schedules the load's next tick.
+   * @param generation identifies the load. The timer stops once another load is set.
+   * @param owed the fraction of an append that is left over from the previous tick
+   */
   private keepLoading(load: number, owed: number): void {
     const due = owed + (this.load.perSecond * LOAD_EVERY_MS) / 1_000;
     this.world.timeline.after(LOAD_EVERY_MS, () => {

@@ -1,4 +1,4 @@
-/** Shows a simulated world as the console has it: the same view as that of a live cluster. */
+/** Builds the console's `ClusterView` from a simulated world, in the same form as for a live cluster. */
 
 import { type AnsweredAppends, type Closed, type ClusterView, WAITING_SHOWN_MAX } from '#console/model/view';
 import { appendsAmong } from '#console/model/waiting';
@@ -11,7 +11,7 @@ import { takenAt } from './entries';
 import { foremostMaster } from './leader';
 import { type NodeContext, nodeView } from './node-view';
 
-/** A world with what is known about it beside its processes and disks. */
+/** A simulated world, with the facts that the view needs beyond its processes and disks. */
 export interface Shown extends Pick<NodeContext, 'faultsOf' | 'canAct' | 'isUnguarded'> {
   readonly world: World;
   readonly nodes: readonly string[];
@@ -49,7 +49,7 @@ export function clusterView(shown: Shown): ClusterView {
     waiting: master === null ? [] : appendsAmong(waitingAt(master)),
     waitingCount: view?.leadership?.clients.entryCount ?? 0,
     answered,
-    // As `npm start` sets it, with and without `--equal`.
+    // These are the defaults that `npm start` sets with and without `--equal`.
     defaultW: world.options.isPromotable === true ? 'majority' : 'all',
     broker: brokerOf(shown.nodes),
   };
@@ -67,6 +67,7 @@ function brokerOf(nodes: readonly string[]): ClusterView['broker'] {
   };
 }
 
+/** Returns the reason why an append would be refused now, or null if it would be accepted. */
 function closedBy(master: MasterProcess | null, now: number): Closed | null {
   if (master === null) return { reason: 'no-master', detail: 'No master is up.', missing: [] };
   const refusal = master.machine.view.refusal(now);

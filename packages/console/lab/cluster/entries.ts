@@ -1,9 +1,9 @@
-/** Reads entries from a simulated disk, as a reader of that node sees them. */
+/** Reads entries from the durable records of a simulated disk, whether they are committed or not. */
 
 import type { Entry } from '#console/model/source';
 import { entryOf, type LogRecord } from '#protocol/record';
 
-/** Entries from a seq on, at most `limit`. */
+/** Returns at most `limit` entries, starting at the seq `from`. */
 export function entriesFrom(durableRecords: readonly LogRecord[], from: number, limit: number): readonly Entry[] {
   const entries: Entry[] = [];
   for (let at = firstAt(durableRecords, from); at < durableRecords.length && entries.length < limit; at += 1) {
@@ -13,8 +13,9 @@ export function entriesFrom(durableRecords: readonly LogRecord[], from: number, 
   return entries;
 }
 
-/** Simulated time at which the master took this record, in milliseconds. */
+/** Returns the simulated time at which the master accepted this entry, in milliseconds. */
 export function takenAt({ bytes }: LogRecord): number {
+  // A simulated timestamp has the form `t1234`.
   return Number(entryOf(bytes).ts.slice(1));
 }
 
@@ -23,7 +24,7 @@ function shown(record: LogRecord): Entry {
   return { seq: record.seq, epoch, id, message, stream, version, type, ts: takenAt(record) };
 }
 
-/** Returns the position of the first record with at least this seq. Seqs never fall. */
+/** Returns the position of the first record with at least this seq. Seqs never decrease along the log. */
 function firstAt(durableRecords: readonly LogRecord[], seq: number): number {
   let low = 0;
   let high = durableRecords.length;

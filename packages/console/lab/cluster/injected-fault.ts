@@ -1,4 +1,4 @@
-/** Names the gravest fault that the lab has injected into a running node, in a word or three. */
+/** Names the most serious fault that the lab has injected into a running node, for the node's label. */
 import type { Faults, NodeView } from '#console/model/view';
 import { duration } from '#console/page/format';
 import type { World } from '#simulator/model/world';
@@ -8,7 +8,10 @@ type Injected = NonNullable<NodeView['injected']>;
 const outage = (word: string): Injected => ({ word, isOutage: true });
 const impairment = (word: string): Injected => ({ word, isOutage: false });
 
-/** @param faults those of a secondary. @returns null: it has none, or is not running */
+/**
+ * Returns the label, or null if the node is not running or has none of these faults.
+ * @param faults the settings of the node's fault injector, or null if it has none
+ */
 export function injectedFault(id: string, world: World, faults: Faults | null): Injected | null {
   const process = world.processes.get(id);
   if (process === undefined) return null;

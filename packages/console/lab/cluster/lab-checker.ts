@@ -1,6 +1,9 @@
 /**
- * The simulation's checker of logs, and what is done in the lab when a process starts or ends by
- * itself: a supervisor starts it again, and its clients learn that their connection is lost.
+ * Extends the simulation's invariant checker with the lab's reactions to processes that start and end.
+ *
+ * A world has only one watcher, so these reactions live in the checker. A new secondary gets a fault
+ * injector. When a process ends by itself, its clients lose their connection. If it has halted, a simulated
+ * supervisor restarts it.
  */
 
 import type { GuaranteeLedger } from '#simulator/checks/guarantee-ledger';
@@ -11,9 +14,11 @@ import type { Watcher, World } from '#simulator/model/world';
 import type { Appends } from './appends';
 import type { NodeFaults } from './node-faults';
 
-/** After which a supervisor starts a process again, in simulated milliseconds. */
+/** The delay before the supervisor restarts a halted process, in simulated milliseconds. */
 const SUPERVISOR_MS = 1_000;
-/** Above the cores' own limits: what one request and one batch may add. */
+/**
+ * The memory bounds that are checked. They exceed the cores' limits, as one request or batch may overshoot.
+ */
 const BOUNDS = { inFlightBytes: (1 << 26) + (1 << 20), bufferedRecords: 1 << 20 };
 
 interface Watched {
@@ -32,6 +37,7 @@ export class LabChecker extends LogChecker {
         appends.dropLost();
         world.timeline.after(SUPERVISOR_MS, () => world.start(node));
       },
+      // The process is still alive during this call, so `dropLost` has to run afterwards.
       changing: () => world.timeline.after(0, () => appends.dropLost()),
     });
   }
@@ -47,7 +53,10 @@ export class LabChecker extends LogChecker {
   }
 }
 
-/** For a cluster without one of its rules, which a check would stop before the harm can be seen. */
+/**
+ * Returns a watcher that keeps the checker's reactions, but does not check steps or disks. It is for a
+ * cluster with a rule removed (rules.ts), which a check would stop before the user could see the harm.
+ */
 export function withoutChecks(checker: LabChecker): Watcher {
   const ignore = (): void => undefined;
   return {

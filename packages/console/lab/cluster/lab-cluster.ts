@@ -1,9 +1,10 @@
 /**
- * A cluster of the user's in the lab: the real cores on the simulation's broker, disks and clock, and
- * the clients. It does what it is told (`perform`), and keeps a list of it.
+ * Runs a cluster on which the user can act: the production state machines (the *cores*) and their clients, on
+ * the simulation's broker, disks and clock. The cluster records every act, so that a link can replay it.
  *
- * The checkers of the simulation look on. A user may do more than the log is guaranteed to survive; from then
- * on the checkers check the guarantees that remain (checks/guarantee-ledger.ts).
+ * The simulation's checkers verify the invariants at every step, unless a rule is removed (rules.ts). A user
+ * may cause more damage than the log is guaranteed to survive. From then on, only the remaining guarantees
+ * are checked (packages/simulator/checks/guarantee-ledger.ts).
  */
 
 import type { AppendOutcome, Biography } from '#console/model/source';
@@ -27,9 +28,9 @@ import { RULES } from './rules';
 import { namesOf, type Setup } from './setup';
 import type { Stage } from './stage';
 
-/** How often a node's machine is told the time. */
+/** The interval between two ticks of a state machine, in simulated milliseconds. */
 const TICK_MS = 50;
-/** Its memory for what is under way; as the product's default. */
+/** The master's limit on bytes in flight. It equals the default of MAX_IN_FLIGHT_BYTES. */
 const IN_FLIGHT_BYTES_MAX = 1 << 26;
 
 export class LabCluster implements Stage {
@@ -41,7 +42,7 @@ export class LabCluster implements Stage {
   readonly checker: LabChecker;
   readonly appends: Appends;
   readonly faults: NodeFaults;
-  /** All that was done to it so far. */
+  /** All acts that were performed so far, oldest first. */
   readonly acts: TimedAct[] = [];
   failure: string | null = null;
   private readonly cores = new RecordedCores();
@@ -103,7 +104,7 @@ export class LabCluster implements Stage {
     return this.cores.historyOf(node, seq);
   }
 
-  /** From now on this is done to it, until something else is; without a course: nothing. */
+  /** Replaces the course, the script of future acts. Without an argument, no further acts are scheduled. */
   follow(course: Course = restful()): void {
     this.playback = new Playback(this.world.timeline, course);
   }
@@ -116,13 +117,16 @@ export class LabCluster implements Stage {
     return this.attempt(() => this.playback.step(end)) === true;
   }
 
-  /** Does it now. */
+  /** Records the act, and performs it at the current simulated time. */
   perform(act: Act): void {
     this.acts.push({ atMs: this.world.now, act });
     this.attempt(() => perform(act, this));
   }
 
-  /** A rule that is broken ends the cluster. A removed one is restored after each run, for other clusters. */
+  /**
+   * Calls `run` with the setup's rule removed, if it names one. A violated invariant stops the cluster for
+   * good. Returns null if the cluster is stopped.
+   */
   private attempt<T>(run: () => T): T | null {
     if (this.isOver) return null;
     const restorers = this.plant();
@@ -133,12 +137,13 @@ export class LabCluster implements Stage {
       this.failure = error.message;
       return null;
     } finally {
+      // Removing a rule patches prototypes, which all clusters share.
       for (const restore of restorers) restore();
     }
   }
 }
 
-/** Leaves the world alone for ever. */
+/** A course that never acts and never ends, so that time keeps passing. */
 function* restful(): Course {
   yield Number.POSITIVE_INFINITY;
 }

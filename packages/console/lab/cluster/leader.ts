@@ -1,10 +1,12 @@
-/** Finds out who leads in a simulated world, as an observer who sees all nodes. */
+/** Picks the master that the lab shows and sends appends to, when several master processes may be up. */
 import type { MasterProcess } from '#simulator/model/master-process';
 import type { World } from '#simulator/model/world';
 
 /**
- * The master that has the lock, unless a later one leads without it. While none has it: one of the
- * newest epoch, if possible one that takes itself for the leader. Null: no master is up.
+ * Returns the most authoritative master, or null if no master is up.
+ *
+ * With fixed roles, that is the holder of the lock, or else the leader of the newest epoch. If any node may
+ * lead, the leader comes before the holder. Without either, the first master of the newest epoch is returned.
  */
 export function foremostMaster(world: World): MasterProcess | null {
   const masters = world.options.masters.flatMap((node) => world.masterOf(node) ?? []);

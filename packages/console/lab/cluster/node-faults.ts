@@ -42,12 +42,15 @@ export class NodeFaults {
     );
   }
 
-  /** Null: the node is no secondary now. */
+  /** Returns the node's fault settings, or null if it is not running as a secondary. */
   of(node: string): Faults | null {
     return this.world.secondaryOf(node)?.injector?.settings ?? null;
   }
 
-  /** As services/secondary/driver.ts does it. Nothing happens to a node that is no secondary now. */
+  /**
+   * Changes a secondary's faults in the same way as services/secondary/driver.ts. Does nothing if the node is
+   * not running as a secondary.
+   */
   change(node: string, change: { readonly [Name in keyof Faults]?: Faults[Name] | undefined }): void {
     const process = this.world.secondaryOf(node);
     const injector = process?.injector ?? null;

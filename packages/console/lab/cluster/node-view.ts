@@ -1,4 +1,4 @@
-/** Shows one node of a simulated world as the console has it. */
+/** Builds the console's `NodeView` for one node of a simulated world. */
 
 import type { Faults, NodeState, NodeView } from '#console/model/view';
 import { NO_HARD_STATE } from '#protocol/hard-state';
@@ -12,13 +12,13 @@ import type { SimProcess } from '#simulator/model/sim-process';
 import type { World } from '#simulator/model/world';
 import { injectedFault } from './injected-fault';
 
-/** What is known about the cluster as a whole. */
+/** The facts about the whole cluster that the view of each node needs. */
 export interface NodeContext {
   readonly world: World;
-  /** Whose word about the others is shown; null: no master is up. */
+  /** The master whose opinion of the other nodes is shown, or null if no master is up. */
   readonly master: MasterProcess | null;
   readonly voters: readonly Voter[];
-  /** Null: it is no secondary now. */
+  /** Returns the node's injected faults, or null if it is not a running secondary with a fault injector. */
   faultsOf(node: string): Faults | null;
   /** Whether the user may act on the nodes. */
   readonly canAct: boolean;
@@ -26,6 +26,7 @@ export interface NodeContext {
   readonly isUnguarded: boolean;
 }
 
+/** The fields that are computed differently for a master, a secondary and a stopped node. */
 type Own = Pick<
   NodeView,
   | 'role'
@@ -78,6 +79,7 @@ function firstDifference(durableRecords: Disk['durableRecords'], master: MasterP
   return durableRecords.find((record, at) => differs(record, theirs[at]))?.seq ?? null;
 }
 
+/** Returns the newest epoch in the log if that epoch has no entry yet, and otherwise null. */
 function emptyEpochOf(durableRecords: Disk['durableRecords']): number | null {
   for (let at = durableRecords.length - 1; at >= 0; at -= 1) {
     const record = durableRecords[at];
@@ -110,7 +112,7 @@ function masterView({ machine }: MasterProcess, now: number): Own {
   };
 }
 
-/** As `/health` of a master says it (services/master/status/health.ts). */
+/** Returns the state that a real master reports at `/health` (services/master/status/health.ts). */
 function masterState(view: MasterProcess['machine']['view'], now: number): NodeState {
   const { phaseName, members, voters, quorum } = view;
   if (phaseName !== 'leader' && !(view.isBootstrapping(now) && !quorum.ok)) return phaseName;
@@ -148,7 +150,7 @@ function secondaryView({ machine, node }: SecondaryProcess, { master, world }: N
   };
 }
 
-/** What is on the disk of a node without a process. */
+/** Describes a node that has no process, from the contents of its disk. */
 function stoppedView(id: string, world: World): Own {
   const { durableRecords, hardState } = diskAt(id, world);
   return {
@@ -165,7 +167,10 @@ type Disk = Pick<DiskModel, 'store' | 'durableRecords' | 'hardState' | 'full' | 
 
 const NO_DISK: Disk = { store: '', durableRecords: [], hardState: NO_HARD_STATE, full: false, extraMs: 0 };
 
-/** The world makes a disk when a node first starts; looking at the node must not make it. */
+/**
+ * Returns the node's disk, or an empty stand-in if the node has never started. `world.diskOf` would create
+ * the disk, and a view must not change the world.
+ */
 function diskAt(id: string, world: World): Disk {
   return world.disks.get(id) ?? NO_DISK;
 }

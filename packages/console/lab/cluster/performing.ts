@@ -1,6 +1,9 @@
 /**
- * Does an act to a cluster. If the log guarantees less after an act, the guarantee is ended first, as by the
- * nemesis of the simulation (checks/ledger.ts says when).
+ * Carries out an act (acts.ts) on a cluster.
+ *
+ * Some acts destroy more than the log is guaranteed to survive (packages/simulator/checks/ledger.ts decides
+ * which). Like the simulation's nemesis, such an act first gives up the guarantee in the ledger. Otherwise
+ * the checkers would report the loss as a violation.
  */
 
 import type { GuaranteeLedger } from '#simulator/checks/guarantee-ledger';
@@ -24,10 +27,13 @@ interface Performed {
   readonly faults: NodeFaults;
 }
 
-/** In which a node that stops in order says so; the broker needs some milliseconds to take it. */
+/**
+ * The time between a graceful shutdown and the end of the process, in simulated milliseconds. The node's
+ * notice that it leaves needs a few milliseconds to reach the broker.
+ */
 const LEAVE_MS = 20;
 
-/** Names that the cluster does not have change nothing. */
+/** Performs the act now. An act on a node that the cluster does not have is ignored. */
 export function perform(act: Act, cluster: Performed): void {
   const { world, appends, faults } = cluster;
   if ('node' in act && !cluster.nodes.includes(act.node)) return undefined;

@@ -1,11 +1,14 @@
-/** Makes the real cores, masters with the history of their entries, as the product's process has it. */
+/**
+ * Creates the production state machines. As in a real process, each master records the history of its
+ * entries.
+ */
 
 import type { Biography } from '#console/model/source';
 import { EntryHistory } from '#master/history/entry-history';
 import { RecordedMachine } from '#master/history/recorded-machine';
 import { type Cores, REAL_CORES } from '#simulator/model/world';
 
-/** Entries whose history a master keeps. */
+/** The number of entries whose history a master keeps. */
 const ENTRIES_KEPT = 5_000;
 
 export class RecordedCores implements Cores {
@@ -18,7 +21,9 @@ export class RecordedCores implements Cores {
     return new RecordedMachine(settings, start, history);
   };
 
-  /** What the last master process of this node knows of the entry; null: nothing. */
+  /**
+   * Returns the entry's history as the node's latest master process recorded it, or null if there is none.
+   */
   historyOf(node: string, seq: number): Biography | null {
     return this.histories.get(node)?.of(seq) ?? null;
   }

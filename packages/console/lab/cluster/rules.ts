@@ -1,7 +1,7 @@
 /**
- * Removes one rule of the protocol from the real cores, so that a scene can show the harm. As with the
- * simulation's planted bugs, a core is wrapped or a method is replaced from outside. Only the lab's
- * worker loads this file.
+ * Removes one rule of the protocol from the production state machines (the *cores*), so that a scene can show
+ * the harm. As with the simulation's planted bugs, a core is wrapped, or a method is replaced from outside. A
+ * real node never runs this code: only the lab's worker does.
  */
 import { Leadership } from '#master/core/leadership/leadership';
 import { AckTracker } from '#master/core/members/ack-tracker';
@@ -14,7 +14,7 @@ import type { Cores } from '#simulator/model/world';
 import { replace, secondariesThat } from '#simulator/planting';
 import { NODES_MAX } from './sizes';
 
-/** Each is also the anchor of its section in the code tour. */
+/** Each id is also the anchor of the rule's section in the code tour. */
 export const RULE_IDS = ['write-concern', 'deduplication', 'order', 'quorum', 'commit'] as const;
 export type RuleId = (typeof RULE_IDS)[number];
 
@@ -73,7 +73,9 @@ export const RULES: Readonly<Record<RuleId, Rule>> = {
   },
 };
 
-/** Secondaries that append a misplaced batch at the end of their log, as a plain list would. */
+/**
+ * Returns a factory of secondaries that append a misplaced batch to the end of their log, like a plain list.
+ */
 function appendingAtEnd(isMisplaced: (batch: EntriesMessage, log: OutlineView) => boolean): Cores['secondary'] {
   return secondariesThat((step, { log: { outline } }) => (now, event) => {
     if (event.type !== 'delivery' || event.message.type !== 'entries') return step(now, event);
@@ -89,12 +91,14 @@ function movedToEnd(batch: EntriesMessage, { lastIndex, lastSeq, lastEpoch, last
   return { ...batch, prevIndex: lastIndex, prevEpoch: lastEpoch, prevReign: lastReign, records };
 }
 
-/** A secondary whose checksum differs from the master's would stop replicating. */
+/**
+ * Disables the checksum comparison, with which a secondary that differs from the master stops replicating.
+ */
 function withoutChecksum(): () => void {
   return replace(Replication.prototype, 'compare', { value: () => undefined });
 }
 
-/** Keeps only the urgent fetch, with which a secondary joins an epoch. */
+/** Disables gap repair, except for the urgent fetch with which a secondary joins an epoch. */
 function withoutGapRepair(): () => void {
   const { observe } = GapRepair.prototype;
   return replace(GapRepair.prototype, 'observe', {
@@ -104,7 +108,7 @@ function withoutGapRepair(): () => void {
   });
 }
 
-/** A node that is told to truncate a committed record would refuse, and stop replicating. */
+/** Lets a node truncate committed records. Normally it would refuse, and stop replicating. */
 function withoutTruncationGuard(): () => void {
   const { truncateFor } = ReplicaLog.prototype;
   return replace(ReplicaLog.prototype, 'truncateFor', {

@@ -1,4 +1,7 @@
-/** A run of `npm run sim`, to be looked at. It goes its own way: nobody can act on it. */
+/**
+ * Replays a run of `npm run sim` in the lab. The seed decides all faults and appends, so the user can only
+ * watch.
+ */
 
 import type { Biography } from '#console/model/source';
 import type { AnsweredAppends } from '#console/model/view';
@@ -42,7 +45,7 @@ export class SeedRun implements Stage {
     return this.simulation.failure?.what ?? null;
   }
 
-  /** What the seed has drawn, in lines. */
+  /** The settings and faults that were drawn from the seed, as several lines of text. */
   get profile(): string {
     return describeProfile(this.simulation.profile);
   }

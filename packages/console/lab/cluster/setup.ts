@@ -4,27 +4,27 @@ import { RULE_IDS } from './rules';
 import { NODES_MAX } from './sizes';
 
 export const setupSchema = z.strictObject({
-  /** Everything that is random follows from it. */
+  /** The seed of all random choices in the cluster. */
   seed: z.number().int().min(0).max(Number.MAX_SAFE_INTEGER),
-  /** n: the nodes that an append of `w=all` waits for. A standby is none of them. */
+  /** The number of nodes that an append with `w=all` waits for. A standby is not counted. */
   nodes: z.number().int().min(1).max(NODES_MAX),
   /**
-   * `master`: one node leads. `standby`: another master waits for its lock. `any`: every node may
-   * lead (PROMOTABLE=true).
+   * The nodes that may lead. `master` means a single master, and `standby` adds a second master that waits
+   * for the lock. With `any`, every node may lead (PROMOTABLE=true).
    */
   leaders: z.enum(['master', 'standby', 'any']),
-  /** The rule that is removed from the cores; left out: none. */
+  /** The rule that is removed from the state machines, if any. */
   without: z.enum(RULE_IDS).optional(),
 });
 export type Setup = Readonly<z.infer<typeof setupSchema>>;
 
 export const FIRST_SETUP: Setup = { seed: 1, nodes: 3, leaders: 'master' };
 
-/** The names of the nodes, as the masters' settings have them. */
+/** The names of the nodes, by role. */
 export interface NodeNames {
   /** The nodes that may lead. The first one bootstraps the log. */
   readonly masters: readonly string[];
-  /** SECONDARIES; where any node may lead, all of them. */
+  /** The masters' SECONDARIES setting. It lists all nodes if any node may lead. */
   readonly secondaries: readonly string[];
 }
 

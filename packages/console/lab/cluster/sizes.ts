@@ -1,9 +1,15 @@
-/** What the page needs of a cluster's setup; a file without a schema, for the page has no use for zod. */
+/**
+ * Holds the constants that the page shares with the worker. They are apart from the schemas, so that the page
+ * does not have to load zod.
+ */
 
-/** More nodes than that are no easier to understand, and no log needs them. */
+/** The size of the largest cluster. More nodes would teach nothing new, and no log needs them. */
 export const NODES_MAX = 9;
 
 export const SIZES: readonly number[] = Array.from({ length: NODES_MAX }, (_, at) => at + 1);
 
-/** What "Delay" adds to a message, in simulated milliseconds: enough for gap repair to overtake it. */
+/**
+ * The time that "Delay" adds to a message, in simulated milliseconds. It lets gap repair overtake the
+ * message.
+ */
 export const DELAY_MS = 1_000;

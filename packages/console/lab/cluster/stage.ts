@@ -1,22 +1,25 @@
-/** Defines what the lab plays: a cluster of the user's, or a run of `npm run sim`. */
+/**
+ * Defines a *stage*, the simulated cluster that the lab currently plays. It is either a cluster on which the
+ * user can act (lab-cluster.ts), or a run of `npm run sim` (seed-run.ts).
+ */
 
 import type { Biography } from '#console/model/source';
 import type { Journal } from '../traffic/journal';
 import type { Traffic } from '../traffic/traffic';
 import type { Shown } from './cluster-view';
 
-/** Times are simulated milliseconds since it began. */
+/** All times are simulated milliseconds since the start of the stage. */
 export interface Stage extends Shown {
   readonly journal: Journal;
   readonly traffic: Traffic;
-  /** Time does not pass any more. */
+  /** Whether time has stopped for good, because an invariant was violated or the run has ended. */
   readonly isOver: boolean;
-  /** The rule of the log that was broken, and how it shows; null: none. */
+  /** The description of the violated invariant, or null if none was violated. */
   readonly failure: string | null;
-  /** What the node knows of an entry's life; null: nothing. */
+  /** Returns the history that the node recorded for an entry as master, or null if it has none. */
   historyOf(node: string, seq: number): Biography | null;
   /** Lets time pass up to `end`. */
   runUntil(end: number): void;
-  /** Runs one event, if it is due by `end`. @returns false: none was */
+  /** Runs the next event or act if it is due by `end`. Returns false if none was due. */
   step(end: number): boolean;
 }

@@ -1,10 +1,10 @@
-/** Breaks the broker, and sets the load. */
+/** Renders the controls that inject broker faults, set the background load, and heal all faults. */
 import type { Act } from '../cluster/acts';
 import type { LabSource } from '../lab-source';
 import type { LabStatus } from '../play/calls';
 import { useAct } from './use-act';
 
-/** Appends a second. */
+/** The loads on offer, in appends per second. */
 const LOADS = [0, 10, 100, 1_000, 5_000];
 
 interface BrokerControlsProps {

@@ -1,4 +1,4 @@
-/** Opens a new cluster of the size and kind that the user wants. */
+/** Renders the form that opens a new cluster of the size and kind that the user chooses. */
 
 import type { Setup } from '../cluster/setup';
 import { SIZES } from '../cluster/sizes';
@@ -9,10 +9,10 @@ const LEADERS: readonly (readonly [Setup['leaders'], string])[] = [
   ['any', 'Any node may lead'],
 ];
 
-/** Seeds that are short in a link. */
+/** Seeds stay below this limit, so that they are short in a link. */
 const SEED_MAX = 1_000_000;
 
-/** @param setup of the present cluster, or what is offered */
+/** `setup` supplies the values that are selected at first. */
 export function ClusterForm({ setup }: { readonly setup: Setup }) {
   const open = (form: HTMLFormElement) => {
     const fields = new FormData(form);

@@ -1,6 +1,7 @@
 /**
- * Shows who reaches the broker. A stroke with the mouse cuts the connections that it crosses, and a click on
- * one reconnects it. The table beside it does the same by keyboard, so the map is for the eye only.
+ * Draws a map of the nodes' connections to the broker. Dragging the pointer across a connection cuts it, and
+ * a click restores it. The table beside the map (node-controls.tsx) does the same by keyboard, so the map is
+ * hidden from screen readers.
  */
 import { useRef } from 'preact/hooks';
 import type { LabSource } from '../lab-source';
@@ -13,15 +14,15 @@ interface NetworkMapProps {
   readonly status: LabStatus;
 }
 
-/** Of a pointer that is on the map. */
+/** A pointer event on the map. */
 type OnMap = PointerEvent & { readonly currentTarget: SVGSVGElement };
 
-/** As wide as a finger, in the map's units. */
+/** The greatest distance at which a click hits a connection, in the map's units. It allows for a finger. */
 const TOUCH = 14;
 
 export function NetworkMap({ lab, status: { nodes, broker } }: NetworkMapProps) {
   const act = useAct(lab);
-  /** Where the pointer was last, and whether it has cut something; null: it is up. */
+  /** The current drag's last position, and whether it has cut a connection. It is null between drags. */
   const stroke = useRef<{ readonly at: Point; readonly hasCut: boolean } | null>(null);
   const points = pointsOf(nodes.length);
   const nodesWhere = (isCut: boolean, fits: (point: Point) => boolean) =>
@@ -83,7 +84,7 @@ function Connection({ node, point: { x, y } }: { readonly node: NodeStatus; read
   );
 }
 
-/** Of a pointer, in the map's units. */
+/** Returns the pointer's position in the map's units. */
 function pointAt(event: OnMap): Point {
   const { left, top, width, height } = event.currentTarget.getBoundingClientRect();
   return {

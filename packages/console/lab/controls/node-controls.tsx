@@ -1,4 +1,7 @@
-/** Breaks single nodes: process, connection and disk. It does in words what the map does by mouse. */
+/**
+ * Renders the table of buttons that break a node's process, connection or disk. It is also the keyboard's
+ * alternative to network-map.tsx.
+ */
 import type { ComponentChildren } from 'preact';
 import type { Act } from '../cluster/acts';
 import type { LabSource } from '../lab-source';
@@ -48,7 +51,7 @@ function NodeRow({ node, perform }: NodeRowProps) {
       {word}
     </button>
   );
-  /** @param acts what switches it on, and off */
+  /** Renders a toggle button. The first of `acts` switches the fault on, and the second switches it off. */
   const toggle = (word: string, isOn: boolean, acts: readonly [Act, Act]) => (
     <button
       type="button"

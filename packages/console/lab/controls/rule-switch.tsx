@@ -1,11 +1,13 @@
-/** Replays the present step with or without the scene's rule, and links to that rule in the code tour. */
+/**
+ * Renders the switch that replays the current step with or without the scene's rule, and a code tour link.
+ */
 import codeTour from 'virtual:code-tour';
 import { useEffect, useState } from 'preact/hooks';
 import type { RuleStatus } from '../play/calls';
 
 interface RuleSwitchProps {
   readonly rule: RuleStatus;
-  /** The link to the present step with the switch in its other position. */
+  /** The link to the current step with the switch in its other position. */
   readonly other: string;
 }
 
@@ -15,7 +17,7 @@ export function RuleSwitch({ rule: { id, name, statement, removal, isRemoved }, 
   useEffect(() => setOn(isRemoved), [isRemoved]);
   const flip = (): void => {
     setOn(!isOn);
-    // After Next and Back, the address may name that step already.
+    // "Next" does not change the URL, so the URL may already equal `other`. Assigning it would fire no event.
     if (location.hash === other) dispatchEvent(new HashChangeEvent('hashchange'));
     else location.hash = other;
   };

@@ -1,4 +1,7 @@
-/** Says what a run of `npm run sim` is like and how it ends. */
+/**
+ * Shows a violated invariant, if any. For a run of `npm run sim`, also shows its profile, trace and final
+ * hash.
+ */
 import type { LabStatus } from '../play/calls';
 
 export function RunReport({ status }: { readonly status: LabStatus }) {

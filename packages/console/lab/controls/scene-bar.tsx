@@ -1,4 +1,4 @@
-/** Offers the scenes, and leads through the one that is played. */
+/** Renders the list of scenes, and the caption and step buttons of the current scene. */
 import { useEffect, useRef } from 'preact/hooks';
 import type { LabSource } from '../lab-source';
 import type { SceneStatus, SceneTitle } from '../play/calls';
@@ -8,13 +8,14 @@ import { useAct } from './use-act';
 interface SceneBarProps {
   readonly lab: LabSource;
   readonly titles: readonly SceneTitle[];
-  /** Null: none is played. */
+  /** The current scene, or null if none is being played. */
   readonly scene: SceneStatus | null;
 }
 
 export function SceneBar({ lab, titles, scene }: SceneBarProps) {
   const list = useRef<HTMLElement>(null);
-  // On a phone the titles scroll sideways. `scrollIntoView` would also scroll a page that embeds the lab.
+  // On a phone the titles scroll sideways, so the current title is centred. `scrollIntoView` would also
+  // scroll a page that embeds the lab.
   useEffect(() => {
     const current = list.current?.querySelector<HTMLElement>('[aria-current]');
     if (list.current && current)
@@ -39,7 +40,7 @@ export function SceneBar({ lab, titles, scene }: SceneBarProps) {
 interface SceneProps {
   readonly lab: LabSource;
   readonly scene: SceneStatus;
-  /** Undefined: this is the last scene. */
+  /** The next scene, or undefined after the last one. */
   readonly following: SceneTitle | undefined;
 }
 

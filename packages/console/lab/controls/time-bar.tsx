@@ -1,10 +1,12 @@
-/** Moves simulated time: play, pause, single steps, any moment that was reached, and links to it. */
+/**
+ * Renders the controls of simulated time: play, pause, single steps, the slider, the speed and the recorder.
+ */
 import { useState } from 'preact/hooks';
 import type { LabSource } from '../lab-source';
 import type { LabStatus } from '../play/calls';
 import { useAct } from './use-act';
 
-/** Simulated milliseconds in a real one. */
+/** The speeds on offer, in simulated milliseconds per real millisecond. */
 const SPEEDS: readonly (readonly [number, string])[] = [
   [0.01, '1/100 speed'],
   [0.1, '1/10 speed'],
@@ -77,7 +79,10 @@ export function TimeBar({ lab, status }: TimeBarProps) {
   );
 }
 
-/** Makes a link that plays again what was done since the recording began. */
+/**
+ * Renders the button that makes a link to a recording. The link holds all acts since the cluster started, and
+ * opens at the time at which the user pressed "Record".
+ */
 function Recorder({ lab, nowMs }: { readonly lab: LabSource; readonly nowMs: number }) {
   const act = useAct(lab);
   const [fromMs, setFrom] = useState<number | null>(null);

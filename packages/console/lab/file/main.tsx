@@ -1,4 +1,7 @@
-/** Starts the lab in its single file, which has no node and no other view (tools/lab-file-plugin.mts). */
+/**
+ * Starts the single-file lab: one HTML file with the lab and the code tour, which needs no server
+ * (tools/lab-file-plugin.mts).
+ */
 import workerCode from 'virtual:lab-worker';
 import { chooseTheme, themeChoice } from '#console/page/parts/colours';
 import { startConsole } from '#console/page/start-console';
@@ -6,12 +9,12 @@ import { LabControls } from '../controls';
 import { createLabSource } from '../source';
 import './code-tour.css';
 
-/** A classic worker: a page from file:// cannot start a module as one. */
+/** Starts a classic worker, because a page that was opened from file:// cannot start a module worker. */
 function startWorker(): Worker {
   return new Worker(URL.createObjectURL(new Blob([workerCode], { type: 'text/javascript' })), { name: 'lab' });
 }
 
-/** The code tour's way back leads to the address from which the reader came. */
+/** Keeps the code tour's "back" link pointing at the lab address from which the reader came. */
 function rememberWayBack(link: Element): void {
   const remember = (): void => {
     if (location.hash.startsWith('#lab')) link.setAttribute('href', location.hash);

@@ -1,11 +1,11 @@
 /**
- * Writes and reads what a link to the lab says after `#lab`. A cluster with all that was done to it, a
- * scene and a run of `npm run sim` each follow from a few words, since simulated time repeats itself.
+ * Writes and parses a lab *address*, the part of a link after `#lab`. The simulation is deterministic, so a
+ * few parameters reproduce a cluster with all its acts, a scene, or a run of `npm run sim`.
  *
- *     ?nodes=5&leaders=any&seed=7    a new cluster (cluster/setup.ts)
- *     … &acts=W1sxMjAwLHs…&at=5200   with these acts to it (base64url of JSON), at a time in milliseconds
- *     ?scene=rejoin&step=2           a scene, from this step on (from 1)
- *     … &without=order               either of these, with a rule removed (cluster/rules.ts)
+ *     ?nodes=5&leaders=any&seed=7    a new cluster (../cluster/setup.ts)
+ *     … &acts=W1sxMjAwLHs…&at=5200   with these acts (base64url of JSON), at this time in milliseconds
+ *     ?scene=rejoin&step=2           a scene, starting at this step (counted from 1)
+ *     … &without=order               a cluster or a scene, with a rule removed (../cluster/rules.ts)
  *     ?run=4711&schedule=random      a run of `npm run sim` with these options
  */
 import { z } from 'zod';
@@ -15,23 +15,23 @@ import { actSchema, type TimedAct } from '../cluster/acts';
 import type { RuleId } from '../cluster/rules';
 import { FIRST_SETUP, type Setup, setupSchema } from '../cluster/setup';
 
-/** Options of `npm run sim` that decide what a run is like. */
+/** The options of `npm run sim` that determine a run. */
 export type RunWish = Pick<SimulationOptions, 'seed' | 'schedule' | 'wild' | 'promotable'>;
 
 export type Address =
   | { readonly what: 'play'; readonly setup: Setup; readonly acts: readonly TimedAct[]; readonly atMs: number }
-  /** `step` from 0. */
+  /** `step` counts from 0 here, and from 1 in the link. */
   | { readonly what: 'scene'; readonly id: string; readonly step: number; readonly without?: RuleId | undefined }
   | { readonly what: 'run'; readonly wish: RunWish; readonly atMs: number };
 
 export const FIRST_ADDRESS: Address = { what: 'play', setup: FIRST_SETUP, acts: [], atMs: 0 };
 
-/** A link that says nothing that the lab can open; the message is for people. */
+/** The error for a link that the lab cannot open. The page shows its message to the user. */
 export class AddressError extends Error {
   override readonly name = 'AddressError';
 }
 
-/** Simulated time after which the lab stops, in milliseconds: replaying an hour takes some seconds. */
+/** The simulated time at which the lab stops, in milliseconds. Replaying that hour takes a few seconds. */
 export const TIME_MS_MAX = 3_600_000;
 const ACTS_MAX = 10_000;
 
@@ -62,7 +62,7 @@ const playSchema = z.strictObject({
 });
 const actsSchema = z.array(z.tuple([z.number().int().min(0).max(TIME_MS_MAX), actSchema])).max(ACTS_MAX);
 
-/** @returns what follows `#lab` */
+/** Returns the part of the link that follows `#lab`. */
 export function writeAddress(address: Address): string {
   switch (address.what) {
     case 'scene':
@@ -80,8 +80,8 @@ export function writeAddress(address: Address): string {
 }
 
 /**
- * @param text what follows `#lab`; '' gives `FIRST_ADDRESS` itself
- * Throws an `AddressError`.
+ * Parses the part of a link that follows `#lab`, and throws an `AddressError` if it is invalid. An empty text
+ * returns the object `FIRST_ADDRESS` itself, which `Session.isUntouched` compares by identity.
  */
 export function readAddress(text: string): Address {
   const fields = Object.fromEntries(new URLSearchParams(text));
@@ -112,7 +112,7 @@ function check<T>(schema: z.ZodType<T>, value: unknown): T {
   );
 }
 
-/** Only what is not undefined. */
+/** Returns a copy without the fields whose value is undefined. */
 function given<T extends object>(fields: T): { [Name in keyof T]: Exclude<T[Name], undefined> } {
   const said = Object.entries(fields).filter(([, value]) => value !== undefined);
   return Object.fromEntries(said) as { [Name in keyof T]: Exclude<T[Name], undefined> };

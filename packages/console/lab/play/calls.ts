@@ -1,6 +1,9 @@
 /**
- * Defines what the page and the lab's worker say to each other: calls, their answers, and the state of
- * what is played. All of it is plain data.
+ * Defines the messages between the page (../lab-source.ts) and the lab's worker (host.ts): calls, their
+ * answers, and the state of the simulation. All messages are plain data, because they pass through
+ * `postMessage`.
+ *
+ * A *run* here is a replay of `npm run sim`, as opposed to a cluster on which the user can act.
  */
 
 import type { AppendOutcome, Biography, Entry, WhatIf } from '#console/model/source';
@@ -11,26 +14,32 @@ import type { Setup } from '../cluster/setup';
 import type { JournalLine } from '../traffic/journal';
 import type { MessageInFlight } from '../traffic/traffic';
 
-/** Each call is answered with what it returns, or refused with a sentence. Times are simulated milliseconds. */
+/**
+ * The methods that the page can call. The worker answers with the return value, or refuses with the message
+ * of the error that was thrown. Times are simulated milliseconds.
+ */
 export interface LabCalls {
-  /** @param address what follows `#lab` in a link */
+  /** Opens the part of a link that follows `#lab`, and starts playing. */
   open(address: string): void;
   play(): void;
   pause(): void;
-  /** In a scene: finishes the present step at once, or begins the next one if it is finished. */
+  /** Finishes the scene's current step at once, or begins the next step if the current one is finished. */
   next(): void;
-  /** Until the next event that does something. */
+  /** Pauses, and runs until a state machine has handled an event other than an idle tick. */
   step(): void;
-  /** To before the last event that did something. */
+  /** Pauses, and rewinds to before the last event that was not an idle tick. */
   stepBack(): void;
   seek(atMs: number): void;
-  /** @param speed simulated milliseconds that pass in a real one */
+  /** Sets the speed, in simulated milliseconds per real millisecond. */
   setSpeed(speed: number): void;
   setSlowMotion(isOn: boolean): void;
-  /** Pauses at the first message in flight with a higher id, running until one is sent. @returns its id */
+  /** Runs until a message with an id above `afterId` is in flight, pauses, and returns that message's id. */
   nextMessage(afterId: number): number;
   perform(act: Act): void;
-  /** @returns a link to the present cluster, scene or run at that time, from `#lab` on */
+  /**
+   * Returns a link, from `#lab` on, to the cluster or run at that time. A scene's link names its current
+   * step.
+   */
   link(atMs: number): string;
   scenes(): readonly SceneTitle[];
   entries(node: string, from: number, limit: number): readonly Entry[];
@@ -43,7 +52,7 @@ export interface SceneTitle {
   readonly title: string;
 }
 
-/** A call by its number, name and arguments. */
+/** A call from the page. The worker repeats the number `call` in its answer or refusal. */
 export interface Call<Name extends keyof LabCalls = keyof LabCalls> {
   readonly call: number;
   readonly name: Name;
@@ -54,59 +63,65 @@ export type FromWorker =
   | { readonly type: 'answer'; readonly call: number; readonly value: unknown }
   | { readonly type: 'refusal'; readonly call: number; readonly message: string }
   | { readonly type: 'state'; readonly view: ClusterView; readonly status: LabStatus }
-  /** An append of the user has ended. */
+  /** An append of the user or of a scene has an outcome. */
   | { readonly type: 'ended'; readonly id: string; readonly outcome: AppendOutcome };
 
-/** What the lab knows beyond the view that live clusters have as well. */
+/** The state that the lab's controls show, in addition to the `ClusterView` that live clusters also have. */
 export interface LabStatus {
   readonly nowMs: number;
-  /** `nowMs` with the fraction of a millisecond that has passed since. */
+  /** `nowMs` plus the fraction of a millisecond that has passed since, so that messages move smoothly. */
   readonly exactMs: number;
   readonly isSlowMotion: boolean;
-  /** Up to where time can be moved and something is known to happen. */
+  /**
+   * The end of the time slider: the latest time that was reached, or that of a link's last act if it is
+   * later.
+   */
   readonly furthestMs: number;
   readonly isPlaying: boolean;
-  /** It replays, and will be at the wanted time in a moment. */
+  /** Whether the worker is still running at full speed towards a time that the user or a link has chosen. */
   readonly isSeeking: boolean;
   readonly speed: number;
-  /** Steps of the nodes' machines in a real second, as measured; 0 while nothing moves. */
+  /** The measured rate of state machine steps per real second, or 0 while time stands still. */
   readonly stepsPerSecond: number;
-  /** Null: a run of `npm run sim`, on which nobody can act. */
+  /** The cluster's setup, or null for a run. */
   readonly setup: Setup | null;
-  /** What a run has drawn from its seed, in lines; null: no run. */
+  /** The profile that a run has drawn from its seed, as several lines of text, or null if no run is shown. */
   readonly run: string | null;
-  /** Names what happened in the run so far, as `npm run sim` prints it; null: no run. */
+  /** The hash of the run's trace so far, as `npm run sim` prints it, or null if no run is shown. */
   readonly hash: string | null;
   readonly isOver: boolean;
-  /** The rule of the log that was broken; null: none. */
+  /** The description of the violated invariant, or null if none was violated. */
   readonly failure: string | null;
-  /** Every rule is checked; false: those that hold after any loss. */
+  /**
+   * False once the user has destroyed more than the log is guaranteed to survive. Only the invariants that
+   * hold after any loss are checked from then on.
+   */
   readonly isFullyChecked: boolean;
   readonly scene: SceneStatus | null;
   /** No link has chosen what is shown, and the user has not acted. */
   readonly isUntouched: boolean;
   readonly broker: { readonly isUp: boolean; readonly isBlocked: boolean };
   readonly nodes: readonly NodeStatus[];
-  /** Appends a second. */
+  /** The background load, in appends per second. */
   readonly load: number;
   readonly clients: readonly ClientStatus[];
   readonly inFlight: readonly MessageInFlight[];
   readonly journal: readonly JournalLine[];
-  /** The end of the raw trace of a paused run. */
+  /** The last lines of the raw trace while a run is paused. Otherwise the list is empty. */
   readonly recent: readonly string[];
 }
 
 export interface SceneStatus extends SceneTitle {
-  /** Of the present step, from 0. */
+  /** The index of the current step, from 0. */
   readonly at: number;
-  /** Number of steps. */
+  /** The number of steps. */
   readonly count: number;
   readonly caption: string;
-  /** What the caption says is so. */
+  /** Whether the step is finished: its caption has become true. */
   readonly isMet: boolean;
-  /** It did not become so. */
+  /** Whether the caption failed to become true in time, which ends the scene. */
   readonly isStuck: boolean;
-  /** Null: the scene cannot be played without a rule. */
+  /** The rule that the user can remove in this scene, or null if there is none. */
   readonly rule: RuleStatus | null;
 }
 
@@ -115,27 +130,27 @@ export interface RuleStatus {
   readonly name: string;
   /** The rule in one sentence. */
   readonly statement: string;
-  /** Says what the switch removes. */
+  /** The text that tells the student what the switch removes. */
   readonly removal: string;
   readonly isRemoved: boolean;
 }
 
 /** The client of one append. */
 export interface ClientStatus extends Pick<ActOf<'append'>, 'message' | 'w'> {
-  /** `lost`: it was acknowledged, and no disk has its entry now. */
+  /** `lost` means that the append was acknowledged, but its entry is now on no disk. */
   readonly state: 'waits' | 'lost' | AppendOutcome['status'];
-  /** The node that it asked; null: no master was up. */
+  /** The node that the client asked, or null if no master was up. */
   readonly node: string | null;
 }
 
-/** What the lab can do to a node, and has done. */
+/** The faults of a node that the lab's controls can switch on and off. */
 export interface NodeStatus {
   readonly id: string;
   readonly isUp: boolean;
-  /** It does not reach the broker. */
+  /** Whether the node is cut off from the broker. */
   readonly isCut: boolean;
   readonly isFrozen: boolean;
   readonly isDiskFull: boolean;
-  /** Milliseconds that a write takes longer. */
+  /** The extra time that each disk write takes, in milliseconds. */
   readonly diskDelayMs: number;
 }

@@ -1,6 +1,7 @@
 /**
- * The lab's end of the conversation with the page: takes calls, lets time pass while it plays, and
- * says what has changed. The worker gives it a clock and a way to speak (../worker.ts).
+ * Implements the worker's end of the protocol in calls.ts. The host answers the page's calls, advances the
+ * simulation once per frame, and sends the new state to the page. ../worker.ts supplies the real clock and
+ * the channel.
  */
 import { z } from 'zod';
 import { actSchema } from '../cluster/acts';
@@ -13,11 +14,16 @@ import type { Call, FromWorker, LabCalls } from './calls';
 import { Session } from './session';
 import { labStatus } from './status';
 
-/** Real time between two frames, in milliseconds: as often as people see a difference. */
+/**
+ * The real time between two frames, in milliseconds. People would not see the difference of a higher rate.
+ */
 export const FRAME_MS = 33;
-/** Part of a frame that the simulation may take; the rest is for calls and for showing it. */
+/**
+ * The real milliseconds of a frame that the simulation may use. The rest is for calls and for sending the
+ * state.
+ */
 const BUSY_MS = 26;
-/** Weight of the newest frame in the measured rate. */
+/** The weight of the newest frame in the moving average `stepsPerSecond`. */
 const RATE_WEIGHT = 0.1;
 
 const READ_ONLY = 'This is a replay of a simulation run and cannot be changed. Open a new cluster to act on the nodes.';
@@ -29,14 +35,14 @@ export class LabHost {
 
   constructor(
     private readonly say: (message: FromWorker) => void,
-    /** Real time in milliseconds. */
+    /** Returns the real time in milliseconds. */
     private readonly clock: () => number,
   ) {
     this.lastFrameAt = clock();
     this.session = new Session((id, outcome) => say({ type: 'ended', id, outcome }));
   }
 
-  /** Takes a call, and answers it. */
+  /** Answers a call, and then sends the new state unless the call is a query. */
   take({ call, name, args }: Call): void {
     try {
       const run = this.calls[name] as (...args: unknown[]) => unknown;
@@ -47,7 +53,9 @@ export class LabHost {
     if (!ASKS_ONLY.has(name)) this.show();
   }
 
-  /** To be called every `FRAME_MS`. */
+  /**
+   * Advances the simulation by the real time since the last frame. The worker calls this every `FRAME_MS`.
+   */
   frame(): void {
     const { session } = this;
     const beganAt = this.clock();
@@ -56,7 +64,7 @@ export class LabHost {
     if (!session.isPlaying && !session.isSeeking) return;
     const { trace } = session.stage.world;
     const { steps } = trace;
-    // After a pause of the whole page time does not jump.
+    // The elapsed time is capped, so that simulated time does not jump after the whole page was suspended.
     session.pass(Math.min(passedMs, 3 * FRAME_MS), () => this.clock() - beganAt < BUSY_MS);
     const rate = ((trace.steps - steps) / Math.max(passedMs, 1)) * 1_000;
     this.stepsPerSecond += (rate - this.stepsPerSecond) * RATE_WEIGHT;
@@ -121,5 +129,5 @@ export class LabHost {
   }
 }
 
-/** They change nothing. */
+/** The calls that change nothing, so that no new state has to follow their answer. */
 const ASKS_ONLY: ReadonlySet<keyof LabCalls> = new Set(['link', 'scenes', 'entries', 'history', 'whatIf']);

@@ -1,4 +1,7 @@
-/** Makes what an address names: a cluster with acts or a scene ahead of it, or a run. */
+/**
+ * Builds the stage that an address names: a cluster that will replay a link's acts or play a scene, or a run
+ * of `npm run sim`.
+ */
 import type { AppendOutcome } from '#console/model/source';
 import type { Course } from '#simulator/playback';
 import type { TimedAct } from '../cluster/acts';
@@ -11,16 +14,16 @@ import { type Address, AddressError } from './address';
 
 export interface Opened {
   readonly stage: Stage;
-  /** Null: the stage is a run, on which nobody can act. */
+  /** The stage as a cluster on which the user can act, or null if the stage is a run. */
   readonly cluster: LabCluster | null;
-  /** Null: there is none, or the user has acted and left it. */
+  /** The scene being played, or null if there is none. An act of the user ends the scene. */
   scene: ScenePlay | null;
 }
 
 /**
- * Time is at its beginning there, whatever the address says.
- * @param onOutcome receives the id and the outcome of each of the user's appends
- * Throws an `AddressError` for an unknown scene, step or rule.
+ * Builds the stage at time 0, whichever time or step the address names. Throws an `AddressError` for an
+ * unknown scene or step, or for a rule that the scene cannot remove.
+ * @param onOutcome receives the id and the outcome of each append, except those of the background load
  */
 export function openStage(address: Address, onOutcome: (id: string, outcome: AppendOutcome) => void): Opened {
   switch (address.what) {

@@ -1,11 +1,12 @@
 /**
- * Plays a stage: lets simulated time pass beside real time, at any pace, by single events, or back.
+ * Controls simulated time on the current stage (../cluster/stage.ts): plays it at any speed, steps through
+ * single events, and rewinds.
  *
- * Back in time means: from the beginning again, up to that moment. What follows from the seed and the
- * acts is the same each time. Acts that lie ahead happen again, until the user acts: then the past is
- * another one, and they are forgotten.
+ * Rewinding rebuilds the stage, and replays it from time 0 to the chosen moment. The same seed and acts
+ * always give the same events. Recorded acts after that moment happen again as time advances. If the user
+ * acts first, a new timeline begins, and those acts are discarded.
  *
- * Nothing here knows of workers or clocks; the caller says how much real time has passed.
+ * This file knows neither workers nor real clocks. The caller (host.ts) says how much real time has passed.
  */
 import type { AppendOutcome } from '#console/model/source';
 import type { Act, TimedAct } from '../cluster/acts';
@@ -14,14 +15,16 @@ import type { ScenePlay } from '../scenes/scene';
 import { type Address, FIRST_ADDRESS, TIME_MS_MAX } from './address';
 import { type Opened, openStage } from './opening';
 
-/** Between two looks at the real clock, in simulated milliseconds. */
+/** The simulated milliseconds that run between two checks of the real clock. */
 const SLICE_MS = 10;
-/** Speed while a message travels in slow motion: a hop of 1 to 3 ms takes 0.4 to 1.2 s. */
+/** The speed while a message travels in slow motion. A hop of 1 to 3 ms then takes 0.4 to 1.2 s. */
 const SLOW_MOTION_SPEED = 1 / 400;
-/** How long to look for the next message, in simulated milliseconds: several heartbeats. */
+/** How long `runToMessage` waits for a message, in simulated milliseconds. It covers several heartbeats. */
 const SILENCE_MS_MAX = 5_000;
 
-/** What a client is told whose append is not in the past any more. */
+/**
+ * The outcome of an append that is discarded, because a new timeline has begun or another address was opened.
+ */
 const UNDONE = {
   status: 'unknown',
   seq: null,
@@ -32,22 +35,25 @@ const UNDONE = {
 
 export class Session {
   isPlaying = false;
-  /** Simulated milliseconds that pass in a real one, as the user wants it. */
+  /** The speed that the user has chosen, in simulated milliseconds per real millisecond. */
   speed = 1;
-  /** Time slows down while messages other than heartbeats travel. */
+  /** Whether time slows down while messages other than heartbeats travel. */
   isSlowMotion = true;
-  /** Up to where it is known what happens, in simulated milliseconds. */
+  /**
+   * The latest simulated time that this timeline has reached, or that of a link's last act if it is later.
+   */
   furthestMs = 0;
+  /** The address from which a rewind rebuilds the stage. It includes the user's acts. */
   private address: Address = FIRST_ADDRESS;
   private opened: Opened;
-  /** Time that is being gone to, as fast as can be; null: none. */
+  /** The target time of the seek in progress, or null if there is none. */
   private wantedMs: number | null = null;
-  /** Simulated time that is due and has not passed, below a millisecond. */
+  /** The fraction of a simulated millisecond that is due, and is carried over to the next frame. */
   private owedMs = 0;
 
   /**
-   * @param onOutcome receives the id and the outcome of each of the user's appends, possibly again after a
-   * step back in time
+   * @param onOutcome receives the id and the outcome of each append, except those of the background load.
+   * After a rewind, it may receive the same outcome again.
    */
   constructor(private readonly onOutcome: (id: string, outcome: AppendOutcome) => void) {
     this.opened = openStage(this.address, onOutcome);
@@ -57,7 +63,7 @@ export class Session {
     return this.opened.stage;
   }
 
-  /** Null: no scene is played. */
+  /** The scene being played, or null if there is none. */
   get scene(): ScenePlay | null {
     return this.opened.scene;
   }
@@ -70,7 +76,7 @@ export class Session {
     return this.nowMs + this.owedMs;
   }
 
-  /** It is on its way to a time that the user has chosen. */
+  /** Whether a seek has yet to reach its target time. */
   get isSeeking(): boolean {
     return this.wantedMs !== null;
   }
@@ -80,13 +86,13 @@ export class Session {
     return this.address === FIRST_ADDRESS;
   }
 
-  /** What leads to the present moment again. */
+  /** The address that reproduces the current moment or, in a scene, the current step. */
   get link(): Address {
     const { address, nowMs: atMs, scene } = this;
     return address.what === 'scene' ? { ...address, step: scene?.at ?? 0 } : { ...address, atMs };
   }
 
-  /** Shows something else. Throws an `AddressError`, and changes nothing then. */
+  /** Replaces the stage. If the address is invalid, throws an `AddressError` and changes nothing. */
   open(address: Address): void {
     const opened = openStage(address, this.onOutcome);
     this.undo(this.actsAfter(0));
@@ -98,14 +104,14 @@ export class Session {
     else this.seek(address.atMs);
   }
 
-  /** Lets time pass; in a scene until the present step ends. */
+  /** Starts playing. In a scene, playing stops again when the current step is finished. */
   play(): void {
     this.isPlaying = !this.stage.isOver;
     // The next step begins a millisecond later, which slow motion would turn into a visible wait.
     if (this.scene?.isMet === true) this.stage.runUntil(this.nowMs + 1);
   }
 
-  /** In a scene: finishes the present step at once, or begins the next one if it is finished. */
+  /** Finishes the scene's current step at once, or begins the next step if the current one is finished. */
   next(): void {
     const { scene, stage } = this.opened;
     if (scene === null || scene.isOver) return;
@@ -121,31 +127,37 @@ export class Session {
     this.wantedMs = null;
   }
 
-  /** Goes to that time, back or ahead, by the next calls of `pass`. */
+  /**
+   * Starts a seek to an earlier or later time. The following calls of `pass` run there as fast as they can.
+   */
   seek(atMs: number): void {
     if (atMs < this.nowMs) this.opened = openStage(this.address, this.onOutcome);
     this.wantedMs = Math.min(atMs, TIME_MS_MAX);
   }
 
-  /** Runs events until a machine has done something. */
+  /** Pauses, and runs until a state machine has taken a *busy step*, which is any step but an idle tick. */
   step(): void {
     this.pause();
     this.runToStep(this.stage.world.trace.busySteps + 1);
   }
 
-  /** Goes back to before the last event with which a machine did something. */
+  /** Pauses, and rewinds to before the last event that caused a busy step. */
   stepBack(): void {
     this.pause();
     const { busySteps } = this.stage.world.trace;
     this.opened = openStage(this.address, this.onOutcome);
     const beforeLastEvent = this.runToStep(busySteps - 1);
     if (this.stage.world.trace.busySteps < busySteps) return;
-    // That event made several machines step.
+    // The last event caused several busy steps, so the replay overshot. A second replay stops before that
+    // event.
     this.opened = openStage(this.address, this.onOutcome);
     this.runToStep(beforeLastEvent);
   }
 
-  /** Pauses at the first message in flight after this one. @returns its id; null: none is sent */
+  /**
+   * Pauses, and runs until a message with an id above `afterId` is in flight. Returns that message's id, or
+   * null if none is sent in time.
+   */
   runToMessage(afterId: number): number | null {
     this.pause();
     const { stage } = this;
@@ -157,8 +169,8 @@ export class Session {
   }
 
   /**
-   * Real time has passed.
-   * @param hasTime whether the caller can spare more of it
+   * Advances simulated time by the equivalent of `realMs`, or towards the target of a seek.
+   * @param hasTime returns false once the caller's budget of real time is used up
    */
   pass(realMs: number, hasTime: () => boolean): void {
     const target = Math.min(this.wantedMs ?? this.nowMs + this.due(realMs), TIME_MS_MAX);
@@ -176,12 +188,16 @@ export class Session {
     this.arrive();
   }
 
-  /** Does it now. @returns false: nobody can act on what is shown */
+  /**
+   * Performs an act of the user now, which ends the scene and discards any later recorded acts. Returns false
+   * if the stage is a run of `npm run sim`, on which the user cannot act.
+   */
   perform(act: Act): boolean {
     const { cluster } = this.opened;
     if (cluster === null) return false;
+    // A seek in progress is completed first.
     if (this.wantedMs !== null) this.pass(0, () => true);
-    // Whatever else happens in this millisecond comes first, so that a replay does the same.
+    // All other events of this millisecond run before the act, as they will in a replay.
     this.stage.runUntil(this.nowMs);
     this.undo(this.actsAfter(cluster.acts.length));
     cluster.follow();
@@ -192,7 +208,10 @@ export class Session {
     return true;
   }
 
-  /** Not during the bootstrap, a seek or a fast-forward, and not under load, which never lets up. */
+  /**
+   * Whether slow motion may apply. It does not during the bootstrap (before the first act), a seek, a
+   * fast-forward or a run of `npm run sim`. Nor does it under load, where the traffic never stops.
+   */
   private get maySlowDown(): boolean {
     const { cluster } = this.opened;
     if (!this.isSlowMotion || this.isSeeking || this.speed > 1 || cluster === null) return false;
@@ -203,7 +222,9 @@ export class Session {
     return this.maySlowDown && this.stage.traffic.isBusy;
   }
 
-  /** @returns the number of busy steps before the last event that it ran */
+  /**
+   * Runs events until the trace has counted `busySteps` busy steps. Returns the count before the last event.
+   */
   private runToStep(busySteps: number): number {
     const { stage } = this.opened;
     let before = 0;
@@ -215,15 +236,17 @@ export class Session {
     return before;
   }
 
-  /** Acts of the user but the first `count`. */
+  /** Returns the recorded acts after the first `count`. A scene or a run has none. */
   private actsAfter(count: number): readonly TimedAct[] {
     return this.address.what === 'play' ? this.address.acts.slice(count) : [];
   }
 
+  /** Tells the clients of the appends among these discarded acts to stop waiting. */
   private undo(acts: readonly TimedAct[]): void {
     for (const { act } of acts) if (act.do === 'append') this.onOutcome(act.id, UNDONE);
   }
 
+  /** Returns the whole simulated milliseconds that `realMs` is worth now, and carries the fraction over. */
   private due(realMs: number): number {
     if (!this.isPlaying) return 0;
     const speed = this.isSlowed ? SLOW_MOTION_SPEED : this.speed * (this.scene?.step.pace ?? 1);
@@ -232,12 +255,13 @@ export class Session {
     return Math.floor(dueMs);
   }
 
+  /** Updates `furthestMs` after time has advanced, and ends a seek that can go no further. */
   private arrive(): void {
     this.furthestMs = Math.max(this.furthestMs, this.nowMs);
     if (this.wantedMs !== null && (this.nowMs >= this.wantedMs || this.stage.isOver)) this.wantedMs = null;
   }
 
-  /** Plays the steps before this one at once. */
+  /** Plays the scene at full speed until the given step begins. */
   private skipTo(step: number): void {
     const { scene, stage } = this.opened;
     while (scene !== null && scene.at < step && !scene.isStuck && !stage.isOver) stage.runUntil(this.nowMs + 1);

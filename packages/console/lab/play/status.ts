@@ -1,4 +1,4 @@
-/** Reads the state of what is played, for the lab's controls. */
+/** Builds the `LabStatus` that the worker sends to the lab's controls. */
 import { LabCluster } from '../cluster/lab-cluster';
 import { RULES, type RuleId } from '../cluster/rules';
 import { SeedRun } from '../cluster/seed-run';
@@ -7,7 +7,7 @@ import type { ScenePlay } from '../scenes/scene';
 import type { LabStatus, NodeStatus, RuleStatus, SceneStatus } from './calls';
 import type { Session } from './session';
 
-/** Steps that are shown while time stands still. */
+/** The number of lines of a run's raw trace that are shown while the run is paused. */
 const STEPS_SHOWN = 12;
 
 export function labStatus(session: Session, stepsPerSecond: number): LabStatus {

@@ -1,4 +1,6 @@
-/** Scenes of who may lead: a majority that is lost, a takeover, and an attempt at two masters at once. */
+/**
+ * Defines the scenes about who may lead: a lost majority, a failover, and two nodes that both claim to lead.
+ */
 import { append, beginning, isEqual, isSettled, isWell, lose, queued, RECOVERY, shows } from './parts';
 import type { Scene } from './scene';
 

@@ -1,14 +1,16 @@
 /**
- * Figure 8 of the Raft paper (§5.4.2): an entry of a former epoch can be on a majority of the nodes and
- * still be replaced, so it does not count as committed. Steps 2, 3, 4 and 7 are the figure's (a) to (d);
- * node-1 and node-2 are the paper's S1 and S2, node-3 is its S5. The captions do not need the paper.
+ * Defines the scene of figure 8 in the Raft paper (§5.4.2). An entry of a former epoch can be on a majority
+ * of the nodes and still be replaced, so it does not count as committed.
+ *
+ * The figure's (a) to (d) begin at steps 2, 3, 4 and 7, counted from 1. node-1 and node-2 are the paper's S1
+ * and S2, and node-3 is its S5. The captions do not assume that the reader knows the paper.
  */
 import type { Act } from '../cluster/acts';
 import { acksOf, append, beginning, isEqual, isQuiet, isWell, lose, RECOVERY, shows } from './parts';
 import type { Scene, Seen } from './scene';
 
 const NODES = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5'];
-/** Long enough to cut a node off before its write is done. */
+/** A disk delay that is long enough to cut a node off before its write is done. */
 const SLOW_DISK_MS = 20_000;
 
 /** The votes among five nodes take 20 s in slow motion, and only their result matters here. */
@@ -16,10 +18,14 @@ const ELECTION = { skipsSlowMotion: true } as const;
 
 const cut = (...nodes: string[]): Act[] => nodes.map((node) => ({ do: 'cut', node }));
 const join = (...nodes: string[]): Act[] => nodes.map((node) => ({ do: 'join', node }));
-/** Nodes that vote, and do not stand for election. */
+/**
+ * Pauses or resumes these nodes. A paused node votes, but takes no entries and does not stand for election.
+ */
 const pause = (paused: boolean, ...nodes: string[]): Act[] =>
   nodes.map((node) => ({ do: 'faults', node, change: { paused } }));
-/** The broker keeps entries for nodes that are away; the figure has no broker. */
+/**
+ * Purges these nodes' queues. The broker would keep entries for absent nodes, but the figure has no broker.
+ */
 const forget = (...nodes: string[]): Act[] => nodes.map((node) => ({ do: 'purge queue', node }));
 const slow = (ms: number, node: string): Act => ({ do: 'slow disk', node, ms });
 

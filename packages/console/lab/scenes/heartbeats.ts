@@ -1,4 +1,4 @@
-/** The scene of failure detection: a silent secondary is Suspected, then Unhealthy. */
+/** Defines the scene about failure detection: a silent secondary becomes Suspected, and then Unhealthy. */
 import { beginning, isWell } from './parts';
 import type { Scene } from './scene';
 

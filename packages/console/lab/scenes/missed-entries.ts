@@ -1,4 +1,7 @@
-/** Scenes of nodes that miss entries: on their own account, on the way, and all of them with the disk. */
+/**
+ * Defines the scenes in which a secondary misses entries: its queue is lost, a batch is lost, or its disk is
+ * wiped.
+ */
 import { append, beginning, isEqual, isSettled, isWell, queued, shows } from './parts';
 import type { Scene } from './scene';
 

@@ -1,9 +1,9 @@
-/** What several scenes say in the same way. */
+/** Holds the acts, steps and checks that several scenes share. */
 import type { ClusterView } from '#console/model/view';
 import type { Act, ActOf } from '../cluster/acts';
 import type { SceneStep, Seen } from './scene';
 
-/** The message is the id, too, so a second append of a text is a retry. */
+/** Returns an append whose id is its message, so that a second append of the same text is a retry. */
 export function append(
   message: string,
   w: ActOf<'append'>['w'],
@@ -12,25 +12,30 @@ export function append(
   return { do: 'append', message, id: message, w, timeoutMs: null, expectedSeq: null, ...more };
 }
 
-/** Every node is up, follows the master and has a vote. */
+/** Whether appends are accepted, and every node is healthy and has a vote. */
 export function isWell({ closed, nodes }: ClusterView): boolean {
   return closed === null && nodes.every(({ state, isVoter }) => isVoter && (state === 'ok' || state === 'Healthy'));
 }
 
-/** The first step: the nodes find each other, and every heartbeat has said so. */
+/** Returns a scene's first step, which waits until the nodes have found each other and all are healthy. */
 export function beginning(caption: string): SceneStep {
   return { acts: [], caption, forMs: 1_200, holds: ({ view }) => isWell(view) };
 }
 
-/** For a last step, in which the cluster recovers: its result is shown once the traffic has settled. */
+/**
+ * The options of a last step in which the cluster recovers. The step skips slow motion, and lasts long enough
+ * for the traffic to settle.
+ */
 export const RECOVERY = { forMs: 1_500, skipsSlowMotion: true } as const;
 
-/** Names of the nodes that are known to hold the entry whose client waits; null: none waits with this id. */
+/**
+ * Returns the nodes that are known to hold a waiting append's entry, or null if no append with this id waits.
+ */
 export function acksOf({ view }: Seen, id: string): readonly string[] | null {
   return view.waiting.find((each) => each.id === id)?.acks ?? null;
 }
 
-/** Whether a reader of each of these nodes sees exactly these messages. Without names: of every node. */
+/** Whether each of these nodes holds exactly these messages. If no node is named, all nodes are checked. */
 export function shows(seen: Seen, messages: readonly string[], ...nodes: string[]): boolean {
   const ids = nodes.length > 0 ? nodes : seen.view.nodes.map(({ id }) => id);
   return ids.every((id) => isEqual(seen.messagesOf(id), messages));
@@ -40,12 +45,12 @@ export function queued(seen: Seen, node: string): number {
   return seen.node(node).queue?.messages ?? 0;
 }
 
-/** No message but heartbeats is on its way, so the picture shows a result. */
+/** Whether only heartbeats are in flight, so that the diagram shows a result. */
 export function isQuiet({ inFlight }: Seen): boolean {
   return inFlight.every(({ isRoutine }) => isRoutine);
 }
 
-/** It is quiet, and every queue is empty. */
+/** Whether only heartbeats are in flight, and the queue of every secondary is empty. */
 export function isSettled(seen: Seen): boolean {
   return isQuiet(seen) && seen.view.nodes.every(({ id, role }) => role === 'master' || queued(seen, id) === 0);
 }
@@ -54,7 +59,9 @@ export function isEqual(a: readonly string[] | null, b: readonly string[]): bool
   return a !== null && a.length === b.length && b.every((each, at) => a[at] === each);
 }
 
-/** Nodes that vote, and lose this share of their entries. */
+/**
+ * Makes these nodes drop the share `dropRate` of their batches. They still vote. A rate of 0 ends the fault.
+ */
 export function lose(dropRate: number, ...nodes: string[]): Act[] {
   return nodes.map((node) => ({ do: 'faults', node, change: { dropRate } }));
 }

@@ -1,4 +1,4 @@
-/** The scene of retries: the broker's to a secondary, and a client's to the master. */
+/** Defines the scene about retries: the broker redelivers a batch, and then a client repeats its append. */
 import { append, beginning, queued, shows } from './parts';
 import type { Scene } from './scene';
 

@@ -1,10 +1,11 @@
 /**
- * Defines a scene: a story that the lab plays step by step. Every step does something to the cluster
- * and says what is to be seen; a check says whether it is so. The unit test plays all scenes to their
- * ends, so no caption claims what does not happen.
+ * Defines and plays a *scene*, a story that the lab tells step by step. Each step performs acts on the
+ * cluster, and has a caption and a check of that caption. A test plays every scene to its end, so that no
+ * caption claims something that does not happen.
  *
- *     step ──its acts are done──▶ playing ──`holds`, after `forMs` at the earliest──▶ met ──▶ next step
- *                                    └──not within STEP_MS_MAX──▶ stuck, and the scene with it
+ * A step begins with its acts, and then lets time pass. It is *met* once `forMs` has passed and its check
+ * `holds`, and the next step follows. A step that is not met within `STEP_MS_MAX` is *stuck*, which ends the
+ * scene.
  */
 import type { AppendOutcome } from '#console/model/source';
 import type { ClusterView, NodeView } from '#console/model/view';
@@ -18,43 +19,46 @@ import type { Setup } from '../cluster/setup';
 import type { MessageInFlight } from '../traffic/traffic';
 
 interface Claim {
-  /** What happens, for people who see the nodes beside it. */
+  /** The text that explains the step to a user who sees the diagram beside it. */
   readonly caption: string;
   /** Whether the caption is true by now. */
   readonly holds: (seen: Seen) => boolean;
 }
 
 export interface SceneStep extends Claim {
-  /** Done when the step begins, in this order. */
+  /** The acts that are performed when the step begins, in this order. */
   readonly acts: readonly Act[];
-  /** What the same acts lead to without the scene's rule; left out: the same. */
+  /** The caption and check that apply when the scene's rule is removed, if they differ. */
   readonly without?: Claim;
-  /** The step lasts so long at least, in simulated milliseconds; left out: until it holds. */
+  /** The step's minimum duration, in simulated milliseconds. The default is 0. */
   readonly forMs?: number;
-  /** Simulated milliseconds that pass in a real one; left out: 1. */
+  /** The factor by which the user's speed is multiplied during this step. The default is 1. */
   readonly pace?: number;
-  /** Only its result matters, and its many messages would take half a minute in slow motion. */
+  /**
+   * Turns slow motion off, for a step whose many messages would take too long and matter only for their
+   * result.
+   */
   readonly skipsSlowMotion?: true;
 }
 
 export interface Scene {
-  /** Its name in a link. */
+  /** The scene's name in a link. */
   readonly id: string;
   readonly title: string;
   readonly setup: Setup;
-  /** The rule that it teaches, and can be played without; left out: none. */
+  /** The rule that the scene teaches and that the user can remove, if there is one. */
   readonly rule?: RuleId;
   readonly steps: readonly SceneStep[];
 }
 
-/** Longest time of a step, in simulated milliseconds: some elections. */
+/** The longest duration of a step, in simulated milliseconds. It leaves time for several elections. */
 const STEP_MS_MAX = 60_000;
-/** How often `holds` is asked, in simulated milliseconds. */
+/** The interval between two calls of `holds`, in simulated milliseconds. */
 const LOOK_MS = 2;
-/** More than a scene appends. */
+/** The limit on the entries that a check reads from a node. No scene appends that many. */
 const ENTRIES_SEEN = 1_000;
 
-/** What the checks of a scene see: what the page shows. */
+/** Gives the checks of a scene access to the facts that the page shows. */
 export class Seen {
   constructor(private readonly cluster: LabCluster) {}
 
@@ -72,7 +76,7 @@ export class Seen {
     return this.cluster.traffic.inFlight;
   }
 
-  /** Null: the append with this id waits for its answer. */
+  /** Returns the outcome of the append with this id, or null if it still waits or was never sent. */
   outcomeOf(id: string): AppendOutcome | null {
     return this.cluster.appends.outcomes.get(id) ?? null;
   }
@@ -81,24 +85,24 @@ export class Seen {
     return this.outcomeOf(id)?.status === 'acknowledged';
   }
 
-  /** Epoch of the last record on the node's disk; 0: it has none. */
+  /** Returns the epoch of the last record on the node's disk, or 0 if the disk has no records. */
   lastEpochOf(id: string): number {
     return this.cluster.world.diskOf(id).durableRecords.at(-1)?.epoch ?? 0;
   }
 
-  /** What a reader of this node sees. */
+  /** Returns the messages of the node's durable entries, whether they are committed or not. */
   messagesOf(id: string): readonly string[] {
     return entriesFrom(this.cluster.world.diskOf(id).durableRecords, 1, ENTRIES_SEEN).map(({ message }) => message);
   }
 }
 
-/** A scene that is played on a cluster. */
+/** The progress of a scene that is being played on a cluster. */
 export class ScenePlay {
-  /** Number of the present step, from 0. */
+  /** The index of the current step, from 0. */
   at = 0;
-  /** What its caption says is so. */
+  /** Whether the current step is finished: its caption has become true. */
   isMet = false;
-  /** It did not become so in time. */
+  /** Whether the caption failed to become true in time. */
   isStuck = false;
 
   constructor(
@@ -116,14 +120,17 @@ export class ScenePlay {
     return this.isStuck || (this.isMet && this.at === this.scene.steps.length - 1);
   }
 
-  /** Does what the scene says; after its end nothing. */
+  /**
+   * Performs the steps in order. After the last step or a stuck one, the cluster keeps running without acts.
+   */
   *course(): Course {
     for (const at of this.scene.steps.keys()) {
       this.at = at;
       this.isMet = false;
       yield* this.play(this.step);
       if (!this.isMet) break;
-      // A moment in which the caller can see that the step is met.
+      // The next step begins a millisecond later, so that the session can see that this step is met, and
+      // pause.
       yield this.cluster.world.now + 1;
     }
     yield Number.POSITIVE_INFINITY;

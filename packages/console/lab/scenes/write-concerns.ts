@@ -1,4 +1,7 @@
-/** Scenes of what a client waits for: blocking replication, w = 1, 2, 3, and the exercise's self-check. */
+/**
+ * Defines the scenes about what a client waits for: blocking replication, the write concerns 1 to 3, and the
+ * self-check of the exercise (docs/tutorial.md).
+ */
 import type { Act } from '../cluster/acts';
 import { acksOf, append, beginning, isEqual, isSettled, isWell, lose, RECOVERY, shows } from './parts';
 import type { Scene, Seen } from './scene';
@@ -6,7 +9,7 @@ import type { Scene, Seen } from './scene';
 const THREE = { seed: 1, nodes: 3, leaders: 'master' } as const;
 const SECONDARIES = ['secondary-1', 'secondary-2'];
 const ALL = ['master', ...SECONDARIES];
-/** In slow motion: an entry is on all nodes within some 10 ms. */
+/** The pace of a step that would be too quick to see: an entry reaches all nodes in about 10 ms. */
 const SLOW = 0.01;
 
 export const BLOCKING: Scene = {
@@ -42,7 +45,7 @@ export const BLOCKING: Scene = {
 
 const delay = (node: string, delayMs: number): Act => ({ do: 'faults', node, change: { delayMs } });
 
-/** Whether the append was acknowledged while exactly these nodes had its entry. */
+/** Whether the append was acknowledged while exactly these nodes were known to hold its entry. */
 function isAcknowledgedBy(seen: Seen, id: string, nodes: readonly string[]): boolean {
   const outcome = seen.outcomeOf(id);
   return outcome?.status === 'acknowledged' && isEqual(outcome.acks, nodes);

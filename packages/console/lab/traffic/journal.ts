@@ -1,4 +1,4 @@
-/** Keeps the latest steps of the state machines, each as a sentence. */
+/** Keeps the latest steps of the state machines as sentences, for the panel "Last steps". */
 
 import { list } from '#console/page/format';
 import type { AppendAnswer, MasterEffect, MasterEvent } from '#master/core/events';
@@ -17,15 +17,15 @@ export interface JournalLine {
   readonly id: number;
   readonly atMs: number;
   readonly text: string;
-  /** Heartbeats and bookkeeping. The next line replaces such a line. */
+  /** Whether the line is only about heartbeats or bookkeeping. The next line replaces such a line. */
   readonly isRoutine: boolean;
 }
 
 export class Journal {
-  /** Oldest first. */
+  /** The latest lines, oldest first. */
   readonly lines: JournalLine[] = [];
   private lastId = 0;
-  /** The duplicates that each secondary had discarded by its last step. */
+  /** The number of duplicates that each secondary's state machine had discarded by its last step. */
   private readonly duplicates = new WeakMap<object, number>();
 
   constructor(private readonly world: World) {
@@ -59,6 +59,7 @@ export class Journal {
     return event.message.epoch < (this.world.secondaryOf(node)?.machine.epoch ?? 0);
   }
 
+  /** Whether the node has discarded a duplicate since the previous call for that node. */
   private hasDiscarded(node: string): boolean {
     const secondary = this.world.secondaryOf(node)?.machine;
     if (secondary === undefined) return false;

@@ -1,6 +1,8 @@
 /**
- * Tracks the messages in flight between the nodes and the broker, and drops, delays or duplicates
- * them on request. Hops are numbered in sending order, so an id means the same hop in every replay.
+ * Tracks the messages in flight, and drops, delays or duplicates them on request.
+ *
+ * A *hop* is one message on its way from a node to the broker, or from the broker to a node. Hops are
+ * numbered in sending order, so an id means the same hop in every replay.
  */
 
 import type { Leg } from '#console/page/flow/layout';
@@ -36,6 +38,9 @@ interface Flight {
 
 export class Traffic {
   private readonly flights = new Map<number, Flight>();
+  /**
+   * The time at which each message reached the broker. A delivery that leaves later has waited in a queue.
+   */
   private readonly publishedAtMs = new WeakMap<Envelope, number>();
   private lastId = 0;
 
@@ -46,7 +51,10 @@ export class Traffic {
     world.broker.carrier = (hop) => this.send(hop);
   }
 
-  /** Whether a message other than a heartbeat is travelling. A delayed one counts as it arrives. */
+  /**
+   * Whether a message other than a heartbeat is travelling. A delayed message counts only just before it
+   * arrives.
+   */
   get isBusy(): boolean {
     const { now, faults } = this.world;
     return [...this.flights.values()].some(
@@ -76,7 +84,7 @@ export class Traffic {
     });
   }
 
-  /** Has no effect on a message that has arrived, and notes that in the journal. */
+  /** Drops, delays or duplicates a hop. If the hop is not in flight, only notes that in the journal. */
   tamper({ hop: id, how }: ActOf<'tamper'>): void {
     const flight = this.flights.get(id);
     const message = flight === undefined ? null : unpack(flight.hop.cargo.envelope);
@@ -106,6 +114,7 @@ export class Traffic {
   private schedule(id: number, flight: Flight): void {
     this.flights.set(id, flight);
     this.world.timeline.at(flight.arrivesAtMs, () => {
+      // The hop was dropped, or was delayed and has another timer.
       if (this.flights.get(id) !== flight) return;
       this.flights.delete(id);
       if (flight.hop.isToBroker) this.publishedAtMs.set(flight.hop.cargo.envelope, this.world.now);

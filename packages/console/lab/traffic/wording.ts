@@ -5,7 +5,10 @@ import type { WireMessage } from '#protocol/wire/messages';
 
 const RECORDS_SHOWN_MAX = 5;
 const PREVIEW_LENGTH_MAX = 40;
-/** Random ids and capability flags, which explain nothing about replication. */
+/**
+ * The fields that are not listed, such as random ids and capability flags, which explain nothing about
+ * replication.
+ */
 const OMITTED_FIELDS = /^(type|records|voters|learners|removed|httpUrl|round|knows.*|store.*|.*reign|.*log)$/i;
 
 /** Whether messages of this type are sent periodically, even by an idle cluster. */
@@ -13,7 +16,7 @@ export function isRoutine(type: string): boolean {
   return type === 'heartbeat' || type === 'announce';
 }
 
-/** A word or two for the diagram. */
+/** Returns the message's label in the diagram, which is a word or two. */
 export function labelOf(message: WireMessage): string {
   if (message.type === 'entries') return `batch ${seqsOf(message.records) ?? ''}`.trim();
   if (message.type === 'ack') return `ack ${message.applied}`;
@@ -23,7 +26,7 @@ export function labelOf(message: WireMessage): string {
   return message.type === 'claim' ? 'vote?' : message.type;
 }
 
-/** A noun phrase. */
+/** Describes the message in a noun phrase, for use inside a sentence. */
 export function describeMessage(message: WireMessage): string {
   switch (message.type) {
     case 'entries':
@@ -85,7 +88,7 @@ export function fieldsOf(message: WireMessage): readonly (readonly [string, stri
   ];
 }
 
-/** Null: there are only control records. */
+/** Returns the range of the entries' seqs as text, or null if the records include no entry. */
 function seqsOf(records: readonly LogRecord[]): string | null {
   const first = records.find(({ control }) => control === null);
   return first === undefined ? null : range({ from: first.seq, to: records.at(-1)?.seq ?? first.seq });
