@@ -22,7 +22,7 @@ interface Viewer {
 declare const SwaggerUIBundle: (options: object) => Viewer;
 
 /** The token's key in `sessionStorage`. The console uses the same key (../live/live-source.ts). */
-const TOKEN = 'rlog.token';
+const TOKEN_KEY = 'rlog.token';
 
 const baseUrl = new URL('..', (document.currentScript as HTMLScriptElement).src).href;
 /** The paths of the node's OpenAPI document. The object is empty until the document has been loaded. */
@@ -45,7 +45,7 @@ function notice(description: string): Document {
 }
 
 async function load(): Promise<Document> {
-  const token = sessionStorage.getItem(TOKEN);
+  const token = sessionStorage.getItem(TOKEN_KEY);
   try {
     const headers = token === null ? {} : { Authorization: `Bearer ${token}` };
     const response = await fetch(`${baseUrl}openapi.json`, { headers });
@@ -66,13 +66,13 @@ async function load(): Promise<Document> {
 function keepToken(show: (shown: Document) => void): object {
   const authorize = (original: (given: unknown) => unknown) => (given: { token?: { value?: string } }) => {
     const token = pastedToken(given.token?.value ?? '');
-    const isNew = token !== sessionStorage.getItem(TOKEN);
-    sessionStorage.setItem(TOKEN, token);
+    const isNew = token !== sessionStorage.getItem(TOKEN_KEY);
+    sessionStorage.setItem(TOKEN_KEY, token);
     if (isNew && Object.keys(paths).length === 0) void load().then(show);
     return original({ token: { ...given.token, value: token } });
   };
   const logout = (original: (given: unknown) => unknown) => (given: unknown) => {
-    sessionStorage.removeItem(TOKEN);
+    sessionStorage.removeItem(TOKEN_KEY);
     return original(given);
   };
   return { statePlugins: { auth: { wrapActions: { authorize, logout } } } };
@@ -91,7 +91,7 @@ async function start(): Promise<void> {
     requestInterceptor: (request: object) =>
       Object.assign(request, { userFetch: (url: string, init: RequestInit) => send(node, url, init) }),
     onComplete: () => {
-      const token = sessionStorage.getItem(TOKEN);
+      const token = sessionStorage.getItem(TOKEN_KEY);
       if (token !== null) viewer.preauthorizeApiKey('token', token);
     },
   });

@@ -32,12 +32,12 @@ export async function send(node: Node, url: string, init: RequestInit): Promise<
   // A node redirects `/nodes/<its own id>/…` to itself.
   const own = path.replace(/^nodes\/[^/]+\//, '');
   if (isRedirect(response) && own !== path) response = await ask(own);
-  if (!isRedirect(response)) return finite(response);
+  if (!isRedirect(response)) return cutEventStream(response);
 
   const master = await masterOf(node, new Headers(init.headers).get('Authorization'));
   const proxied = `nodes/${master?.node}/${own}`;
   if (master !== null && node.serves(init.method ?? 'GET', `/${proxied}`)) response = await ask(proxied);
-  if (!isRedirect(response)) return finite(response);
+  if (!isRedirect(response)) return cutEventStream(response);
   const where = master === null ? "the master's page /docs" : `${master.httpUrl.replace(/\/$/, '')}/docs`;
   const text = `Only the master serves this request, and nothing was done. Try it at ${where}`;
   return new Response(text, { status: 307, statusText: 'Temporary Redirect' });
@@ -58,7 +58,7 @@ async function masterOf({ baseUrl }: Node, authorization: string | null): Promis
  * Cuts an event stream off, because Swagger UI shows a response only once it has ended. Any other response is
  * returned as it is.
  */
-async function finite(response: Response): Promise<Response> {
+async function cutEventStream(response: Response): Promise<Response> {
   const { body, headers } = response;
   if (body === null || !headers.get('Content-Type')?.startsWith('text/event-stream')) return response;
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();

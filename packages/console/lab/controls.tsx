@@ -83,26 +83,24 @@ function Controls({ lab }: { readonly lab: LabSource }) {
         )}
         <RunReport status={status} />
       </section>
-      {/* Scenes share seeds, and thus log ids. The key keeps the lanes from showing another scene's entries. */}
+      {/* Scenes share seeds, and thus log ids. The key clears another scene's entries from the lanes. */}
       <Lanes key={`${status.scene?.id} ${setup?.without}`} view={view} />
       <LastSteps status={status} />
       <section class="panel lab-tools" aria-label="Cluster">
         <div class="lab-line">
-          <ClusterForm key={`${setup?.nodes} ${setup?.leaders}`} setup={setup ?? OFFERED} />
-          <p class="quiet lab-rules">{rulesOf(status)}</p>
+          <ClusterForm key={`${setup?.nodes} ${setup?.leaders}`} setup={setup ?? DEFAULT_FORM_SETUP} />
+          <p class="quiet lab-rules">{describeChecks(status)}</p>
         </div>
       </section>
     </>
   );
 }
 
-/**
- * The setup that the form for a new cluster offers while a run of `npm run sim`, which has none, is shown.
- */
-const OFFERED: Setup = { seed: 0, nodes: 3, leaders: 'master' };
+/** The setup that the form offers during a run of `npm run sim`, which has no setup of its own. */
+const DEFAULT_FORM_SETUP: Setup = { seed: 0, nodes: 3, leaders: 'master' };
 
 /** Returns the sentence that says which invariants are checked, and whether one is violated. */
-function rulesOf({ setup, failure, isFullyChecked }: LabStatus): string {
+function describeChecks({ setup, failure, isFullyChecked }: LabStatus): string {
   if (setup?.without !== undefined) return 'A rule is removed, so the invariants of the log are not checked.';
   if (failure !== null) return 'An invariant is violated. This should never happen: please report the link.';
   if (isFullyChecked) return 'Every step is checked against the invariants of the log. None is violated.';

@@ -41,7 +41,7 @@ export class LabSource implements ClusterSource {
   private calls = 0;
 
   constructor(private readonly port: LabPort) {
-    port.listen((message) => this.hear(message));
+    port.listen((message) => this.receive(message));
   }
 
   /** Calls a method in the worker. Rejects with a `Refusal` if that method throws. */
@@ -139,7 +139,7 @@ export class LabSource implements ClusterSource {
     return this.perform({ do: isPaused ? 'freeze' : 'thaw', node });
   }
 
-  private hear(message: FromWorker): void {
+  private receive(message: FromWorker): void {
     switch (message.type) {
       case 'state':
         this.view = message.view;

@@ -57,7 +57,9 @@ function unresolved({
   w,
   acks,
 }: Extract<AppendAnswer, { outcome: 'unresolved' }>): Pick<Failed, 'status' | 'detail'> {
-  const held = `w=${w} was not met: ${acks.length === 0 ? 'no node is' : `${acks.map(nodeLabel).join(', ')} ${acks.length === 1 ? 'is' : 'are'}`} known to hold the entry.`;
+  const holders = acks.length === 0 ? 'no node' : acks.map(nodeLabel).join(', ');
+  const verb = acks.length > 1 ? 'are' : 'is';
+  const held = `w=${w} was not met: ${holders} ${verb} known to hold the entry.`;
   if (problem === 'write-concern-timeout') return { status: 'timeout', detail: `${held} It stays in the log.` };
   if (problem === 'trimmed') return { status: 'timeout', detail: `${held} It was trimmed meanwhile.` };
   const end = problem === 'deposed' ? 'Another master was elected' : 'The master has stopped';

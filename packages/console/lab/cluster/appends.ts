@@ -43,9 +43,9 @@ export class Appends {
   private readonly counts = new AnswerCounts();
   private load: ActOf<'load'> = { do: 'load', perSecond: 0, w: 1 };
   /** Rises with each change of the load, which tells the timer of the previous load to stop. */
-  private loads = 0;
+  private loadGeneration = 0;
   /** The number of appends that the load has sent. It makes each message unique. */
-  private texts = 0;
+  private loadMessages = 0;
   private readonly acknowledged: { readonly id: string; readonly client: ClientStatus }[] = [];
   private lastEnded: ClientStatus | null = null;
 
@@ -101,8 +101,8 @@ export class Appends {
 
   setLoad(load: ActOf<'load'>): void {
     this.load = load;
-    this.loads += 1;
-    if (load.perSecond > 0) this.keepLoading(this.loads, 0);
+    this.loadGeneration += 1;
+    if (load.perSecond > 0) this.keepLoading(this.loadGeneration, 0);
   }
 
   /** Reports a lost connection to every waiting client whose master's process has ended. */
@@ -151,22 +151,22 @@ export class Appends {
    * @param generation identifies the load. The timer stops once another load is set.
    * @param owed the fraction of an append that is left over from the previous tick
    */
-  private keepLoading(load: number, owed: number): void {
+  private keepLoading(generation: number, owed: number): void {
     const due = owed + (this.load.perSecond * LOAD_EVERY_MS) / 1_000;
     this.world.timeline.after(LOAD_EVERY_MS, () => {
-      if (load !== this.loads) return;
+      if (generation !== this.loadGeneration) return;
       for (let at = 1; at <= due; at += 1) this.appendOne();
-      this.keepLoading(load, due % 1);
+      this.keepLoading(generation, due % 1);
     });
   }
 
   private appendOne(): void {
     const process = this.masterFor(undefined);
     if (process === null || process.machine.view.head >= LOAD_SEQ_MAX) return;
-    this.texts += 1;
+    this.loadMessages += 1;
     const { w } = this.load;
     const beganAt = this.world.now;
-    const entries = [{ message: `load ${this.texts}`, id: null }];
+    const entries = [{ message: `load ${this.loadMessages}`, id: null }];
     process.append({ entries, writeConcern: w }, ({ outcome }) => {
       if (outcome === 'acknowledged') this.counts.add(w, this.world.now - beganAt);
     });

@@ -75,7 +75,7 @@ export class LabCluster implements Stage {
     this.faults = new NodeFaults(this.world, random.split('node faults'));
     this.checker = new LabChecker(this);
     this.world.watcher = rule === null ? this.checker : withoutChecks(this.checker);
-    this.playback = new Playback(this.world.timeline, restful());
+    this.playback = new Playback(this.world.timeline, idleCourse());
     for (const node of this.nodes) this.world.start(node);
   }
 
@@ -105,7 +105,7 @@ export class LabCluster implements Stage {
   }
 
   /** Replaces the course, the script of future acts. Without an argument, no further acts are scheduled. */
-  follow(course: Course = restful()): void {
+  follow(course: Course = idleCourse()): void {
     this.playback = new Playback(this.world.timeline, course);
   }
 
@@ -144,6 +144,6 @@ export class LabCluster implements Stage {
 }
 
 /** A course that never acts and never ends, so that time keeps passing. */
-function* restful(): Course {
+function* idleCourse(): Course {
   yield Number.POSITIVE_INFINITY;
 }

@@ -14,7 +14,8 @@ export function foremostMaster(world: World): MasterProcess | null {
   const newest = Math.max(...masters.map(epochOf));
   const latest = masters.filter((master) => epochOf(master) === newest);
   const leader = latest.find(({ machine }) => machine.view.phaseName === 'leader');
-  return (world.options.isPromotable === true ? (leader ?? holder) : (holder ?? leader)) ?? latest[0] ?? null;
+  const preferred = world.options.isPromotable === true ? (leader ?? holder) : (holder ?? leader);
+  return preferred ?? latest[0] ?? null;
 }
 
 function epochOf({ machine }: MasterProcess): number {

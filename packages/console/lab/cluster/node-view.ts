@@ -27,7 +27,7 @@ export interface NodeContext {
 }
 
 /** The fields that are computed differently for a master, a secondary and a stopped node. */
-type Own = Pick<
+type RoleFields = Pick<
   NodeView,
   | 'role'
   | 'state'
@@ -47,7 +47,7 @@ export function nodeView(id: string, context: NodeContext): NodeView {
   const { world, master, voters } = context;
   const { store, durableRecords } = diskAt(id, world);
   const isMember = master !== null && master.node !== id && master.machine.view.members.includes(id);
-  const own = ownView(id, context);
+  const own = roleView(id, context);
   const faults = context.faultsOf(id);
   return {
     id,
@@ -89,18 +89,18 @@ function emptyEpochOf(durableRecords: Disk['durableRecords']): number | null {
   return null;
 }
 
-function ownView(id: string, context: NodeContext): Own {
+function roleView(id: string, context: NodeContext): RoleFields {
   const process = context.world.processes.get(id);
   if (process instanceof MasterProcess) return masterView(process, context.world.now);
   if (process instanceof SecondaryProcess) return secondaryView(process, context);
   return stoppedView(id, context.world);
 }
 
-function masterView({ machine }: MasterProcess, now: number): Own {
+function masterView({ machine }: MasterProcess, now: number): RoleFields {
   const { view } = machine;
   const { firstVisible: first, head, commit, epoch, lastTruncation } = view;
   return {
-    ...NOTHING,
+    ...DEFAULT_FIELDS,
     role: 'master',
     state: masterState(view, now),
     isElected: view.leadership !== null,
@@ -121,7 +121,7 @@ function masterState(view: MasterProcess['machine']['view'], now: number): NodeS
   return isWell ? 'ok' : 'degraded';
 }
 
-function secondaryView({ machine, node }: SecondaryProcess, { master, world }: NodeContext): Own {
+function secondaryView({ machine, node }: SecondaryProcess, { master, world }: NodeContext): RoleFields {
   const {
     status,
     epoch,
@@ -151,10 +151,10 @@ function secondaryView({ machine, node }: SecondaryProcess, { master, world }: N
 }
 
 /** Describes a node that has no process, from the contents of its disk. */
-function stoppedView(id: string, world: World): Own {
+function stoppedView(id: string, world: World): RoleFields {
   const { durableRecords, hardState } = diskAt(id, world);
   return {
-    ...NOTHING,
+    ...DEFAULT_FIELDS,
     role: world.options.isPromotable !== true && world.options.masters.includes(id) ? 'master' : 'secondary',
     state: 'stopped',
     epoch: hardState.epoch,
@@ -175,7 +175,7 @@ function diskAt(id: string, world: World): Disk {
   return world.disks.get(id) ?? NO_DISK;
 }
 
-const NOTHING = {
+const DEFAULT_FIELDS = {
   first: 1,
   buffered: [],
   truncated: null,

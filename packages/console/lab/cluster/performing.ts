@@ -17,7 +17,7 @@ import type { Appends } from './appends';
 import type { LabChecker } from './lab-checker';
 import type { NodeFaults } from './node-faults';
 
-interface Performed {
+interface ClusterParts {
   readonly world: World;
   readonly nodes: readonly string[];
   readonly ledger: GuaranteeLedger;
@@ -34,7 +34,7 @@ interface Performed {
 const LEAVE_MS = 20;
 
 /** Performs the act now. An act on a node that the cluster does not have is ignored. */
-export function perform(act: Act, cluster: Performed): void {
+export function perform(act: Act, cluster: ClusterParts): void {
   const { world, appends, faults } = cluster;
   if ('node' in act && !cluster.nodes.includes(act.node)) return undefined;
   switch (act.do) {
@@ -77,16 +77,16 @@ export function perform(act: Act, cluster: Performed): void {
     case 'block publishers':
     case 'forget lock':
     case 'purge queue':
-      return performOnThings(act, cluster);
+      return performOnDiskOrBroker(act, cluster);
   }
 }
 
-type OnThings = Extract<
+type DiskOrBrokerAct = Extract<
   Act,
   { do: `${string} disk` | `${string} broker` | `${string} queue` | `${string} publishers` | 'forget lock' }
 >;
 
-function performOnThings(act: OnThings, cluster: Performed): void {
+function performOnDiskOrBroker(act: DiskOrBrokerAct, cluster: ClusterParts): void {
   const { world } = cluster;
   switch (act.do) {
     case 'slow disk':
@@ -97,7 +97,7 @@ function performOnThings(act: OnThings, cluster: Performed): void {
       return undefined;
     case 'lose disk':
     case 'damage disk':
-      return lose(act.node, act.do, cluster);
+      return loseDisk(act.node, act.do, cluster);
     case 'stop broker':
       if (!world.broker.isUp) return undefined;
       if (act.losesData) endGuarantee({ brokerData: true }, cluster);
@@ -114,7 +114,7 @@ function performOnThings(act: OnThings, cluster: Performed): void {
   }
 }
 
-function stop(node: string, cluster: Performed): void {
+function stop(node: string, cluster: ClusterParts): void {
   const process = cluster.world.processes.get(node);
   process?.enter(() => {
     if (process instanceof MasterProcess || process instanceof SecondaryProcess) process.dispatch({ type: 'shutdown' });
@@ -124,7 +124,7 @@ function stop(node: string, cluster: Performed): void {
   });
 }
 
-function kill(node: string, { world, appends }: Performed): void {
+function kill(node: string, { world, appends }: ClusterParts): void {
   world.kill(node);
   appends.dropLost();
 }
@@ -135,7 +135,7 @@ function transfer(to: string, world: World): void {
   master?.enter(() => master.dispatch({ type: 'transfer', request: world.nextRequest(), to }));
 }
 
-function lose(node: string, how: 'lose disk' | 'damage disk', cluster: Performed): void {
+function loseDisk(node: string, how: 'lose disk' | 'damage disk', cluster: ClusterParts): void {
   const { world, ledger, checker } = cluster;
   if (!mayLose(world, node)) ledger.giveUp(`${node} loses its disk`);
   endGuarantee({ disks: [node] }, cluster);
@@ -147,11 +147,11 @@ function lose(node: string, how: 'lose disk' | 'damage disk', cluster: Performed
 }
 
 /** Ends the guarantee if these losses could let another log be bootstrapped beside this one. */
-function endGuarantee(losses: Losses, { world, ledger }: Performed): void {
+function endGuarantee(losses: Losses, { world, ledger }: ClusterParts): void {
   if (mayBootstrapBeside(world, losses)) ledger.giveUp('a second log may be bootstrapped beside the existing one');
 }
 
-function heal(cluster: Performed): void {
+function heal(cluster: ClusterParts): void {
   const { world, nodes, faults } = cluster;
   world.setBlocked(false);
   world.startBroker();

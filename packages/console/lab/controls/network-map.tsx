@@ -14,11 +14,10 @@ interface NetworkMapProps {
   readonly status: LabStatus;
 }
 
-/** A pointer event on the map. */
-type OnMap = PointerEvent & { readonly currentTarget: SVGSVGElement };
+type MapPointerEvent = PointerEvent & { readonly currentTarget: SVGSVGElement };
 
 /** The greatest distance at which a click hits a connection, in the map's units. It allows for a finger. */
-const TOUCH = 14;
+const HIT_DISTANCE = 14;
 
 export function NetworkMap({ lab, status: { nodes, broker } }: NetworkMapProps) {
   const act = useAct(lab);
@@ -27,7 +26,7 @@ export function NetworkMap({ lab, status: { nodes, broker } }: NetworkMapProps) 
   const points = pointsOf(nodes.length);
   const nodesWhere = (isCut: boolean, fits: (point: Point) => boolean) =>
     nodes.filter((node, at) => node.isCut === isCut && fits(points[at] ?? BROKER));
-  const draw = (event: OnMap) => {
+  const draw = (event: MapPointerEvent) => {
     if (stroke.current === null) return;
     const { at: from, hasCut } = stroke.current;
     const to = pointAt(event);
@@ -35,10 +34,10 @@ export function NetworkMap({ lab, status: { nodes, broker } }: NetworkMapProps) 
     for (const { id } of crossed) act(() => lab.perform({ do: 'cut', node: id }));
     stroke.current = { at: to, hasCut: hasCut || crossed.length > 0 };
   };
-  const reconnect = (event: OnMap) => {
+  const reconnect = (event: MapPointerEvent) => {
     const at = pointAt(event);
     if (stroke.current?.hasCut === false)
-      for (const { id } of nodesWhere(true, (point) => distanceTo(at, point) < TOUCH))
+      for (const { id } of nodesWhere(true, (point) => distanceTo(at, point) < HIT_DISTANCE))
         act(() => lab.perform({ do: 'join', node: id }));
     stroke.current = null;
   };
@@ -85,7 +84,7 @@ function Connection({ node, point: { x, y } }: { readonly node: NodeStatus; read
 }
 
 /** Returns the pointer's position in the map's units. */
-function pointAt(event: OnMap): Point {
+function pointAt(event: MapPointerEvent): Point {
   const { left, top, width, height } = event.currentTarget.getBoundingClientRect();
   return {
     x: ((event.clientX - left) / width) * MAP.width,

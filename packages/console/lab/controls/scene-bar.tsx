@@ -49,6 +49,7 @@ function Scene({ lab, scene, following }: SceneProps) {
   const { id, title, at, count, caption, isMet, isStuck, rule } = scene;
   const isOver = isStuck || (isMet && at === count - 1);
   const isRemoved = rule?.isRemoved === true;
+  const unmetNote = isStuck ? ': this state was not reached' : ' …';
   const linkTo = (step: number, isWithout: boolean): string =>
     `#lab?scene=${id}&step=${step}${isWithout ? `&without=${rule?.id}` : ''}`;
   return (
@@ -59,7 +60,7 @@ function Scene({ lab, scene, following }: SceneProps) {
       <div class="lab-scene-ends">
         <span class="quiet">
           Step {at + 1} of {count}
-          {isMet ? '' : isStuck ? ': this state was not reached' : ' …'}
+          {isMet ? '' : unmetNote}
         </span>
         <span class="lab-line">
           <a href={linkTo(Math.max(at, 1), isRemoved)}>{at === 0 ? 'Again' : 'Back'}</a>

@@ -92,7 +92,7 @@ export function readAddress(text: string): Address {
   }
   if ('run' in fields) {
     const { at: atMs, run: seed, ...wish } = check(runSchema, fields);
-    return { what: 'run', wish: { seed, ...given(wish) }, atMs };
+    return { what: 'run', wish: { seed, ...withoutUndefined(wish) }, atMs };
   }
   const { at: atMs, acts, ...setup } = check(playSchema, fields);
   const done = acts === undefined ? [] : check(actsSchema, unpack(acts));
@@ -113,14 +113,14 @@ function check<T>(schema: z.ZodType<T>, value: unknown): T {
 }
 
 /** Returns a copy without the fields whose value is undefined. */
-function given<T extends object>(fields: T): { [Name in keyof T]: Exclude<T[Name], undefined> } {
-  const said = Object.entries(fields).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(said) as { [Name in keyof T]: Exclude<T[Name], undefined> };
+function withoutUndefined<T extends object>(fields: T): { [Name in keyof T]: Exclude<T[Name], undefined> } {
+  const entries = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(entries) as { [Name in keyof T]: Exclude<T[Name], undefined> };
 }
 
 function query(fields: Readonly<Record<string, unknown>>): string {
-  const said = Object.entries(given(fields)).map(([name, value]) => [name, `${value}`]);
-  return `?${new URLSearchParams(Object.fromEntries(said))}`;
+  const entries = Object.entries(withoutUndefined(fields)).map(([name, value]) => [name, `${value}`]);
+  return `?${new URLSearchParams(Object.fromEntries(entries))}`;
 }
 
 function pack(value: unknown): string {

@@ -34,23 +34,23 @@ export class LabHost {
   private stepsPerSecond = 0;
 
   constructor(
-    private readonly say: (message: FromWorker) => void,
+    private readonly post: (message: FromWorker) => void,
     /** Returns the real time in milliseconds. */
     private readonly clock: () => number,
   ) {
     this.lastFrameAt = clock();
-    this.session = new Session((id, outcome) => say({ type: 'ended', id, outcome }));
+    this.session = new Session((id, outcome) => post({ type: 'ended', id, outcome }));
   }
 
   /** Answers a call, and then sends the new state unless the call is a query. */
   take({ call, name, args }: Call): void {
     try {
       const run = this.calls[name] as (...args: unknown[]) => unknown;
-      this.say({ type: 'answer', call, value: run(...args) });
+      this.post({ type: 'answer', call, value: run(...args) });
     } catch (error) {
-      this.say({ type: 'refusal', call, message: error instanceof Error ? error.message : String(error) });
+      this.post({ type: 'refusal', call, message: error instanceof Error ? error.message : String(error) });
     }
-    if (!ASKS_ONLY.has(name)) this.show();
+    if (!QUERIES.has(name)) this.postState();
   }
 
   /**
@@ -68,7 +68,7 @@ export class LabHost {
     session.pass(Math.min(passedMs, 3 * FRAME_MS), () => this.clock() - beganAt < BUSY_MS);
     const rate = ((trace.steps - steps) / Math.max(passedMs, 1)) * 1_000;
     this.stepsPerSecond += (rate - this.stepsPerSecond) * RATE_WEIGHT;
-    this.show();
+    this.postState();
   }
 
   private readonly calls: LabCalls = {
@@ -123,11 +123,11 @@ export class LabHost {
     },
   };
 
-  private show(): void {
+  private postState(): void {
     const { session, stepsPerSecond } = this;
-    this.say({ type: 'state', view: clusterView(session.stage), status: labStatus(session, stepsPerSecond) });
+    this.post({ type: 'state', view: clusterView(session.stage), status: labStatus(session, stepsPerSecond) });
   }
 }
 
 /** The calls that change nothing, so that no new state has to follow their answer. */
-const ASKS_ONLY: ReadonlySet<keyof LabCalls> = new Set(['link', 'scenes', 'entries', 'history', 'whatIf']);
+const QUERIES: ReadonlySet<keyof LabCalls> = new Set(['link', 'scenes', 'entries', 'history', 'whatIf']);

@@ -25,7 +25,7 @@ const SILENCE_MS_MAX = 5_000;
 /**
  * The outcome of an append that is discarded, because a new timeline has begun or another address was opened.
  */
-const UNDONE = {
+const DISCARDED = {
   status: 'unknown',
   seq: null,
   detail: 'The simulation was rewound to before this append.',
@@ -47,7 +47,7 @@ export class Session {
   private address: Address = FIRST_ADDRESS;
   private opened: Opened;
   /** The target time of the seek in progress, or null if there is none. */
-  private wantedMs: number | null = null;
+  private seekTargetMs: number | null = null;
   /** The fraction of a simulated millisecond that is due, and is carried over to the next frame. */
   private owedMs = 0;
 
@@ -78,7 +78,7 @@ export class Session {
 
   /** Whether a seek has yet to reach its target time. */
   get isSeeking(): boolean {
-    return this.wantedMs !== null;
+    return this.seekTargetMs !== null;
   }
 
   /** No link has chosen what is shown, and the user has not acted. */
@@ -95,7 +95,7 @@ export class Session {
   /** Replaces the stage. If the address is invalid, throws an `AddressError` and changes nothing. */
   open(address: Address): void {
     const opened = openStage(address, this.onOutcome);
-    this.undo(this.actsAfter(0));
+    this.reportDiscarded(this.actsAfter(0));
     this.address = address;
     this.opened = opened;
     this.pause();
@@ -119,12 +119,12 @@ export class Session {
     this.pause();
     while (!scene.isMet && !scene.isStuck && !stage.isOver) stage.runUntil(this.nowMs + 1);
     this.owedMs = 0;
-    this.arrive();
+    this.updateProgress();
   }
 
   pause(): void {
     this.isPlaying = false;
-    this.wantedMs = null;
+    this.seekTargetMs = null;
   }
 
   /**
@@ -132,7 +132,7 @@ export class Session {
    */
   seek(atMs: number): void {
     if (atMs < this.nowMs) this.opened = openStage(this.address, this.onOutcome);
-    this.wantedMs = Math.min(atMs, TIME_MS_MAX);
+    this.seekTargetMs = Math.min(atMs, TIME_MS_MAX);
   }
 
   /** Pauses, and runs until a state machine has taken a *busy step*, which is any step but an idle tick. */
@@ -164,7 +164,7 @@ export class Session {
     const endMs = Math.min(this.nowMs + SILENCE_MS_MAX, TIME_MS_MAX);
     const next = () => stage.traffic.inFlight.find(({ id, arrivesAtMs }) => id > afterId && arrivesAtMs > this.nowMs);
     while (next() === undefined && this.nowMs < endMs && !stage.isOver) stage.runUntil(this.nowMs + 1);
-    this.arrive();
+    this.updateProgress();
     return next()?.id ?? null;
   }
 
@@ -173,19 +173,21 @@ export class Session {
    * @param hasTime returns false once the caller's budget of real time is used up
    */
   pass(realMs: number, hasTime: () => boolean): void {
-    const target = Math.min(this.wantedMs ?? this.nowMs + this.due(realMs), TIME_MS_MAX);
+    const target = Math.min(this.seekTargetMs ?? this.nowMs + this.takeDueMs(realMs), TIME_MS_MAX);
     let isStepMet = false;
     while (this.nowMs < target && !this.stage.isOver && !isStepMet && hasTime()) {
       const wasMet = this.scene?.isMet ?? true;
-      this.stage.runUntil(Math.min(target, this.nowMs + (this.scene === null && !this.maySlowDown ? SLICE_MS : 1)));
-      isStepMet = !wasMet && this.scene?.isMet === true && this.wantedMs === null;
+      // The end of a scene's step and the start of slow motion must be noticed within a millisecond.
+      const sliceMs = this.scene === null && !this.maySlowDown ? SLICE_MS : 1;
+      this.stage.runUntil(Math.min(target, this.nowMs + sliceMs));
+      isStepMet = !wasMet && this.scene?.isMet === true && this.seekTargetMs === null;
       if (this.isSlowed) {
         this.owedMs = 0;
         break;
       }
     }
     if (isStepMet || this.stage.isOver || this.nowMs >= TIME_MS_MAX) this.isPlaying = false;
-    this.arrive();
+    this.updateProgress();
   }
 
   /**
@@ -196,10 +198,10 @@ export class Session {
     const { cluster } = this.opened;
     if (cluster === null) return false;
     // A seek in progress is completed first.
-    if (this.wantedMs !== null) this.pass(0, () => true);
+    if (this.seekTargetMs !== null) this.pass(0, () => true);
     // All other events of this millisecond run before the act, as they will in a replay.
     this.stage.runUntil(this.nowMs);
-    this.undo(this.actsAfter(cluster.acts.length));
+    this.reportDiscarded(this.actsAfter(cluster.acts.length));
     cluster.follow();
     this.opened.scene = null;
     this.furthestMs = this.nowMs;
@@ -232,7 +234,7 @@ export class Session {
       before = stage.world.trace.busySteps;
       stage.step(this.nowMs + SLICE_MS);
     }
-    this.arrive();
+    this.updateProgress();
     return before;
   }
 
@@ -242,12 +244,12 @@ export class Session {
   }
 
   /** Tells the clients of the appends among these discarded acts to stop waiting. */
-  private undo(acts: readonly TimedAct[]): void {
-    for (const { act } of acts) if (act.do === 'append') this.onOutcome(act.id, UNDONE);
+  private reportDiscarded(acts: readonly TimedAct[]): void {
+    for (const { act } of acts) if (act.do === 'append') this.onOutcome(act.id, DISCARDED);
   }
 
   /** Returns the whole simulated milliseconds that `realMs` is worth now, and carries the fraction over. */
-  private due(realMs: number): number {
+  private takeDueMs(realMs: number): number {
     if (!this.isPlaying) return 0;
     const speed = this.isSlowed ? SLOW_MOTION_SPEED : this.speed * (this.scene?.step.pace ?? 1);
     const dueMs = this.owedMs + realMs * speed;
@@ -256,15 +258,15 @@ export class Session {
   }
 
   /** Updates `furthestMs` after time has advanced, and ends a seek that can go no further. */
-  private arrive(): void {
+  private updateProgress(): void {
     this.furthestMs = Math.max(this.furthestMs, this.nowMs);
-    if (this.wantedMs !== null && (this.nowMs >= this.wantedMs || this.stage.isOver)) this.wantedMs = null;
+    if (this.seekTargetMs !== null && (this.nowMs >= this.seekTargetMs || this.stage.isOver)) this.seekTargetMs = null;
   }
 
   /** Plays the scene at full speed until the given step begins. */
   private skipTo(step: number): void {
     const { scene, stage } = this.opened;
     while (scene !== null && scene.at < step && !scene.isStuck && !stage.isOver) stage.runUntil(this.nowMs + 1);
-    this.arrive();
+    this.updateProgress();
   }
 }

@@ -26,7 +26,7 @@ const pause = (paused: boolean, ...nodes: string[]): Act[] =>
 /**
  * Purges these nodes' queues. The broker would keep entries for absent nodes, but the figure has no broker.
  */
-const forget = (...nodes: string[]): Act[] => nodes.map((node) => ({ do: 'purge queue', node }));
+const purgeQueues = (...nodes: string[]): Act[] => nodes.map((node) => ({ do: 'purge queue', node }));
 const slow = (ms: number, node: string): Act => ({ do: 'slow disk', node, ms });
 
 function holdersOfOld(seen: Seen): readonly string[] {
@@ -73,7 +73,7 @@ export const FIGURE_8: Scene = {
     {
       acts: [
         ...cut('node-1', 'node-2'),
-        ...forget('node-3', 'node-4', 'node-5'),
+        ...purgeQueues('node-3', 'node-4', 'node-5'),
         ...lose(1, 'node-4', 'node-5'),
         ...join('node-3', 'node-4', 'node-5'),
       ],
