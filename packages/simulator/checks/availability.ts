@@ -1,9 +1,10 @@
 /**
- * Checks that a healthy cluster keeps taking appends while one of its hosts has a fault (L3). The other
- * checks heal every fault before they ask for progress; this one leaves the fault in place.
+ * Checks that a healthy cluster keeps taking appends while one of its hosts has a fault (rule L3 in
+ * README.md). simulation.ts runs the check on a converged cluster of promotable nodes. Rules L1 and L2
+ * require progress only after every fault is healed, whereas this check leaves the fault in place.
  *
- * An append must be acknowledged every three seconds: after the fault, while it lasts, and at the host's
- * return. Once appends have resumed, no further master may be elected.
+ * The time between two acknowledged appends must never exceed `GAP_MS_MAX`: when the fault begins, while it
+ * lasts, and when the host returns. Once appends have resumed, no further master may be elected.
  */
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { Clients } from '../model/clients';
@@ -15,9 +16,9 @@ import { Violation } from './violation';
 
 const GAP_MS_MAX = 3_000;
 const APPEND_EVERY_MS = 200;
-/** Some faults last until the next master has the lock and its queues. */
+/** The duration of a fault. A `long` fault lasts until the next master has the lock and its queues. */
 const FAULT_MS = { min: GAP_MS_MAX + 500, max: 6_000, long: 20_000 };
-/** Share of the runs in which linearizable reads are made too, and their number beside each append. */
+/** The share of the runs that also make linearizable reads, and the number of reads for each append. */
 const READS = { share: 0.15, count: 50 };
 
 interface Parts {
@@ -26,7 +27,7 @@ interface Parts {
   readonly random: SeededRandom;
   /** Ends a node's process. */
   readonly kill: (node: string) => void;
-  /** Number of the masters that were elected so far. */
+  /** Returns the number of masters that were elected so far. */
   readonly leaderships: () => number;
 }
 
@@ -40,7 +41,10 @@ export class Availability {
     this.isReading = parts.random.chance(READS.share);
   }
 
-  /** Does nothing if the host that is drawn carries a majority. Throws a `Violation`. */
+  /**
+   * Breaks a random host and later heals it, and throws a `Violation` if L3 is broken. Does nothing if the
+   * host carries half of the voters or more, because the rest would be no majority.
+   */
   *check(master: MasterProcess): Course {
     const { world, random, kill } = this.parts;
     const { hosts } = world.broker;
@@ -58,6 +62,7 @@ export class Availability {
     yield* this.watch(GAP_MS_MAX + 500, `the end of a host's ${fault}`);
   }
 
+  /** Keeps appending for `forMs`, and checks L3. `cause` names the event in the message of a violation. */
   private *watch(forMs: number, cause: string): Course {
     const { world, leaderships } = this.parts;
     for (const end = world.now + forMs; world.now < end; ) {
@@ -70,7 +75,7 @@ export class Availability {
     }
   }
 
-  /** As a client that has found the newest master. */
+  /** Sends an append, and in some runs reads, to the leader of the highest epoch that is not frozen. */
   private load(): void {
     const { world, clients, leaderships } = this.parts;
     const masters = world.options.masters.flatMap((node) => world.masterOf(node) ?? []);

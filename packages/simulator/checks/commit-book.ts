@@ -1,7 +1,10 @@
 /**
- * What some node has called committed, by the identity that it followed then: a force may give up what
- * another branch has committed. Throws when a node moves its commit index back, or calls something else
- * committed at a position (S6).
+ * Remembers every record that a node has reported as committed, and checks rule S6 of README.md: a process
+ * never moves its commit index back, and no two nodes commit different records at one index. log-checker.ts
+ * calls it after every step.
+ *
+ * The records are kept separately for each identity (a log and its branch), because a force may give up
+ * records that an earlier branch has committed.
  */
 
 import type { Identity } from '#protocol/identity';
@@ -12,11 +15,11 @@ import type { Shown, SimProcess } from '../model/sim-process';
 import { Violation } from './violation';
 
 export class CommitBook {
-  /** By log, then by index. */
+  /** The committed records, by identity and then by index. */
   private readonly committed = new Map<Identity, LogRecord[]>();
   /**
-   * Seq up to which each process has called the log committed, and in which log: what is still
-   * being stored when it turns to a branch was committed before.
+   * The commit seq that each process has last reported, and the identity under which its commits are
+   * recorded.
    */
   private readonly commitOf = new WeakMap<Shown, { seq: number; log: Identity | null }>();
 
@@ -24,17 +27,21 @@ export class CommitBook {
     this.committed.clear();
   }
 
-  /** What it knew before was said by a process before it. */
+  /**
+   * Registers a new process. Its initial commit is not recorded, because an earlier process has reported it.
+   */
   started(machine: Shown): void {
     this.commitOf.set(machine, { seq: machine.commit, log: machine.outline.identity });
   }
 
-  /** Null: nobody who follows this log has called it committed. */
+  /**
+   * Returns the committed record at `index`, or null if no node that follows `log` has committed that index.
+   */
   at(log: Identity | null, index: number): LogRecord | null {
     return this.committed.get(log ?? '')?.[index] ?? null;
   }
 
-  /** The last one of an epoch before `epoch`. */
+  /** Returns the last committed record whose epoch is below `epoch`, or null if there is none. */
   lastBefore(log: Identity | null, epoch: number): LogRecord | null {
     const records = this.committed.get(log ?? '') ?? [];
     let last = records.length - 1;
@@ -42,11 +49,16 @@ export class CommitBook {
     return records[last] ?? null;
   }
 
-  /** @param compares false: no more than that commit does not move back */
+  /**
+   * Checks the commit of a process after a step, and records the newly committed records.
+   * @param compares if false, the only check is that the commit does not move back
+   */
   look(process: SimProcess, compares: boolean): void {
     const { shown, node } = process;
     const known = this.commitOf.get(shown) ?? { seq: 0, log: null };
     const { commit } = shown;
+    // A secondary that turns to a later branch keeps its former identity here until it is synced. The records
+    // that it is still storing were committed before the force.
     if (!(shown instanceof SecondaryView) || shown.isSynced) known.log = shown.identity;
     this.commitOf.set(shown, known);
     if (commit === known.seq) return;

@@ -1,6 +1,7 @@
 /**
- * Checks a consumer's work in a final log (C1), for the simulation and the chaos run. The consumer
- * writes one output for each input, with the headers `input` (its seq) and `instance`.
+ * Checks a consumer's work in the final log (rule C1 in README.md), for the simulation and the chaos run. The
+ * consumer writes one output for each input. An output has the headers `input` (the seq of the input) and
+ * `instance` (the instance of the consumer that wrote it).
  */
 import type { Entry } from '#protocol/entry';
 
@@ -10,11 +11,15 @@ export interface ConsumerStreams {
   readonly output: string;
 }
 
+/** Returns the last position that the consumer `name` has stored in the log, or 0 if it has stored none. */
 export function positionOf(log: readonly Entry[], name: string): number {
   return log.filter(({ stream, position }) => stream === name && position !== undefined).at(-1)?.position ?? 0;
 }
 
-/** Null: each input up to the position has one output, in order, and no replaced instance wrote. */
+/**
+ * Returns a description of the first fault, or null if there is none. Each input up to the consumer's
+ * position must have exactly one output, in order, and no instance may write after another has replaced it.
+ */
 export function consumptionFault(log: readonly Entry[], { name, input, output }: ConsumerStreams): string | null {
   const position = positionOf(log, name);
   const inputs = log.filter(({ stream, seq }) => stream === input && seq <= position);

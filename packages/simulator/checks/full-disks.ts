@@ -1,7 +1,10 @@
 /**
- * Checks that a trim is the way out of full disks (L4). Some nodes of a healthy cluster get disks of unequal
- * size, which appends then fill; a node may restart or die meanwhile. An operator trims what is committed.
- * The trim must succeed, and appends must reach every node that is up, while the disks keep their size.
+ * Checks that a cluster with full disks recovers through a trim (rule L4 in README.md). simulation.ts runs
+ * the check on some converged clusters.
+ *
+ * Some nodes get small disks of unequal size, and appends fill them. One node may then restart, or stay down.
+ * An operator trims all committed entries. The trim must succeed and appends must be acknowledged again,
+ * although the disks stay small.
  */
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { Clients } from '../model/clients';
@@ -13,7 +16,10 @@ import { Violation } from './violation';
 
 const STEP_MS = 100;
 const FILL_MS = 3_000;
-/** An election among full nodes begins five seconds late, and a refused batch is retried after as many. */
+/**
+ * The time allowed for the recovery. An election among full nodes begins five seconds late, and the backoff
+ * for a refused batch can take another five.
+ */
 const RECOVERY_MS = 20_000;
 const TRIM_EVERY_MS = 1_000;
 
@@ -29,7 +35,7 @@ interface Parts {
 export class FullDisks {
   constructor(private readonly parts: Parts) {}
 
-  /** Throws a `Violation`. */
+  /** Runs the scenario, and throws a `Violation` if the cluster does not recover in time. */
   *check(master: MasterProcess): Course {
     const { world, random, kill } = this.parts;
     const { nodes, voters } = master.machine.view;
@@ -51,7 +57,7 @@ export class FullDisks {
     if (down !== null) world.start(down);
   }
 
-  /** With w=1 the master gets ahead of the nodes that are full. */
+  /** Fills the disks. The appends use w=1, so that the master gets ahead of the nodes that are full. */
   private *fill(): Course {
     const { world, clients, random } = this.parts;
     for (const end = world.now + FILL_MS; world.now < end; ) {
@@ -61,6 +67,7 @@ export class FullDisks {
     }
   }
 
+  /** Keeps trimming and appending until an append with write concern `w` is acknowledged. */
   private *recover(w: 'all' | 'majority'): Course {
     const { world, clients, trimmer, random } = this.parts;
     const purge = w === 'all' && random.chance(0.3);
@@ -73,7 +80,8 @@ export class FullDisks {
         const { commit, fullNodes } = master.machine.view;
         // Needless purges would keep replacing the snapshot that a lagging node is taking.
         if (!seen.isTrimmed || fullNodes.length > 0) trimmer.ask(master, commit + 1, { purge }, trimmed);
-        // The only full node may be the one that is down.
+        // Appends normally begin after the trim. But the only full node may be the one that is down, and then
+        // no trim is needed.
         if (seen.isTrimmed || (w !== 'all' && fullNodes.length === 0))
           clients.appendOnce(master, w, () => Object.assign(seen, { isAcknowledged: true }));
       }
@@ -84,7 +92,7 @@ export class FullDisks {
     }
   }
 
-  /** The newest master that takes trims. */
+  /** The master of the highest epoch among those that accept trims, or null if there is none. */
   private get master(): MasterProcess | null {
     const { world } = this.parts;
     const masters = world.options.masters.flatMap((node) => world.masterOf(node) ?? []);

@@ -1,29 +1,31 @@
 /**
- * Records what a run is still guaranteed to survive. A run starts with the status `guaranteed`, and loses it
- * with the first act after which docs/guarantees.md guarantees less:
+ * Records which guarantees still apply to a run, so that the checkers skip the rules that may be broken. The
+ * nemesis updates the status before an act for which docs/guarantees.md promises less:
  *
- *     guaranteed → given up   a force is prepared or begun; more than a minority is lost; a second log may be
- *                             bootstrapped beside a young one
- *                → set back   a disk is set back to an older copy of itself, which nobody can notice
+ *     guaranteed → given up   a force is prepared or begun; more than a minority of the stores is lost; or a
+ *                             second log may be bootstrapped beside a young one
+ *     any status → set back   a disk is rolled back to an older copy of itself, which may go unnoticed
  *
- * | status | what is checked |
+ * | Status | Main rules that are checked (see README.md) |
  * | --- | --- |
- * | guaranteed | everything |
- * | given up | S1, S2, S3, S5 on each disk, S6 and S9 within each branch of a log, S7, S8, bounds, no machine throws; a client whose time is up is answered |
- * | set back | S2, S8, bounds, no machine throws; a client whose time is up is answered |
+ * | guaranteed | All rules. |
+ * | given up | S1, S2, S3, S7, S8 and bounds; S5 on each disk; S6 and S9 within each branch of a log. |
+ * | set back | S2, S8 and bounds. |
  *
- * What is not checked when given up: S4 at the end, the order of what was acknowledged, L1, and L2
- * for those who wait for ever. Store ids keep S6 within a branch however many disks are lost: a
- * lost store never votes, so what is left can stop, but not decide without those who know better.
+ * In every status, no state machine may throw, and a client whose timeout has expired must get an answer.
  *
- * A disk that is swapped, or replaced by one of another log or of a former life, counts as a lost
- * one (ledger.ts says which may be lost).
+ * A run that is `given up` skips S4 at the end, the order of acknowledged appends, L1, and L2 for clients
+ * without a timeout. S6 still holds within a branch, however many disks are lost. A replaced store has a new
+ * id and cannot vote for the lost one, so the remaining nodes may stall but cannot form a false majority.
+ *
+ * A disk counts as lost if it is swapped with another node's, or replaced by a disk of another log or by one
+ * that was lost earlier. ledger.ts decides which disks may be lost.
  */
 export type GuaranteeStatus = 'guaranteed' | 'given up' | 'set back';
 
 export class GuaranteeLedger {
   status: GuaranteeStatus = 'guaranteed';
-  /** An operator has forced a configuration, so branches of one log may go on beside each other. */
+  /** An operator has forced a configuration, so several branches of one log may be running at once. */
   isForced = false;
   /** The reason why the guarantee ended, or null while it holds. */
   why: string | null = null;
@@ -32,7 +34,7 @@ export class GuaranteeLedger {
     return this.status === 'guaranteed';
   }
 
-  /** Does a rule hold that needs every disk to remember what it has said? */
+  /** Whether no disk was rolled back. Many rules hold only if every disk remembers its votes and acks. */
   get remembers(): boolean {
     return this.status !== 'set back';
   }

@@ -1,19 +1,22 @@
 /**
- * What the clients asked for and what they were told, judged against the logs; every append carries
- * a text that no other has, so an entry tells where it comes from. Throws at the first breach:
+ * Records the appends of the clients and the answers to them, and compares both with the logs. It serves the
+ * simulation and the chaos run. Every entry has a unique text, which identifies the append that it came from.
+ * The first broken rule throws a `Violation` (README.md lists all rules):
  *
- * S4  an append that a majority acknowledged is in the log at the end, with the seq that was told; so is one
- *     with any w, where one master keeps its disk
- * S5  one id, one text: one entry; another one only when the id may be forgotten (ID_RETENTION)
- * S7  an append of which every attempt was refused is in no log, now or later
- *     an append that expects a head is in a log behind that entry only, and of two that expect the same head,
- *     one leadership acknowledges only one
- *     an append has a higher seq than any that a majority acknowledged before it was begun; one id is told
- *     one seq
- * U1  in format 3, the entries of a bulk append are numbered as one unit
- * V2  an entry with a condition has the version after the expected one
- * The same class judges a simulated run and one of real processes. The guarantee may be given up
- * (guarantee-ledger.ts): then only S7 is left of this, and nothing when a disk was set back.
+ * - S4: An append that a majority acknowledged is in the final log, at the acknowledged seq. If a single
+ *   master keeps its disk, this holds for any `w`.
+ * - S5: One id and text make one entry, and all acknowledgements name the same seq. A second entry is allowed
+ *   only once the id may have been forgotten (ID_RETENTION).
+ * - S7: An append whose every attempt was refused is in no log, now or later.
+ * - expectedSeq: An append with an expected seq directly follows that seq. One reign acknowledges at most one
+ *   of the appends that expect the same seq.
+ * - order: An append gets a higher seq than every append that a majority acknowledged before it began.
+ * - linearizable: A linearizable read shows every append that a majority acknowledged before it began.
+ * - U1: In format 3, the entries of a bulk append are numbered as one unit.
+ * - V2: An entry with an expected version gets the next version.
+ *
+ * Once a run has given up its guarantee (guarantee-ledger.ts), only S7, expectedSeq, U1 and V2 are checked.
+ * After a disk was rolled back, only the acknowledgements of expectedSeq are checked.
  */
 import type { Entry, NewEntry } from '#protocol/entry';
 import type { LogFormat } from '#protocol/record';
@@ -23,17 +26,14 @@ import { Violation } from './violation';
 /** The fields of format 3 that a client gives an entry. */
 export type Line = Omit<NewEntry, 'id' | 'message'>;
 
-/**
- * One append of a client, however often tried: its texts are new, and all of them are appended or
- * none.
- */
+/** One append of a client, with all of its attempts. No other operation uses the same texts. */
 export interface Operation {
   readonly texts: readonly string[];
-  /** One for each text; empty for a plain append. */
+  /** The fields of each text's entry. The array is empty for a plain append. */
   readonly lines: readonly Line[];
-  /** Seq of the last entry that it expects; null: none. */
+  /** The seq that the append must directly follow, or null if it has no such condition. */
   readonly expectedSeq: number | null;
-  /** Highest seq that was safely acknowledged when it was first tried. */
+  /** The highest seq that was safely acknowledged when the append began. Its own seqs must be higher. */
   readonly floor: number;
   attempts: number;
   refusals: number;
@@ -42,11 +42,11 @@ export interface Operation {
 }
 
 interface Acknowledgement {
-  /** Of the last entry. */
+  /** The seq of the append's last entry. */
   readonly seq: number;
   /** The append is guaranteed to survive, because a majority acknowledged it or this run loses nothing. */
   readonly isSafe: boolean;
-  /** Who acknowledged it; left out: not known. */
+  /** The reign of the master that acknowledged the append, if it is known. */
   readonly reign?: string;
 }
 
@@ -55,12 +55,13 @@ export class History {
   refused = 0;
   unknown = 0;
   private readonly operations = new Map<string, Operation>();
+  /** The texts that have appeared in some node's log. */
   private readonly appeared = new Set<string>();
   private highestSafe = 0;
-  /** Acknowledged appends that expected a head, by reign and head. */
+  /** The acknowledged appends that had an expected seq, by reign and expected seq. */
   private readonly expected = new Map<string, Operation>();
 
-  /** @param idRetention entries for which an id is known at least */
+  /** @param idRetention the number of entries for which the log must at least remember an id */
   constructor(
     private readonly ledger = new GuaranteeLedger(),
     private readonly idRetention = Number.POSITIVE_INFINITY,
@@ -76,7 +77,7 @@ export class History {
     operation.attempts += 1;
   }
 
-  /** The attempt is in no log. */
+  /** Records that an attempt was refused, which promises that this attempt is in no log. */
   recordRefused(operation: Operation): void {
     this.refused += 1;
     operation.refusals += 1;
@@ -99,7 +100,7 @@ export class History {
     this.highestSafe = Math.max(this.highestSafe, seq);
   }
 
-  /** An entry is in some log. */
+  /** Checks an entry that has appeared in some node's log against the append that it came from. */
   recordEntry({ message, seq, part, stream, version }: Entry, format: LogFormat): void {
     if (!this.ledger.remembers) return;
     const operation = this.operations.get(message);
@@ -121,23 +122,26 @@ export class History {
       throw new Violation('V2', `seq ${seq} expected ${asked} at ${expectedVersion}, and is ${stream} ${version}`);
   }
 
-  /** A linearizable read begins; `endRead` takes the result. */
+  /** Begins a linearizable read. Returns the `floor` that the caller must pass to `endRead`. */
   beginRead(): number {
     return this.highestSafe;
   }
 
-  /** The read shows entries up to `head`: all that was acknowledged before it began, or it is stale. */
+  /**
+   * Checks that a read which showed the entries up to `head` includes all that was acknowledged before it
+   * began.
+   */
   endRead(floor: number, head: number): void {
     if (this.ledger.isGuaranteed && head < Math.min(floor, this.highestSafe))
       throw new Violation('linearizable', `a read shows entries up to ${head}, and ${floor} was acknowledged before`);
   }
 
-  /** Is what was acknowledged of this text still guaranteed? */
+  /** Whether the append with this text was safely acknowledged, and is still guaranteed to survive. */
   isCurrent(text: string): boolean {
     return this.ledger.isGuaranteed && (this.operations.get(text)?.seq ?? 0) > 0;
   }
 
-  /** Every store was lost at once, so no earlier append is guaranteed to survive. */
+  /** Forgets all acknowledgements. It is called when every store was lost at once, so no append survives. */
   forget(): void {
     this.highestSafe = 0;
     for (const operation of this.operations.values()) {
@@ -146,7 +150,7 @@ export class History {
     }
   }
 
-  /** The log as it is at the end. */
+  /** Checks the final log against all operations. */
   judge(log: readonly Entry[]): void {
     const places = new Map<string, readonly number[]>();
     for (const [at, { seq, message, position, type }] of log.entries()) {

@@ -1,7 +1,11 @@
 /**
- * Decides which stores may be lost: never more than a minority of the voters of any configuration that may be
- * in force, or what a majority acknowledged would not have to survive (S4). A voter is lost when its node has
- * another store by now. Also decides when a log may be bootstrapped, or adopted, beside the existing one.
+ * Decides which losses the log is guaranteed to survive. The nemesis and the console's lab ask before they
+ * destroy a store or the broker's data. Two things would void the guarantee:
+ *
+ * - More than a minority of the voters is lost, in any configuration that may be in force. Entries that a
+ *   majority acknowledged could then disappear (rule S4 in README.md). A voter is *lost* when its node has
+ *   another store by now.
+ * - A second log can be bootstrapped, or adopted, beside the existing one.
  */
 import { blanksNeeded } from '#master/core/election/bootstrap';
 import { logIdOf } from '#protocol/identity';
@@ -9,12 +13,16 @@ import type { LogRecord, MembersControl, Voter } from '#protocol/record';
 import type { World } from '../model/world';
 
 /**
- * May the present store of this node be lost? One that is no voter yet may become one in the moment it is
- * lost, or with a store that is lost already when its ack is late; so it counts as if it were. And while one
- * is lost, a new master that does not know it yet may drop the former one from the configuration: then the
- * remaining voters have to bear the next loss, too. (Two stores lost within the moment of a configuration
- * change can leave a configuration that only an operator's force repairs; so it is with Raft's changes of one
- * server at a time.)
+ * Returns whether the node's current store may be lost, so that the lost voters remain a minority. The count
+ * is cautious in two ways:
+ *
+ * - A store that is no voter counts as one, because it may be promoted just as it is lost. A late ack can
+ *   even promote a store that is already lost.
+ * - While a voter is lost, a new master that does not know of the loss may drop the former master from the
+ *   configuration. The voters that remain must then be able to bear the next loss too.
+ *
+ * Two stores that are lost during one configuration change can leave a configuration that only a force
+ * repairs. Raft's single-server changes have the same limit.
  *
  * @param arriving the records of the disk that would replace the store, whose configurations also count
  */
@@ -29,20 +37,22 @@ export function mayLose(world: World, node: string, arriving: readonly LogRecord
   });
 }
 
-/** What would be gone beside what is. */
+/** The losses that an act would add to those that have already happened. */
 export interface Losses {
+  /** The nodes whose disks would be lost. */
   readonly disks?: readonly string[];
   readonly brokerData?: boolean;
-  /** A disk of another log would be put in. */
+  /** A node would get a disk of another log. */
   readonly strangeDisk?: boolean;
-  /** What is on a disk that would be put in. */
+  /** The records on the disk that a node would get. */
   readonly arriving?: readonly LogRecord[];
 }
 
 /**
- * Could another log take appends while those who hold this one are away? That takes as many blank secondaries
- * as an append needs, and a master that may lead them: one that is blank and may bootstrap, at a broker that
- * knows of no log; or one that holds another log, or finds it at somebody's.
+ * Returns whether, after these losses, a second log could take appends while the nodes of the first are away.
+ * That needs enough blank secondaries for a majority, and a master that may lead them. Such a master is
+ * either blank and allowed to bootstrap, at a broker that knows of no log, or it holds or can fetch another
+ * log.
  */
 export function mayBootstrapBeside(
   world: World,
@@ -58,7 +68,7 @@ export function mayBootstrapBeside(
   return isUnknown && (disks.includes(bootstrapNode) || isBlank(world, bootstrapNode));
 }
 
-/** Ids of all logs that some disk holds or belongs to. */
+/** Returns the ids of all logs that some disk holds or belongs to. */
 export function logsOf(world: World): ReadonlySet<string> {
   const logs = new Set<string>();
   for (const node of world.disks.keys()) {
@@ -68,7 +78,7 @@ export function logsOf(world: World): ReadonlySet<string> {
   return logs;
 }
 
-/** Id of the log that the node's disk belongs to; null: blank. */
+/** Returns the id of the log that the node's disk belongs to, or null if the disk is blank. */
 export function logAt(world: World, node: string): string | null {
   const { durableRecords, hardState } = world.diskOf(node);
   const [first] = durableRecords;
@@ -76,15 +86,15 @@ export function logAt(world: World, node: string): string | null {
   return hardState.identity === null ? null : logIdOf(hardState.identity);
 }
 
-/** Does the node's disk hold no configuration, and belong to no log? */
+/** Whether the node's disk holds no configuration and belongs to no log. */
 function isBlank(world: World, node: string): boolean {
   const { durableRecords, hardState } = world.diskOf(node);
   return hardState.identity === null && !durableRecords.some(({ control }) => control?.control === 'members');
 }
 
 /**
- * Returns the voters of a configuration, and who may become one: this node, and members that have lost a
- * store, with the store that they lost.
+ * Returns the voters of a configuration, and the stores that may yet become voters. These are the current
+ * store of `node`, and the last store that each other member without a vote has lost.
  */
 function concernedBy(world: World, { voters, members }: MembersControl, node: string): Voter[] {
   const all = [...voters];

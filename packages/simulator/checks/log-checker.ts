@@ -1,21 +1,27 @@
 /**
- * Looks at every log while a run goes on, each record once per node, and throws at the first
- * breach. What is compared is compared within one log and branch: a record is named by (index,
- * epoch, reign), and what is committed by the identity that the committing node follows.
+ * Checks the safety rules of every node's log while a run goes on, and throws a `Violation` at the first
+ * broken rule. The simulated world calls it for each change of a disk and each step of a state machine. It
+ * reads only disks, the state that a node shows, and messages, and does not depend on the machines'
+ * algorithms.
  *
- * S1  two logs with the same (index, epoch, reign) have the same record there, after the same one before; what is committed at a seq is one entry
- * S2  what a reader can see is 1…k, and is durable; nothing is deleted or hidden without a request (trim-book.ts)
- * S3  who is named as a holder in an answer has held the record, durably and in the store it came with last; they are w at least; what is
- *     said to be stored in the answer to a client whose time is up, is
- * S5  no log has an id twice
- * S6  commit does not move back while a process lives; no disk truncates what is committed in the log it
- *     follows, nor what it had saved as committed; one master per epoch; who takes appends has all that is
- *     committed
- *     what readers do not see of the beginning was given up by a trim that the disk calls committed, and stays so
- * S8  no disk truncates for a master of another log, or holds records of two logs, or hides what it has
- *     whom an operator has removed is no member before an operator admits it, and no master; memory stays within its bounds
- * It knows nothing of how the machines work: it reads disks, positions and what goes out. What is
- * left of this when a run has lost its guarantee is in guarantee-ledger.ts.
+ * Logs are compared within one log and branch. A record is identified by (index, epoch, reign), and a commit
+ * belongs to the identity that the committing node follows. The rules are (see also README.md):
+ *
+ * - S1: Two logs with the same (index, epoch, reign) hold the same record there, after the same predecessor.
+ * - S2: Seqs have no gaps, and every visible record is durable. A node deletes or hides only entries that a
+ *   request has trimmed (trim-book.ts) and that its disk knows as committed. They never reappear.
+ * - S3: An acknowledgement names at least `w` nodes. Each has held the record durably, in the store that it
+ *   last reported to the master. If the answer to a timeout says that the entry is stored, the master has it.
+ * - S4: A new leader has every record that was committed in earlier epochs.
+ * - S5: No log holds an id twice, unless a trim has expired the id.
+ * - S6: A process never moves its commit back, and each epoch has one master. No disk truncates a record that
+ *   is committed in the log that it follows, or that it has saved as committed.
+ * - S8: No disk truncates for the master of another log, mixes the records of two logs, or hides its records.
+ * - removal: A removed node does not lead, and is no member until an operator admits it.
+ * - transfer: The successor in a leadership transfer has held the master's last record.
+ * - bounds: The bytes in flight and the reorder buffers stay within their limits.
+ *
+ * guarantee-ledger.ts says which rules remain when a run has lost its guarantee.
  */
 import type { AppendAnswer, MasterEffect, MasterEvent, TrimLog } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
@@ -35,39 +41,43 @@ import { TrimBook } from './trim-book';
 import { checkBoundary, checkNewRecord } from './units';
 import { Violation } from './violation';
 
+/** A record that some disk has stored. */
 interface Known {
   readonly record: LogRecord;
+  /** The reign of the preceding record. */
   readonly prevReign: string;
-  /** The nodes, each with its store, that have held it durably. */
+  /** The stores that have held the record durably, each as `node/store`. */
   readonly holders: string[];
 }
 
-/** What a disk holds by now, as it was told. */
+/** The checker's own model of a disk, which follows the changes that the disk reports. */
 interface Traced {
-  /** The node and its store. */
+  /** The disk's current store, as `node/store`. */
   readonly holder: string;
   readonly outline: LogOutline;
   readonly ids: Map<string, LogRecord>;
-  /** Highest commit index that was saved on it. */
+  /** The highest commit index that was saved on the disk. */
   savedCommit: number;
-  /** First seq that its readers saw. */
+  /** The first retained seq that the node has shown. It must not decrease. */
   first: number;
 }
 
 interface LogEvents {
-  /** A record that no disk had before. */
+  /** Called when a disk stores a record that no disk had before. */
   appeared(record: LogRecord, format: LogFormat): void;
   halted(node: string): void;
-  /** The node changes its role: its clients lose their connection. */
+  /** Called before a node changes its role, which ends the connections of its clients. */
   changing(process: SimProcess): void;
-  /** A process has taken a step that broke no rule of the log. */
+  /** Called after a step that broke none of this checker's rules. */
   stepped?(process: SimProcess, effects: readonly { readonly do: string }[]): void;
 }
 
 export class LogChecker implements Watcher {
   /** The number of entries that were truncated from a disk. */
   truncations = 0;
-  /** Those of them that completed an append: the rest may belong to torn units. */
+  /**
+   * The number of truncated entries that were the last of their unit. The others may belong to torn units.
+   */
   wholeTruncations = 0;
   /** The number of leaderships that took appends. */
   leaderships = 0;
@@ -75,17 +85,17 @@ export class LogChecker implements Watcher {
   readonly trims = new TrimBook();
   /** The highest trim point that each disk has saved. */
   private readonly points = new Map<DiskModel, number>();
-  /** By reign, then by index. */
+  /** Every record that any disk has stored, by reign and then by index. */
   private readonly known = new Map<string, Map<number, Known>>();
   private readonly traced = new Map<DiskModel, Traced>();
   private readonly processes = new Map<DiskModel, SimProcess>();
-  /** Which log each reign has said to be of. */
+  /** The identity that each reign has named in its messages. */
   private readonly logOf = new Map<string, Identity>();
-  /** By log and epoch. */
+  /** The reign of each epoch, by identity and epoch. */
   private readonly reignOf = new Map<string, string>();
-  /** Whom an operator has admitted. */
+  /** The nodes that an operator has admitted. */
   private readonly admitted = new Set<string>();
-  /** The newest store of each member that each master has heard of. */
+  /** For each master, the store that each member has last reported to it. */
   private readonly heard = new WeakMap<object, Map<string, string>>();
 
   constructor(
@@ -94,7 +104,7 @@ export class LogChecker implements Watcher {
     private readonly events: LogEvents,
   ) {}
 
-  /** Every store was lost at once: what comes is another log. */
+  /** Forgets all records. It is called when every store was lost at once, so that another log follows. */
   reset(): void {
     this.committed.clear();
     this.known.clear();
@@ -103,8 +113,8 @@ export class LogChecker implements Watcher {
   }
 
   /**
-   * A disk was wiped, damaged or replaced: its records are lost, not truncated; what is there now is held by
-   * another store.
+   * Rebuilds the model of a disk that was wiped, damaged or replaced. Its former records count as lost, not
+   * as truncated, and its current records count as held by its current store.
    */
   lost(disk: DiskModel): void {
     this.traced.delete(disk);
@@ -117,7 +127,7 @@ export class LogChecker implements Watcher {
     }
   }
 
-  /** An operator takes the node in. */
+  /** Records that an operator admits the node, which may then rejoin after a removal. */
   admitting(node: string): void {
     this.admitted.add(node);
   }
@@ -139,7 +149,10 @@ export class LogChecker implements Watcher {
     this.lost(disk);
   }
 
-  /** It keeps its store id, so it may lose nothing that it has acknowledged but what was trimmed. */
+  /**
+   * Checks that a snapshot covers every record of the log that it replaces. The store keeps its id, so it
+   * must not lose an acknowledged record unless that record was trimmed.
+   */
   installing({ node, kept }: DiskModel, snapshot: readonly LogRecord[]): void {
     const last = kept.at(-1);
     const same = snapshot[kept.length - 1];
@@ -189,9 +202,11 @@ export class LogChecker implements Watcher {
       );
   }
 
+  /** Checks that a disk drops the records up to `index` only after a committed trim (S2). */
   dropped(disk: DiskModel, index: number): void {
     const { outline, savedCommit } = this.tracedOf(disk);
-    // A log that was set back after a trim may know the trim by its base alone.
+    // A disk that was rolled back after a trim may lack the trim record, and know of the trim only by its
+    // base.
     const first = Math.max(outline.firstSeqAt(savedCommit), outline.seqAt(disk.base) + 1, this.pointOf(disk));
     if (outline.seqAt(index) >= first)
       throw new Violation('S2', `${disk.node} drops ${index}, and its disk knows of no committed trim that says so`);
@@ -235,22 +250,29 @@ export class LogChecker implements Watcher {
     this.events.stepped?.(process, effects);
   }
 
-  /** The highest trim point that the disk has saved, as far as the entries below it are committed there. */
+  /**
+   * Returns the highest trim point that the disk has saved, limited to the entries that it knows as
+   * committed.
+   */
   private pointOf(disk: DiskModel): number {
     const { outline, savedCommit } = this.tracedOf(disk);
-    // A folder from elsewhere brings its own.
+    // A disk that came from elsewhere brings a trim point that this checker has not seen saved.
     const point = Math.max(this.points.get(disk) ?? 1, disk.hardState.trimmed?.first ?? 1);
     return Math.min(point, outline.seqAt(savedCommit) + 1);
   }
 
+  /**
+   * Checks that a trim justifies the first seq that a node shows, and that this seq does not move back (S2).
+   */
   private checkBeginning({ node, shown: { first, firstVisible, outline }, disk }: SimProcess): void {
     if (firstVisible > 1) this.trims.check(outline.identity, firstVisible, `${node} begins at`);
     const traced = this.tracedOf(disk);
     if (first === traced.first) return;
     if (first < traced.first) throw new Violation('S2', `${node} shows ${first} again, and began at ${traced.first}`);
-    // A restart may fall back from it, and then hides the entries by the trim point alone.
+    // If only the trim point justifies `first`, the value is not remembered. After a restart `first` may be
+    // lower again, and the trim point alone then hides the entries.
     if (first <= this.pointOf(disk) && first > traced.outline.firstSeqAt(traced.savedCommit)) return;
-    // The first one after a snapshot; what is dropped is checked when it is.
+    // A log may begin right after its base, as it does after a snapshot. Drops are checked in `dropped`.
     const isBase = disk.base > 0 && first === traced.outline.seqAt(disk.base) + 1;
     const trim = disk.durableRecords.find(({ control }) => control?.control === 'trim' && control.first === first);
     if (!isBase && (trim === undefined || trim.index > traced.savedCommit))
@@ -258,16 +280,16 @@ export class LogChecker implements Watcher {
     traced.first = first;
   }
 
-  /** Once nothing is under way: a reader of the node sees all that its disk holds. */
+  /** Checks that the node shows every record on its disk (S8). No write may be in progress. */
   checkShown({ node, shown, disk }: SimProcess): void {
     if (shown.durableIndex !== disk.durableRecords.length)
       throw new Violation('S8', `${node} shows ${shown.durableIndex} records and holds ${disk.durableRecords.length}`);
   }
 
   /**
-   * Does the log hold all that was ever committed in it? A leader needs only what was committed in epochs
-   * before its own, because a master that was frozen while its successor went on may still see the acks of
-   * its own epoch.
+   * Checks that `records` hold everything that was committed in the node's log before `epoch` (S4). A leader
+   * passes its own epoch, because later commits are not required of it. A master that was frozen while its
+   * successor went on may still receive the acks of its own epoch.
    */
   checkComplete(
     { node, shown }: Pick<SimProcess, 'node' | 'shown'>,
@@ -301,8 +323,8 @@ export class LogChecker implements Watcher {
   }
 
   /**
-   * The reign of a record has said of which log it is: the disk must hold that one, as far as it
-   * goes.
+   * Checks that a disk stores no record of another log (S8). The disk's identity must be a prefix of the
+   * identity that the record's reign has named.
    */
   private checkOneLog(disk: DiskModel, reign: string, identity: Identity | null): void {
     const log = this.logOf.get(reign);
@@ -310,7 +332,7 @@ export class LogChecker implements Watcher {
       throw new Violation('S8', `${disk.node} holds the log ${identity} and a record of ${log}`);
   }
 
-  /** A truncation is judged by the log of whoever said that the logs part. */
+  /** Checks that a node truncates only for a sender of its own log, or of a later branch of that log (S8). */
   private checkTruncation({ node, disk }: SimProcess, message: WireMessage, effects: readonly { do: string }[]): void {
     if (message.type !== 'diverged' || !effects.some((effect) => effect.do === 'truncate')) return;
     const { identity } = this.tracedOf(disk).outline;
@@ -318,6 +340,7 @@ export class LogChecker implements Watcher {
       throw new Violation('S8', `${node} truncates its log ${identity} on the word of one that has ${message.log}`);
   }
 
+  /** Checks that a new configuration brings back no removed node that an operator has not admitted. */
   private checkRemoved({ node }: DiskModel, { control }: LogRecord, outline: OutlineView): void {
     const removed = outline.newestConfiguration().members?.removed ?? [];
     if (control?.control !== 'members' || removed.length === 0) return;
@@ -327,7 +350,9 @@ export class LogChecker implements Watcher {
       throw new Violation('removal', `${node} has a list with ${back}, which was removed for good`);
   }
 
-  /** An id is there once, unless a trim before the second record says that it is forgotten. */
+  /**
+   * Checks that a log holds an id only once, unless a trim before the second record has expired the id (S5).
+   */
   private checkId(disk: DiskModel, record: LogRecord, { ids, outline }: Traced): void {
     if (record.id === null) return;
     const there = ids.get(record.id);
@@ -371,8 +396,9 @@ export class LogChecker implements Watcher {
   }
 
   /**
-   * A leadership without a record is forgotten when all forget it: an epoch is taken by the first record that
-   * is stored. With forces it is not known by this record alone of which branch it is.
+   * Checks at an epoch's first record that no other reign has stored a record of that epoch (S6). An epoch is
+   * taken only by a stored record, because all nodes can forget a leadership that has stored none. The check
+   * is skipped after a force, because the record alone does not say to which branch it belongs.
    */
   private checkFirst(epoch: number, reign: string, log: Identity | null): void {
     if (this.ledger.isForced || !this.ledger.remembers) return;
@@ -401,7 +427,10 @@ export class LogChecker implements Watcher {
       throw new Violation('S3', `${seq} is acknowledged with w=${w} and held by ${acks.join(', ')}`);
   }
 
-  /** Who takes over without an election timeout holds all that there is. */
+  /**
+   * Checks that the successor in a transfer, who skips the election timeout, has held the master's last
+   * record.
+   */
   private checkSuccessor({ view: { outline } }: MasterMachine, to: string): void {
     const { index } = outline.last;
     const held = this.known.get(outline.reignAt(index))?.get(index)?.holders ?? [];
@@ -428,7 +457,7 @@ export class LogChecker implements Watcher {
     return traced;
   }
 
-  /** A member's acks count for the store that it came with last, as far as this master can know. */
+  /** Records the store that a member has reported to this master. The member's acks count for that store. */
   private hear(machine: object, message: WireMessage): void {
     if (message.type !== 'ack' && message.type !== 'join' && message.type !== 'heartbeat') return;
     const stores = this.heard.get(machine) ?? new Map<string, string>();

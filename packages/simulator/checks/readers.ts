@@ -1,13 +1,15 @@
 /**
- * Readers of a run. They look at what a node shows as its HTTP adapter would, and throw when that does not
- * fit what they saw before (S9):
+ * Simulates the readers of a run, and checks rule S9 of README.md. A reader sees a node's log as the node's
+ * HTTP adapter would, and throws a `Violation` if that contradicts what it saw before. There are three kinds:
  *
- * tails     follow the log over any nodes by resume tokens: their copy is what the node shows, whenever a
- *           node lets them go on; they are told what a node truncates, and what was trimmed before they had
- *           it; nothing that their token calls committed is truncated in the same branch. In the end they
- *           have the whole log
- * commits   read what is committed at any node: per log it never goes back further than what was asked for (minSeq), and never changes
- * expected  whoever was told that a majority holds an entry finds it at any node that calls its seq committed
+ * - A *tail* follows the log across random nodes with a resume token. Whenever a node lets it continue, its
+ *   copy must equal that node's log. So it must be told of each truncation, and of each trim of entries that
+ *   it lacks. Within one branch, it is never told to drop an entry that its token calls committed. At the end
+ *   of the run it must have the whole log.
+ * - A reader of committed entries reads at random nodes, and asks for at least what it has already read
+ *   (`minSeq`). Within one log, those entries never change.
+ * - A client whose append was acknowledged by a majority looks for the entry at a random node. It must find
+ *   the entry once that node reports the seq as committed.
  */
 import { type Identity, isPrefixOf } from '#protocol/identity';
 import { entryOf, type LogRecord } from '#protocol/record';
@@ -20,25 +22,27 @@ import type { GuaranteeLedger } from './guarantee-ledger';
 import type { History } from './history';
 import { Violation } from './violation';
 
+/** An entry that a majority has acknowledged. */
 interface Expected {
   readonly seq: number;
   readonly text: string;
-  /** In which it was acknowledged. */
+  /** The identity of the log in which the entry was acknowledged. */
   readonly log: Identity | null;
 }
 
-/** How long somebody looks for what was acknowledged. */
+/** The time for which a client polls a node for an acknowledged entry, and the interval between the polls. */
 const READ_MS = 2_000;
 const LOOK_MS = 50;
-/** Mean time between two reads of a tail, or of what is committed. */
+/** The mean time between two reads of one tail, or of the reader of committed entries. */
 const THINK_MS = 300;
 const TAILS = 2;
 
 export class Readers {
-  /** Reads that had something to compare. */
+  /** The number of reads that reached a running node. */
   reads = 0;
   private isOver = false;
   private readonly tails: Tail[];
+  /** The entries that were read as committed, by identity. */
   private readonly commits = new Map<Identity, LogRecord[]>();
 
   constructor(
@@ -60,12 +64,18 @@ export class Readers {
     this.isOver = true;
   }
 
-  /** Everything was lost at once, and another log is bootstrapped. */
+  /**
+   * Forgets the committed entries. It is called when every store was lost at once, so that another log
+   * follows.
+   */
   forget(): void {
     this.commits.clear();
   }
 
-  /** As soon as the node knows the entry as committed, it is this one. */
+  /**
+   * Polls the node until it reports the seq as committed, and then checks the entry. Gives up after
+   * `READ_MS`.
+   */
   expect(node: string, expected: Expected): void {
     const deadline = this.world.now + READ_MS;
     const look = (): void => {
@@ -76,11 +86,12 @@ export class Readers {
     look();
   }
 
-  /** The healed cluster: every tail goes on at this node, and has the whole log then. */
+  /** Checks at the end of a run that every tail can continue at this node, and then has the whole log. */
   judge(process: SimProcess): void {
     for (const tail of this.tails) tail.finish(process);
   }
 
+  /** Calls `read` at random intervals with a random node, until the readers stop or a disk is rolled back. */
   private think(read: (process: SimProcess) => void): void {
     this.world.timeline.after(1 + this.random.below(2 * THINK_MS), () => {
       if (this.isOver || !this.ledger.remembers) return;
@@ -102,16 +113,15 @@ export class Readers {
       throw new Violation('S9', `${node} shows ${shown} at ${seq}, where ${text} was safely acknowledged`);
   }
 
-  /**
-   * A node whose records lag behind the branch that it knows of does not say what is committed in
-   * that.
-   */
+  /** Reads the node's committed entries, and compares them with those that were read before. */
   private readCommitted({ node, shown, disk }: SimProcess): void {
     const log = shown.identity;
+    // A node whose records lag behind the branch that it follows cannot say what is committed in that branch.
     if (log === null || shown.outline.identity !== log) return;
     const read = this.commits.get(log) ?? [];
     this.commits.set(log, read);
-    // Asked for at least what was read before: a node that does not know as much says so.
+    // The reader asks for at least what it has read before (`minSeq`), so a node that lags would refuse the
+    // read.
     if (shown.commit < read.length) return;
     for (const [at, record] of entriesOf(disk.durableRecords, shown.commit).entries()) {
       const former = read[at];
@@ -122,13 +132,14 @@ export class Readers {
   }
 }
 
-/** One reader that follows the log by token. */
+/** A reader that follows the log with a resume token, and keeps a copy of the entries. */
 class Tail {
   private readonly copy: LogRecord[] = [];
   private token: ResumeToken | null = null;
 
   constructor(private readonly ledger: GuaranteeLedger) {}
 
+  /** Resumes at the node, reads up to `limit` entries, and checks the whole copy against the node's log. */
   contact(process: SimProcess, limit: number): void {
     const { shown: view, disk, node } = process;
     const here = positionAt(process);
@@ -138,7 +149,8 @@ class Tail {
       if (verdict.verdict === 'wait') return;
       if (verdict.verdict === 'reset') this.reset(process, this.token, { ...verdict, log: here.log });
     }
-    // It never sees what was trimmed before it came; that stands in its copy for the count.
+    // A real reader never sees the entries that were trimmed before it came. They are copied all the same, so
+    // that the length of the copy equals the last seq.
     this.copy.push(...entriesOf(disk.durableRecords, here.first - 1).slice(this.copy.length));
     const shown = entriesOf(disk.durableRecords, here.head);
     this.copy.push(...shown.slice(this.copy.length, this.copy.length + limit));
@@ -185,7 +197,7 @@ function positionAt({ shown, head }: SimProcess): ResumePosition & { readonly lo
   return { log: outline.identity, first, head, commit, logHead: null };
 }
 
-/** The first `count` entries of a log. */
+/** Returns the first `count` entries of a log, without its control records. */
 function entriesOf(log: readonly LogRecord[], count: number): LogRecord[] {
   const entries: LogRecord[] = [];
   for (const record of log) {

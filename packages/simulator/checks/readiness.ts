@@ -1,8 +1,10 @@
 /**
- * Checks that ready means safe: while a master and all its members report ready in one epoch, each
- * of their stores has been a voter of a configuration that the master has committed.
+ * Checks that a cluster reports ready only when all of its nodes can vote (rule `ready` in README.md). While
+ * a master and all its members report ready in one epoch, each of their stores must have been a voter in a
+ * configuration that the master has committed.
  *
- * A former learner is exempt, because the announcement that revokes its readiness may be in flight.
+ * The check passes if one of the stores without a vote is a former learner, because the announcement that
+ * revokes its readiness may still be in flight.
  */
 import type { MasterEffect } from '#master/core/events';
 import type { Voter } from '#protocol/record';
@@ -11,14 +13,13 @@ import type { MasterProcess } from '../model/master-process';
 import type { World } from '../model/world';
 import { Violation } from './violation';
 
-/** The readiness check of one run. */
 export class ReadinessChecker {
   /** Stores that any master has named as learners. */
   private readonly everLearners = new Set<string>();
 
   constructor(private readonly world: World) {}
 
-  /** Checks at the last announcement of a master's step. Throws a `Violation`. */
+  /** Checks a master's step if it contains an announcement, using the last one. Throws a `Violation`. */
   stepped(master: MasterProcess, effects: readonly MasterEffect[]): void {
     let learners: readonly Voter[] | null = null;
     for (const effect of effects) {

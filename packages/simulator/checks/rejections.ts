@@ -1,10 +1,16 @@
-/** Checks that an append which was rejected for a condition had that condition, and that it failed. */
+/**
+ * Checks the rejection of a conditional append: the append must have had that condition, and the condition
+ * must really have been unmet. model/clients.ts calls it for these answers.
+ */
 import type { UnmetCondition } from '#master/core/append';
 import type { SimProcess } from '../model/sim-process';
 import type { Operation } from './history';
 import { Violation } from './violation';
 
-/** The master's state when the append arrived. It changes while the rejection waits for its read round. */
+/**
+ * The master's state when the append arrived. The state can change while the rejection waits for its read
+ * round.
+ */
 export interface Arrival {
   readonly commit: number;
   readonly isUpgraded: boolean;
@@ -41,6 +47,7 @@ export function checkRejection(
       );
       const index = shown.outline.indexOf(answer.seq) ?? 0;
       if (index > shown.durableIndex) return;
+      // The reported version also counts the earlier lines of the same append that go to this stream.
       const earlier = lines.slice(0, answer.line - 1).filter((line) => line.stream === stream).length;
       return check('V2', answer.version === (disk.durableRecords[index - 1]?.version ?? 0) + earlier);
     }

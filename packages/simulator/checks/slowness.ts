@@ -1,10 +1,11 @@
 /**
- * Checks a healthy cluster whose disks and links all become equally slow at once.
+ * Checks that a healthy cluster keeps working when all of its disks and links become equally slow at once.
+ * simulation.ts runs the check on some converged clusters. The rules are (see also README.md):
  *
- * - L5: while no node fails, the master stays.
- * - L6: each append is acknowledged in a time that follows from its bytes and the rates, and no member
- *   fetches it twice. After the master has failed, the time follows from the syncs and hops of one
- *   election, even if its first heir lacks megabytes.
+ * - L5: While no node fails, the master stays.
+ * - L6: Each append is acknowledged within a time that follows from its bytes and the rates, and no member
+ *   fetches it twice. After the master has failed, the time follows from the syncs and hops of one election.
+ *   That holds even if the *heir*, the node whose turn to campaign comes first, lacks megabytes.
  *
  * The bounds are computed from the model's rates, not from anything that the nodes measure.
  */
@@ -20,12 +21,12 @@ import { Violation } from './violation';
 const STEP_MS = 50;
 const RETRY_MS = 200;
 const MB = 1_000_000;
-/** Ticks, the wait before a fetch, and the hops and syncs of a fast cluster. */
+/** The allowance for ticks, the wait before a fetch, and the hops and syncs of a fast cluster. */
 const APPEND_SLACK_MS = 1_000;
-/** An election timeout and a role change, too. */
+/** The allowance for a failover, which also includes an election timeout and a role change. */
 const FAILOVER_SLACK_MS = 2_500;
 
-/** Appends that are made at once, each as the sizes of its entries. */
+/** A set of concurrent appends. Each append is given as the sizes of its entries, in bytes. */
 type Load = readonly (readonly number[])[];
 
 const SMALL: Load = [[0]];
@@ -37,14 +38,17 @@ interface Parts {
   readonly random: SeededRandom;
   /** Ends a node's process. */
   readonly kill: (node: string) => void;
-  /** Number of the masters that were elected so far. */
+  /** Returns the number of masters that were elected so far. */
   readonly leaderships: () => number;
 }
 
 export class Slowness {
   constructor(private readonly parts: Parts) {}
 
-  /** Throws a `Violation`. */
+  /**
+   * Slows the cluster down, runs the loads and restores the speed. Throws a `Violation` if L5 or L6 is
+   * broken.
+   */
   *check(master: MasterProcess): Course {
     const { world, random } = this.parts;
     // A round trip has to stay well below the shortest election timeout (docs/operations/availability.md).
@@ -76,7 +80,8 @@ export class Slowness {
       if (world.now - before.now > this.appendMs(bytes))
         throw new Violation('L6', `not acknowledged within ${this.appendMs(bytes)} ms: ${what}`);
     }
-    // An answer for the load before may still have been on its way.
+    // The bound has a margin, because the answer to a fetch of the previous load may still have been in
+    // flight.
     const servedBytes = master.servedBytes - before.servedBytes;
     if (bytes > 0 && servedBytes > 1.1 * bytes * master.machine.view.members.length)
       throw new Violation('L6', `${servedBytes} bytes are fetched for ${what}`);
@@ -106,7 +111,7 @@ export class Slowness {
     else world.start(master.node);
   }
 
-  /** The node that is first in turn misses a large append. */
+  /** Pauses the heir during a large append, so that it lags when the master fails. */
   private *leaveHeirBehind(master: MasterProcess): Course {
     const { world, random } = this.parts;
     const heir = world.secondaryOf(master.machine.view.members.toSorted()[0] ?? '');
@@ -116,8 +121,9 @@ export class Slowness {
   }
 
   /**
-   * The bytes pass two disks and two links. Each megabyte takes a sync on both disks, perhaps after
-   * another, and two round trips between nodes.
+   * Returns the time within which an append must be acknowledged. The bytes pass two disks and two links.
+   * Each megabyte takes a sync on both disks, which may each wait for an earlier sync, and two round trips
+   * between nodes.
    */
   private appendMs(bytes: number): number {
     const { syncMs, diskMsPerMb, linkMs, linkMsPerMb } = this.parts.world.faults;
@@ -126,9 +132,14 @@ export class Slowness {
   }
 
   /**
-   * A vote takes two syncs, after two for each node's commit index. The epoch record and the append
-   * take two each. There is a round trip for the pre-vote and the vote, and two for each record.
-   * A probe and a fetch may each wait on the new master's link for an answer of 2 MB to the laggard.
+   * Returns the time within which an append must be acknowledged after the master has failed. It allows for:
+   *
+   * - Ten syncs: two for the commit index on each of two nodes, and two each for the vote, the epoch record
+   *   and the append.
+   * - Six round trips of four hops: one each for the pre-vote and the vote, and two for each of the two
+   *   records.
+   * - With a lagging heir, two answers of 2 MB to that node. A probe and a fetch may each wait behind such an
+   *   answer on the new master's link.
    */
   private failoverMs(hasLaggard: boolean): number {
     const { syncMs, linkMs, linkMsPerMb } = this.parts.world.faults;

@@ -1,12 +1,16 @@
 /**
- * Reads streams as a node's HTTP adapter does, and compares each result with a scan of the node's whole log,
- * dropped records included (V3; C1 for positions). `end` is the node's head or commit.
+ * Reads streams as a node's HTTP adapter does, and compares each result with a scan of the node's whole log.
+ * This checks rule V3 of README.md, and C1 for a consumer's position. The scan includes dropped records,
+ * which the simulated disk keeps for the checkers.
+ *
+ * In every function, `end` is the last seq that the read may see: the node's head or its commit.
  */
 import type { LogRecord } from '#protocol/record';
 import { type PageRequest, StreamLookup, type StreamSummary } from '#protocol/stream-lookup';
 import type { SimProcess } from '../model/sim-process';
 import { Violation } from './violation';
 
+/** Returns the node's summary of a stream, and throws a `Violation` if the scan gives another result. */
 export function readSummary(process: SimProcess, stream: string, end: number): StreamSummary {
   const first = process.shown.firstVisible;
   const summary = lookupOf(process).summary(stream, { first, end });

@@ -1,7 +1,7 @@
 /**
- * Records the trims that were requested, and throws when a node deletes or hides more (S2). The
- * limit comes from the requests alone, never from a trim point or a record that a node has written.
- * A request counts unless it reaches beyond the commit or is refused at once.
+ * Records the trims that were requested, and throws when a node deletes or hides more than that (rule S2 in
+ * README.md). The limit comes from the requests alone, so a wrong trim point or trim record cannot justify
+ * itself. A request counts unless it reaches beyond the commit or is refused at once.
  */
 import type { MasterEffect, TrimLog } from '#master/core/events';
 import { type Identity, isForeign } from '#protocol/identity';
@@ -9,10 +9,10 @@ import type { Shown } from '../model/sim-process';
 import { Violation } from './violation';
 
 export class TrimBook {
-  /** The highest `before` by log: of all requests, and of those that only move the trim point. */
+  /** The highest `before` of each log, among all requests and among those that only move the trim point. */
   private readonly requested = new Map<Identity | null, { all: number; unrecorded: number }>();
 
-  /** A master has taken a request, with these effects. */
+  /** Records a trim request, given the effects of the step in which the master handled it. */
   record({ request, before, isUnrecorded }: TrimLog, master: Shown, effects: readonly MasterEffect[]): void {
     const isRefused = effects.some(
       (effect) =>
@@ -29,14 +29,19 @@ export class TrimBook {
     this.requested.set(master.identity, highest);
   }
 
-  /** The seq up to which this log, or a log that it shares a beginning with, may be trimmed. */
+  /**
+   * Returns the highest `before` that was requested for this log, or for an earlier or later branch of it.
+   */
   limit(log: Identity | null, kind: 'all' | 'unrecorded' = 'all'): number {
     let limit = 1;
     for (const [each, highest] of this.requested) if (!isForeign(each, log)) limit = Math.max(limit, highest[kind]);
     return limit;
   }
 
-  /** @param what the subject and verb of the complaint, such as "s1 begins at" */
+  /**
+   * Throws a `Violation` if no request allows the log to begin at `first`.
+   * @param what the subject and verb of the message, such as "s1 begins at"
+   */
   check(log: Identity | null, first: number, what: string): void {
     const limit = this.limit(log);
     if (first > limit) throw new Violation('S2', `${what} ${first}, and no trim beyond ${limit} was requested`);

@@ -1,13 +1,14 @@
 /**
- * Checks the rules of format 3 on a node's log:
+ * Checks the rules of format 3 on a node's log, for log-checker.ts. A *unit* is the entries of one atomic
+ * append, and each of them carries its `part` as [number, count].
  *
- * U1  only the end of a log is an incomplete unit
- * U2  the visible head and the commit index lie between units
- * U3  an epoch never begins inside a unit
- * V1  each stream's versions are 1, 2, 3 …
- * F1  the fields of format 3 follow the format record
+ * - U1: Only the last unit of a log may be incomplete.
+ * - U2: The visible head and the commit index lie between units.
+ * - U3: An epoch never begins inside a unit.
+ * - V1: Each stream's versions are 1, 2, 3 …
+ * - F1: The fields of format 3 appear only after the format record.
  *
- * A trim may split a unit, so a node's base counts as a boundary.
+ * A trim may split a unit, so a node's base counts as a boundary between units.
  */
 import type { LogFormat, LogRecord } from '#protocol/record';
 import type { DiskModel } from '../model/disk';
@@ -43,6 +44,7 @@ export function checkBoundary({ node, shown, disk }: SimProcess, what: 'head' | 
     throw new Violation('U2', `the ${what} of ${node} is seq ${seq}, part ${record?.part?.join(' of ')}`);
 }
 
+/** Whether a record may follow `before`: as the next part of an incomplete unit, or else as a new unit. */
 function continues(before: LogRecord | undefined, { part }: LogRecord): boolean {
   if (before?.part === undefined || !isInsideUnit(before)) return part === undefined || part[0] === 1;
   return part?.[0] === before.part[0] + 1 && part[1] === before.part[1];

@@ -1,4 +1,4 @@
-/** Says which guarantee of the log was broken, and how that shows. */
+/** Reports that a checker found a broken rule. `rule` is the rule's name, such as `S4` (see README.md). */
 export class Violation extends Error {
   constructor(
     readonly rule: string,

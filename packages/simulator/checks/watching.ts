@@ -1,4 +1,4 @@
-/** What a schedule sees of the masters, to act at the right moment. */
+/** Lets the schedules of the nemesis observe the masters, so that they can strike at the right moment. */
 import type { Nemesis } from '../nemesis/nemesis';
 
 /** Returns the master that leads and has the lock, or null if there is none. */
@@ -11,13 +11,16 @@ export function leadingMaster(nemesis: Nemesis): string | null {
   return profile.masters.find(isLeader) ?? null;
 }
 
-/** Has the master been elected, whether it takes appends yet or not? */
+/** Whether the node is an elected master, even if it does not take appends yet. */
 export function isElected(nemesis: Nemesis, node: string): boolean {
   const machine = nemesis.world.masterOf(node)?.machine;
   return machine !== undefined && machine.view.leadership !== null;
 }
 
-/** Looks every few milliseconds until it is so, or too late; then goes on. */
+/**
+ * Polls `condition`, and calls `next` once it holds or `ms` have passed. So `next` cannot rely on the
+ * condition. Polling ends without a call when the nemesis heals the cluster.
+ */
 export function when(nemesis: Nemesis, condition: () => boolean, next: () => void, ms = 4_000): void {
   const deadline = nemesis.world.now + ms;
   const look = (): void => {

@@ -1,6 +1,7 @@
 /**
- * Flips bits in single committed records, on several nodes and beside the random faults. It aims at records
- * that are damaged elsewhere already, and leaves one intact copy on a node that will be a member in the end.
+ * The `bit rot` schedule damages single committed records, in addition to the random faults (rule R1 in
+ * checks/README.md). Each round damages the same record on several nodes. It always leaves an intact copy on
+ * a voter that will still be a member at the end, so that the record can be repaired.
  */
 import { includesVoter } from '#protocol/voters';
 import type { Nemesis } from './nemesis';
@@ -9,7 +10,8 @@ export function bitRot(nemesis: Nemesis): void {
   const { random, world, nodes } = nemesis;
   const again = (): void => {
     const { base, hardState } = world.diskOf(random.pick(nodes));
-    // The newest records are those that a candidate lacks.
+    // Half of the rounds pick one of the newest records, because those are the records that a candidate may
+    // lack.
     const index = hardState.commit - random.below(random.chance(0.5) ? 3 : hardState.commit - base + 1);
     for (const node of nodes) if (random.chance(0.7)) flip(nemesis, node, index);
     nemesis.plan(random.between(50, 1_500), again);

@@ -1,22 +1,25 @@
 /**
- * Directed schedules at the borders of a log's life:
+ * Directed schedules for the *borders* of a log's life: its bootstrap, configuration changes, contested
+ * elections and forces. Only wild runs (profile.ts) draw them, and schedules.ts starts them.
  *
- * list changes   a configuration change is under way when its leadership ends, the next leader changes the
- *                configuration in its own way, and the first leader comes back
- * births         the leader that bootstraps the log is gone a moment later, again and again, before anybody
- *                knows of the log or just then
- * split votes    two masters request votes at once, and voters are gone a moment after they voted
- * lost majority  most nodes are away, an operator forces a configuration with the rest; then those who were
- *                away go on, or are forced, without the others
+ * - `list changes`: A leadership ends during a configuration change. The next leader makes a different
+ *   change, and then the first leader returns.
+ * - `births`: The master that bootstraps the log is killed a moment after its election, several times. The
+ *   other nodes may or may not have learned of the log by then.
+ * - `split votes`: Two masters request votes at once, and voters are killed a moment after they have voted.
+ * - `lost majority`: Most nodes are away, and an operator forces a configuration with the rest. Then the
+ *   absent nodes return, and may continue or be forced without the others.
  */
 import { majority, nodeCount } from '#protocol/write-concern';
 import { isElected, leadingMaster, when } from '../checks/watching';
 import type { Nemesis } from './nemesis';
 
 /**
- * Members leave and come, or stores are lost and replaced; not both, for that can leave a configuration that
- * is stuck for good. (Raft's changes of one server at a time are safe only if a leader's first record is
- * committed beforehand. Otherwise two leaders could change one configuration in two ways.)
+ * Runs the `list changes` schedule. It aims at the known flaw of Raft's single-server changes: unless a
+ * leader first commits a record of its own epoch, two leaders can change one configuration in two ways.
+ *
+ * The schedule either removes and admits members, or wipes stores. Both together could leave a configuration
+ * that is stuck for good.
  */
 export function configurationChanges(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
@@ -30,8 +33,8 @@ export function configurationChanges(nemesis: Nemesis): void {
   );
 
   /**
-   * Several nodes are to become voters when the voters that there are go; these go on with the
-   * other master.
+   * Starts with three voters, and cuts two of them off while the master promotes the other nodes. Then the
+   * two old voters continue with the other master.
    */
   function grow(): void {
     const [old, young] = [profile.secondaries.slice(0, 2), profile.secondaries.slice(2)];
@@ -69,7 +72,7 @@ export function configurationChanges(nemesis: Nemesis): void {
     when(nemesis, isUnderWay, () => nemesis.plan(soon(), () => takeOver(first, second, away)), 1_500);
   }
 
-  /** The second master, with some of the others. */
+  /** Cuts the first master off, and lets the second be elected by some of the secondaries. */
   function takeOver(first: string, second: string, away: readonly string[]): void {
     nemesis.cut(first);
     for (const node of away) world.allow(node);
@@ -88,7 +91,7 @@ export function configurationChanges(nemesis: Nemesis): void {
     );
   }
 
-  /** The first one, with others. */
+  /** Removes the second master, and lets the first be elected by a different set of secondaries. */
   function comeBack(first: string, second: string, silent: readonly string[]): void {
     if (random.chance(0.5)) nemesis.kill(second);
     else nemesis.cut(second);
@@ -112,6 +115,7 @@ export function configurationChanges(nemesis: Nemesis): void {
     nemesis.plan(random.between(300, 3_000), begin);
   }
 
+  /** Causes a configuration change. */
   function change(): void {
     const node = random.pick(profile.secondaries);
     if (loses) {
@@ -123,6 +127,7 @@ export function configurationChanges(nemesis: Nemesis): void {
     else nemesis.act('remove', node);
   }
 
+  /** Returns a random subset of the secondaries. */
   function some(rate: number): string[] {
     return profile.secondaries.filter(() => random.chance(rate));
   }
@@ -132,19 +137,24 @@ export function configurationChanges(nemesis: Nemesis): void {
   }
 }
 
+/** Runs the `births` schedule. */
 export function bootstraps(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
   const [bootstrapNode = ''] = profile.masters;
   if (profile.secondaries.length >= 4 && random.chance(0.6)) young();
   else round(random.between(2, 6));
 
-  /** Some never had the log when its master loses its disk, and these are heard first. */
+  /**
+   * Wipes the bootstrap node while the log is young: some secondaries have never received it. The restarted
+   * master hears these blank secondaries first.
+   */
   function young(): void {
     const blank = random.shuffle(profile.secondaries).slice(0, majority(nodeCount(profile.secondaries.length)) - 1);
     const others = profile.secondaries.filter((node) => !blank.includes(node));
     const [first = ''] = blank;
     for (const node of blank) nemesis.cut(node);
-    // These acts write configurations with the others as voters, later than that of the bootstrap node alone.
+    // The removal and the admission write new configurations, in which the other secondaries are voters. The
+    // first configuration has only the bootstrap node as a voter.
     nemesis.plan(random.between(2_000, 2_500), () => nemesis.act('remove', first));
     nemesis.plan(random.between(3_000, 3_500), () => nemesis.act('admit', first));
     nemesis.plan(random.between(4_000, 5_000), () => {
@@ -159,6 +169,7 @@ export function bootstraps(nemesis: Nemesis): void {
     });
   }
 
+  /** Kills the bootstrap node soon after its election, `left` more times, and then turns to random faults. */
   function round(left: number): void {
     if (left === 0) return nemesis.startRandom();
     nemesis.slowDisk(bootstrapNode, random.chance(0.6) ? random.between(5, 150) : 0);
@@ -197,8 +208,9 @@ export function splitVotes(nemesis: Nemesis): void {
   }
 
   /**
-   * Those who elect a master are gone before their hard states can be durable; then the others, and they, are
-   * asked by the other master.
+   * Kills a master and its voters as soon as it is elected, while the voters are slow to save their hard
+   * state. A vote that was granted before it was durable would be forgotten. Then the other master asks all
+   * voters.
    */
   function forget(): void {
     const first = leadingMaster(nemesis) ?? random.pick(profile.masters);
@@ -239,7 +251,7 @@ export function splitVotes(nemesis: Nemesis): void {
     );
   }
 
-  /** The lock is free for the other one while the first goes on. */
+  /** Makes the broker forget the lock, so that the other master campaigns while the first still holds it. */
   function requestVotesTwice(times: number): void {
     const epochs = profile.secondaries.map((node) => world.secondaryOf(node)?.machine.epoch ?? 0);
     world.broker.forgetLock();
@@ -270,8 +282,8 @@ export function lostMajority(nemesis: Nemesis): void {
   );
 
   /**
-   * The master that is asked was away while the other one led, and comes back to what is left of its
-   * followers.
+   * Forces the log at a master that was cut off while the other master led. Only one secondary is left with
+   * it.
    */
   function behind(): void {
     const first = leadingMaster(nemesis) ?? random.pick(masters);
@@ -307,6 +319,9 @@ export function lostMajority(nemesis: Nemesis): void {
     nemesis.plan(random.between(4_000, 7_000), () => otherSide(gone));
   }
 
+  /**
+   * Brings back the nodes that missed the force, at times without the others, and may force the log again.
+   */
   function otherSide(gone: readonly string[]): void {
     if (random.chance(0.5)) for (const node of nodes) if (!gone.includes(node)) nemesis.cut(node);
     for (const node of gone) {
@@ -324,7 +339,7 @@ export function lostMajority(nemesis: Nemesis): void {
   }
 }
 
-/** Is the newest configuration behind all that is known to be committed? */
+/** Whether the node is a master whose newest configuration comes after its last committed entry. */
 function configurationIsUnderWay({ world }: Nemesis, node: string): boolean {
   const machine = world.masterOf(node)?.machine;
   return (

@@ -1,16 +1,19 @@
 /**
- * A schedule that moves the lock to a fallback name, and checks that it has a single holder afterwards.
+ * The `fallback lock` schedule moves the lock to a fallback name, and checks that it has a single holder
+ * afterwards (rule `lock` in checks/README.md).
  *
- * The master's host is lost, so the standby skips the dead queue. After a power loss the first name is free
- * again; after a partition both masters hold a name until one is deposed. Then the brokers raise an alarm.
+ * The lock is an exclusive queue. When the master's host is lost, the standby skips the dead queue and takes
+ * the lock under another name. After a power loss the first name is free again. After a partition both
+ * masters hold a name until one of them is deposed. Finally the brokers raise an alarm, which blocks
+ * publishers.
  */
 import { Violation } from '../checks/violation';
 import { leadingMaster, when } from '../checks/watching';
 import type { Nemesis } from './nemesis';
 
-/** Time for the brokers to give the host up, and for the standby to take the lock. */
+/** The time that the brokers need to give the host up, and the standby to take the lock. */
 const OUTAGE_MS = 20_000;
-/** Time for the loser of an election to release the lock. */
+/** The time that the loser of an election needs to release the lock. */
 const SETTLE_MS = 10_000;
 
 export function fallbackLock(nemesis: Nemesis): void {

@@ -1,4 +1,7 @@
-/** Faults of a whole host, with its broker and its nodes. No peer is told of any of them. */
+/**
+ * Injects the faults of a whole host, which carries one broker of the cluster and some nodes. The other hosts
+ * are not notified, and see only silence. The nemesis and checks/availability.ts use these faults.
+ */
 import type { World } from '../model/world';
 
 export const HOST_FAULTS = [
@@ -12,7 +15,7 @@ export const HOST_FAULTS = [
 export type HostFault = (typeof HOST_FAULTS)[number];
 
 /**
- * Starts the fault, and returns what ends it.
+ * Starts the fault, and returns a function that ends it.
  * @param kill ends a node's process
  */
 export function breakHost(world: World, host: number, fault: HostFault, kill: (node: string) => void): () => void {
@@ -37,6 +40,7 @@ export function breakHost(world: World, host: number, fault: HostFault, kill: (n
   };
 }
 
+/** Returns a function that says whether the fault drops the packets from one host to another. */
 function dropsOf(fault: HostFault, host: number): (from: number, to: number) => boolean {
   if (fault === 'one-way link') return (_, to) => to === host;
   const other = host === 0 ? 1 : 0;

@@ -1,17 +1,18 @@
 /**
- * Schedules in which secondaries with their stores in memory restart together.
+ * Schedules in which secondaries with in-memory stores restart together, so that a majority of the stores is
+ * lost at once. They run only when they are requested by name.
  *
- * restarts                 the master keeps its lock or has it confirmed, so every guarantee holds and
- *                          appends must resume
- * restarts after failover  the restarts erase the election of the standby, and each master gets some of
- *                          the new stores; the former master must not commit with them, although delayed
- *                          acks of the old stores reach it under its new lock
+ * - `restarts`: The master keeps its lock or has it confirmed. So every guarantee holds, and appends must
+ *   resume.
+ * - `restarts after failover`: The restarts erase all memory of the standby's election, and each master gets
+ *   some of the new stores. The former master must not commit with them, although delayed acks of the old
+ *   stores reach it after it has taken the lock again.
  */
 import type { MasterEvent } from '#master/core/events';
 import { leadingMaster, when } from '../checks/watching';
 import type { Nemesis } from './nemesis';
 
-/** Time for all nodes to reconnect, and to answer a read round. */
+/** The time that all nodes need to reconnect, and to answer a read round. */
 const RECONNECTED_MS = 8_000;
 
 export function restarts(nemesis: Nemesis): void {
@@ -66,7 +67,10 @@ export function restartsAfterFailover(nemesis: Nemesis): void {
   }
 }
 
-/** Goes on only if a master leads with every node as a voter in time. */
+/**
+ * Calls `next` once a master leads with every node as a voter. If that takes too long, `next` is never
+ * called.
+ */
 function whenAllVote(nemesis: Nemesis, next: (master: string) => void): void {
   const complete = (): string | null => {
     const master = leadingMaster(nemesis);

@@ -1,7 +1,11 @@
 /**
- * Who makes trouble: single acts at random, or a schedule that is known to break protocols which random acts
- * leave whole. Whatever it does is undone by `heal`. As long as a run does not go beyond the guarantees, the
- * nemesis never takes more than a minority of voters' stores (ledger.ts).
+ * The nemesis injects the faults of a simulated run, as in Jepsen. An *act* is one fault or one command of an
+ * operator. The nemesis performs random acts, and offers single acts to the schedules (schedules.ts), which
+ * line up sequences that chance would hardly produce.
+ *
+ * `heal` ends the faults, but lost stores stay lost and removed nodes stay removed. Before it destroys a
+ * store, the nemesis asks checks/ledger.ts whether the log is guaranteed to survive that. If not, the act is
+ * skipped, unless the run is meant to go beyond the guarantees.
  */
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { GuaranteeLedger } from '../checks/guarantee-ledger';
@@ -14,19 +18,20 @@ import { type Action, type Profile, WILD_ACTIONS, type WildAction } from './prof
 import { StrangeDisks } from './strange-disks';
 
 interface NemesisEvents {
-  /** The process is about to end. */
+  /** Called before the node's process is ended. */
   killing(node: string): void;
-  /** The store of a stopped node was lost. */
+  /** Called after the store of a stopped node was wiped, damaged or replaced. */
   lost(node: string): void;
-  /** An operator takes the node in. */
+  /** Called before an operator admits the node. */
   admitting(node: string): void;
 }
 
 export class Nemesis {
+  /** The number of acts so far, by name. */
   readonly counts: Record<string, number> = {};
   private readonly strange: StrangeDisks;
   private isOver = false;
-  /** Ends the fault of a host; null: none has one. */
+  /** Ends the current fault of a host. It is null if no host has a fault. */
   private healHost: (() => void) | null = null;
 
   constructor(
@@ -44,7 +49,7 @@ export class Nemesis {
     return [...new Set([...masters, ...secondaries, ...(wild?.guests ?? [])])];
   }
 
-  /** One act after another, at random times. */
+  /** Starts to perform random acts of the profile, on average one every `calmMs`, until `heal` is called. */
   startRandom(calmMs = this.profile.calmMs): void {
     const actions = [...this.profile.actions, ...(this.profile.wild?.actions ?? [])];
     if (actions.length === 0) return;
@@ -54,7 +59,7 @@ export class Nemesis {
     });
   }
 
-  /** Runs unless it is over by then. */
+  /** Calls `run` after `ms`, unless `heal` was called by then. */
   plan(ms: number, run: () => void): void {
     this.world.timeline.after(ms, () => {
       if (!this.isOver) run();
@@ -129,7 +134,7 @@ export class Nemesis {
     }
   }
 
-  /** An operator takes a node in, also one that was removed. */
+  /** Admits a node as an operator would, even if it was removed. Members and masters are skipped. */
   admit(master: MasterProcess, node: string): void {
     const { masters, isPromotable } = this.profile;
     if (master.machine.view.members.includes(node) || (isPromotable ? [master.node] : masters).includes(node)) return;
@@ -138,6 +143,7 @@ export class Nemesis {
     master.enter(() => master.dispatch({ type: 'admit', request: this.world.nextRequest(), node }));
   }
 
+  /** Gives the node's host one of the `faults` for `ms`, unless some host already has a fault. */
   breakHostOf(node: string, ms: number, faults: readonly HostFault[] = HOST_FAULTS): void {
     const { world } = this;
     if (this.healHost !== null) return;
@@ -150,7 +156,7 @@ export class Nemesis {
     this.plan(ms, this.healHost);
   }
 
-  /** An operator wants another master. */
+  /** Asks the leader to transfer its leadership. If `to` is null, the leader chooses its successor. */
   private transfer(to: string | null): void {
     const master = this.leadingMaster();
     if (master === null) return;
@@ -158,6 +164,10 @@ export class Nemesis {
     master.enter(() => master.dispatch({ type: 'transfer', request: this.world.nextRequest(), to }));
   }
 
+  /**
+   * Kills the node. If that would lose an in-memory store that must be kept, only its connections are
+   * severed.
+   */
   kill(node: string): void {
     if (!this.world.processes.has(node)) return;
     if (this.profile.inMemory && !this.mayLose(node)) return this.world.broker.severNode(node);
@@ -170,12 +180,15 @@ export class Nemesis {
     if (!this.isOver && !isLate) this.world.start(node);
   }
 
+  /** Cuts the node off from the broker, until `world.allow` is called. */
   cut(node: string): void {
     this.note('cut', node);
     this.world.bar(node);
   }
 
-  /** Kills the node and takes its store, if that may be. */
+  /**
+   * Kills the node, and wipes or damages its store. Returns false and does nothing if the store must be kept.
+   */
   lose(node: string, how: 'wipe' | 'damage'): boolean {
     if (!this.mayLose(node)) return false;
     this.note(how, node);
@@ -189,16 +202,13 @@ export class Nemesis {
     this.world.diskOf(node).extraMs = ms;
   }
 
-  /** Everything in memory, at once. */
+  /** Kills all nodes at once. In a run with in-memory stores, that loses the whole log. */
   forgetAll(): void {
     this.note('amnesia', '');
     for (const node of this.nodes) this.end(node);
   }
 
-  /**
-   * Nodes with a disk of another log get an empty one, as an operator gives them who has looked at
-   * them.
-   */
+  /** Wipes and restarts the nodes that hold a foreign log from strange-disks.ts, as an operator would. */
   emptyStrange(): void {
     for (const node of this.nodes) {
       if (!this.strange.logs.has(logAt(this.world, node) ?? '')) continue;
@@ -209,12 +219,13 @@ export class Nemesis {
     }
   }
 
-  /** Nothing goes wrong from now on, and everything is up. */
+  /** Ends all faults, cancels the planned acts and starts every node. */
   heal(): void {
     const { world } = this;
     this.isOver = true;
     this.healHost?.();
-    // Also one that is not up yet: the word that it has the lock may be on its way.
+    // If the broker has forgotten a lock, disconnect every master but the real holder. That includes a master
+    // that is not up yet, because the reply that grants it the lock may be in flight.
     for (const { node } of world.processes.values())
       if (world.broker.hasForgotten && this.profile.masters.includes(node) && world.broker.holder !== node)
         world.broker.severNode(node);
@@ -236,11 +247,15 @@ export class Nemesis {
     }
   }
 
-  /** How long a trouble lasts, in milliseconds. */
+  /** Draws the duration of a fault, in milliseconds. */
   some(): number {
     return this.random.chance(0.2) ? this.random.between(2_000, 6_000) : this.random.between(5, 1_500);
   }
 
+  /**
+   * Ends the node's process, and wipes its store if that is in memory. Unlike `kill`, it does not ask whether
+   * the store may be lost, and counts no act.
+   */
   end(node: string): void {
     if (this.world.processes.has(node)) {
       this.events.killing(node);
@@ -249,6 +264,7 @@ export class Nemesis {
     if (this.profile.inMemory) this.takeStore(node, 'wipe');
   }
 
+  /** Wipes or damages the store of a stopped node. A wild run keeps a copy, which may return later. */
   takeStore(node: string, how: 'wipe' | 'damage'): void {
     const disk = this.world.diskOf(node);
     if (this.profile.wild !== null) this.strange.keep(disk.snapshot());
@@ -262,7 +278,8 @@ export class Nemesis {
   }
 
   /**
-   * May this be lost? A loss that the log is not guaranteed to survive ends the guarantee, or is not done.
+   * Returns whether an act with these losses may be performed. If the log is not guaranteed to survive them,
+   * only a run that goes beyond the guarantees performs the act, and gives up its guarantee here.
    */
   private mayDo(losses: Losses, isMinority = true): boolean {
     if (!this.ledger.isGuaranteed || (isMinority && !mayBootstrapBeside(this.world, losses))) return true;
@@ -271,7 +288,7 @@ export class Nemesis {
     return true;
   }
 
-  /** Returns a master that takes itself for the leader, or null. */
+  /** Returns a master that considers itself the leader, or null if there is none. */
   private leadingMaster(): MasterProcess | null {
     const processes = this.profile.masters.map((master) => this.world.masterOf(master));
     return processes.find((process) => process?.machine.view.phaseName === 'leader') ?? null;
@@ -308,14 +325,15 @@ export class Nemesis {
   }
 
   /**
-   * A secondary that pauses votes and beats, and takes no entries; one that starts anew does not
-   * pause.
+   * Pauses or resumes a secondary. A paused secondary still votes and sends heartbeats, but takes no entries.
+   * A restart ends the pause.
    */
   private pause(node: string, paused: boolean): void {
     const process = this.world.secondaryOf(node);
     process?.enter(() => process.dispatch({ type: 'pause', paused }));
   }
 
+  /** Counts an act, and writes it to the trace. */
   note(what: string, node: string): void {
     this.counts[what] = (this.counts[what] ?? 0) + 1;
     this.world.trace.note(this.world.now, `${what} ${node}`);

@@ -1,6 +1,12 @@
 /**
- * What a run is like: how many nodes, how much goes wrong, which schedule the nemesis follows. All
- * of it is drawn from the seed.
+ * Draws the *profile* of a simulated run from its seed: the nodes, the rates of faults, and the acts and
+ * schedule of the nemesis.
+ *
+ * A *tame* run has only ordinary faults. A *wild* run also explores the borders of a log's life: nodes start
+ * late, disks are swapped or come from another log, and operators force the log.
+ *
+ * Saved seeds must keep their runs, so the order and number of random draws must not change. A new feature
+ * draws from a generator of its own (`random.split`), which leaves the other draws as they are.
  */
 import type { Timers } from '#protocol/election-timeout';
 import type { LogFormat } from '#protocol/record';
@@ -8,16 +14,28 @@ import { messageBytesOf } from '#protocol/wire/batch-size';
 import type { SeededRandom } from '#simulator/seeded-random';
 import { CALM, type Faults } from '../model/faults';
 
-/** What any run may draw. */
+/** The schedules that any run may draw. */
 const TAME_SCHEDULES = ['random', 'swizzle', 'short reigns', 'chosen order', 'wipe after ack', 'figure 8'] as const;
-/** What wild runs may draw beside. */
+/** The further schedules that wild runs may draw. */
 const BORDER_SCHEDULES = ['list changes', 'births', 'split votes', 'lost majority'] as const;
-/** Runs in memory with fixed roles. No seed draws them, so that the seeds that once failed keep their runs. */
+/** The schedules for in-memory stores and fixed roles. */
 const MEMORY_SCHEDULES = ['restarts', 'restarts after failover'] as const;
+/**
+ * The schedules that run only when they are requested. No seed draws them, so that saved seeds keep their
+ * runs.
+ */
 const NAMED_SCHEDULES = [...MEMORY_SCHEDULES, 'bit rot', 'fallback lock'] as const;
 export const SCHEDULES = [...TAME_SCHEDULES, ...BORDER_SCHEDULES, ...NAMED_SCHEDULES] as const;
 export type Schedule = (typeof SCHEDULES)[number];
 
+/**
+ * The acts that `Nemesis.act` can perform in any run. Some names need an explanation:
+ *
+ * - `cut` keeps a node off the broker for a while, and `blink` only severs its current connections.
+ * - `purge` empties a node's queue, and `block` raises a broker alarm that blocks publishers.
+ * - `delay` slows a secondary down, and `pause` stops it from taking entries.
+ * - `wipe` empties a store, and `damage` leaves a prefix of its log. In both cases the store gets a new id.
+ */
 const ACTIONS = [
   'kill',
   'freeze',
@@ -41,7 +59,7 @@ const ACTIONS = [
 ] as const;
 export type Action = (typeof ACTIONS)[number];
 
-/** What only wild runs do. */
+/** The acts that only wild runs perform. strange-disks.ts describes them. */
 export const WILD_ACTIONS = [
   'former life',
   'another log',
@@ -53,45 +71,56 @@ export const WILD_ACTIONS = [
 ] as const;
 export type WildAction = (typeof WILD_ACTIONS)[number];
 
-/** A run at the borders of a log's life. */
+/** The additional settings of a wild run. */
 interface Wild {
   readonly actions: readonly WildAction[];
   /**
-   * The run also does what the log is not guaranteed to survive (docs/guarantees.md). Otherwise it stops
-   * short of that.
+   * The run also performs acts that the log is not guaranteed to survive (docs/guarantees.md). If false, such
+   * acts are skipped.
    */
   readonly isBeyond: boolean;
   /**
-   * Nodes that do not start at once, and when, in milliseconds; after the trouble: when all is
-   * healed.
+   * The nodes that start late, each with its start time in milliseconds. Infinity means that the node starts
+   * only when the faults are healed.
    */
   readonly late: ReadonlyMap<string, number>;
-  /** Nodes that the masters' settings do not name: they join. */
+  /** The nodes that the masters' settings do not name. They become members by joining. */
   readonly guests: readonly string[];
 }
 
 export interface Profile {
+  /**
+   * The severity of the faults, from `calm` to `hellish`. In `amnesia`, all stores are in memory and lost at
+   * once.
+   */
   readonly name: 'calm' | 'breezy' | 'stormy' | 'hellish' | 'amnesia';
   readonly masters: readonly string[];
   readonly secondaries: readonly string[];
-  /** Any node may lead: `masters` and `secondaries` both name all of them, `masters` also the guests. */
+  /**
+   * Any node may lead. `masters` and `secondaries` then both name all nodes, except that only `masters` names
+   * the guests.
+   */
   readonly isPromotable: boolean;
-  /** Hosts, each with a broker of one cluster. With several, a promotable run ends with the fault of one. */
+  /**
+   * The number of hosts, each with one broker of a RabbitMQ cluster. With several hosts, a promotable run
+   * breaks one of them after it has converged.
+   */
   readonly hosts: number;
   readonly schedule: Schedule;
-  /** Milliseconds in which things go wrong. */
+  /** The time from the start of the run until the faults are healed, in milliseconds. */
   readonly troubleMs: number;
-  /** Mean time between two acts of the nemesis, in milliseconds. */
+  /** The mean time between two random acts of the nemesis, in milliseconds. */
   readonly calmMs: number;
   readonly actions: readonly Action[];
   readonly faults: Faults;
   readonly tickMs: number;
   readonly timers?: Readonly<Record<string, Timers>>;
+  /** Every wire message goes through the codec. */
   readonly asBytes: boolean;
   readonly inFlightBytesMax: number;
   readonly bufferBytesMax: number;
   readonly clients: number;
-  /** Mean time between two operations of a client, in milliseconds. */
+  /** The mean time between two operations of a client, in milliseconds. */
   readonly thinkMs: number;
   /** Nodes become members by joining, and an operator removes and admits some. */
   readonly openMembership: boolean;
@@ -100,34 +129,45 @@ export interface Profile {
   /** Clients also use streams and a consumer, and an operator upgrades the log. */
   readonly hasStreams: boolean;
   readonly logFormat: LogFormat;
-  /** Secondaries that begin the run with a release without format 3. */
+  /** The secondaries that begin the run on a release without format 3. */
   readonly olderNodes: readonly string[];
-  /** The broker's message size limit; left out: none. */
+  /** The broker's message size limit. Without a value there is no limit. */
   readonly messageBytesMax?: number | undefined;
-  /** Null: none of that. */
+  /** The settings of a wild run, or null if the run is tame. */
   readonly wild: Wild | null;
 }
 
+/**
+ * The properties that the caller fixes instead of leaving them to the seed, such as the options of
+ * `npm run sim`.
+ */
 export interface ProfileWish {
   readonly schedule?: Schedule;
   readonly promotable?: boolean;
   readonly wild?: boolean;
   readonly streams?: boolean;
-  /** Whether the run ends on slow disks and links. True also makes room for large appends. */
+  /** Whether the run ends on slow disks and links. True also raises the limits, so that large appends fit. */
   readonly slow?: boolean;
-  /** All nodes have the timers of a fast failover, or each has its own. Left out: the defaults. */
+  /**
+   * With `fast`, all nodes have the timers of a fast failover. With `mixed`, each node draws its own. Without
+   * a value, all nodes have the default timers.
+   */
   readonly timers?: 'fast' | 'mixed';
 }
 
-/** The rest stays as it is, so that the borders cost the rest no depth. */
+/**
+ * The share of the eligible runs that are wild. The others stay tame, so that ordinary faults keep their
+ * coverage.
+ */
 const WILD_SHARE = 0.25;
-/** Runs in which any node may lead. */
+/** The share of the runs in which any node may lead. */
 const PROMOTABLE_SHARE = 0.3;
-/** Those of them with three hosts. */
+/** The share of the eligible promotable runs that have three hosts. */
 const HOSTS_SHARE = 0.6;
-/** Runs in which an operator pauses secondaries now and then. */
+/** The share of the runs in which an operator pauses secondaries now and then. */
 const PAUSE_SHARE = 0.1;
 const STREAMS_SHARE = 0.6;
+/** The product's default limits. */
 const ROOMY = { inFlightBytesMax: 1 << 26, bufferBytesMax: 1 << 24 };
 
 export function drawProfile(random: SeededRandom, wish: ProfileWish = {}): Profile {
@@ -138,7 +178,7 @@ export function drawProfile(random: SeededRandom, wish: ProfileWish = {}): Profi
   return wish.slow === true ? { ...drawn, ...ROOMY, messageBytesMax: undefined } : drawn;
 }
 
-/** Whether the run has the limits of the product's defaults, within which megabytes may be appended. */
+/** Whether the run has the product's default limits, which allow appends of several megabytes. */
 export function takesLargeAppends({ inFlightBytesMax, bufferBytesMax, messageBytesMax }: Profile): boolean {
   const isRoomy = inFlightBytesMax === ROOMY.inFlightBytesMax && bufferBytesMax === ROOMY.bufferBytesMax;
   return isRoomy && messageBytesMax === undefined;
@@ -150,19 +190,21 @@ function withTimers(profile: Profile, { timers }: ProfileWish, random: SeededRan
   if (timers === undefined) return profile;
   const choices = timers === 'fast' ? [FAST] : [FAST, { heartbeatIntervalMs: 175 }, { heartbeatIntervalMs: 500 }];
   const [nodes, own] = [[...profile.masters, ...profile.secondaries], random.split('timers')];
-  // The product's tick. At the longer ones that save steps, each tick would look like a stopped process.
+  // These runs use the product's tick. Other runs save steps with longer ticks, but with short timers each
+  // such tick would look like a pause of the process.
   return { ...profile, tickMs: 20, timers: Object.fromEntries(nodes.map((node) => [node, own.pick(choices)])) };
 }
 
 function withStreams(profile: Profile, random: SeededRandom): Profile {
-  // Older masters are not modelled. An upgrade restarts a node, which must keep its own store.
+  // Older masters are not modelled, so older nodes need fixed roles. An upgrade restarts a node, which must
+  // keep its own store. That excludes in-memory and wild runs.
   const isMixed = random.chance(0.4) && !profile.isPromotable && !profile.inMemory && profile.wild === null;
   return {
     ...profile,
     hasStreams: true,
     logFormat: random.chance(0.25) ? 2 : 3,
     olderNodes: isMixed ? profile.secondaries.filter(() => random.chance(0.5)) : [],
-    // Room for the longest record, but not for most units.
+    // The limit fits the longest record, but not most units.
     messageBytesMax: random.chance(0.7) ? messageBytesOf(random.between(1_200, 2_500)) : undefined,
   };
 }
@@ -181,7 +223,10 @@ function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
   return fitsWild && (wish.wild ?? (isWild && wish.schedule === undefined)) ? drawWild(profile, wild) : profile;
 }
 
-/** No disk is lost and no member leaves, so that each record keeps the copy that the schedule has spared. */
+/**
+ * Removes the acts that lose a store or a member, so that each record keeps the copy that `bit rot` has
+ * spared.
+ */
 function withLastingDisks(profile: Profile): Profile {
   const others: readonly Action[] = ['wipe', 'damage', 'remove', 'admit'];
   const secondaries = profile.secondaries.length < 2 ? ['s1', 's2'] : profile.secondaries;
@@ -189,12 +234,15 @@ function withLastingDisks(profile: Profile): Profile {
   return { ...profile, secondaries, actions, inMemory: false, openMembership: false };
 }
 
-/** For the schedule that outlasts the loss of a host. A light load keeps its long runs cheap. */
+/**
+ * Adapts a profile to `fallback lock`. Its runs must outlast the loss of a host, so a light load keeps them
+ * cheap.
+ */
 function onHostsWithStandby(profile: Profile): Profile {
   return { ...profile, masters: ['m1', 'm2'], hosts: 3, actions: [], troubleMs: 40_000, clients: 1, thinkMs: 300 };
 }
 
-/** For the schedules that restart most secondaries at once. */
+/** Adapts a profile to the schedules that restart most in-memory secondaries at once. */
 function inMemoryWithStandby(profile: Profile, random: SeededRandom): Profile {
   const secondaries = Array.from({ length: random.between(2, 4) }, (_, at) => `s${at + 1}`);
   const faults = { ...profile.faults, brokenRate: 0 };
@@ -202,7 +250,7 @@ function inMemoryWithStandby(profile: Profile, random: SeededRandom): Profile {
   return { ...profile, ...cluster, faults, actions: [], troubleMs: 20_000 };
 }
 
-/** The same number of nodes, and each of them may lead. */
+/** Replaces the fixed roles with promotable nodes: one for the master, and one for each secondary. */
 function withPromotableNodes(profile: Profile, random: SeededRandom): Profile {
   const nodes = ['n0', ...profile.secondaries.map((_, at) => `n${at + 1}`)];
   const hosts = nodes.length >= 3 && !profile.inMemory && random.chance(HOSTS_SHARE) ? 3 : 1;
@@ -211,7 +259,10 @@ function withPromotableNodes(profile: Profile, random: SeededRandom): Profile {
   return { ...profile, masters: nodes, secondaries: nodes, isPromotable: true, hosts, actions };
 }
 
-/** Drawn apart: a seed that is not wild draws what it would without this. */
+/**
+ * Turns a tame profile into a wild one. `random` is a split generator, so these draws do not affect tame
+ * runs.
+ */
 function drawWild(profile: Profile, random: SeededRandom): Profile {
   const isBeyond = random.chance(0.5);
   const openMembership = random.chance(0.3);
@@ -253,7 +304,7 @@ function fitsGuarantee(action: WildAction, { isBeyond, loses }: { isBeyond: bool
   return loses || action === 'two holders';
 }
 
-/** They take turns. */
+/** The schedules in which two masters take turns. They also need at least two secondaries. */
 const FOR_TWO: ReadonlySet<Schedule> = new Set([
   'short reigns',
   'figure 8',
@@ -303,15 +354,18 @@ function drawTame(random: SeededRandom, wish: ProfileWish): Profile {
   };
 }
 
-/** Where leaderships follow each other quickly, more is on its way, or missing, when one ends. */
+/**
+ * Adds drops and delays to some runs of `figure 8`, so that more records are in flight or missing when a
+ * leadership ends.
+ */
 function withHoles(faults: Faults, schedule: Schedule, random: SeededRandom): Faults {
   if (schedule !== 'figure 8' || random.chance(0.4)) return faults;
   return { ...faults, dropRate: random.next() * 0.5, skewMs: random.below(800), storeMs: random.between(1, 60) };
 }
 
 /**
- * Drawn apart, so that a seed draws the rest as it did before: who removes now and then admits as
- * well, and some are told to pause.
+ * Draws the acts of a run. `admit` and `pause` come from split generators, so that saved seeds keep their
+ * other draws. `withPromotableNodes` adds `transfer` and `break host`.
  */
 function drawActions(random: SeededRandom, openMembership: boolean): Action[] {
   const apart: readonly Action[] = ['admit', 'pause', 'transfer', 'break host'];
@@ -324,8 +378,8 @@ function drawActions(random: SeededRandom, openMembership: boolean): Action[] {
 }
 
 /**
- * An operator who removes members while stores are lost can leave a configuration that is stuck for good; so
- * it is the one or the other.
+ * Whether a tame run may use the act. Such a run never both removes members and loses stores, because that
+ * can leave a configuration that is stuck for good.
  */
 function fits(action: Action, openMembership: boolean): boolean {
   if (action === 'remove') return openMembership;
@@ -336,7 +390,7 @@ function drawSchedule(random: SeededRandom): Schedule {
   return random.chance(0.4) ? 'random' : random.pick(TAME_SCHEDULES);
 }
 
-/** 1 to 7 nodes, three to five of them most of the time. */
+/** Draws the number of secondaries. With the master, a cluster has 1 to 7 nodes, and mostly 3 to 5. */
 function drawMembers(random: SeededRandom): number {
   return random.chance(0.7) ? random.between(2, 4) : random.between(0, 6);
 }
@@ -387,8 +441,8 @@ function describeWild({ actions, isBeyond, late, guests }: Wild): string {
 }
 
 /**
- * One master, whose disk nothing in the run takes away: what it has stored stays, whatever w it was
- * acknowledged with.
+ * Whether the run has a single master whose disk is never lost. Every acknowledged append must then survive,
+ * whatever its `w`.
  */
 export function keepsAll({ masters, schedule, actions, inMemory, wild }: Profile): boolean {
   const loses = actions.includes('wipe') || actions.includes('damage') || schedule === 'wipe after ack';

@@ -1,15 +1,16 @@
 /**
- * Directed schedules. Random acts alone hardly ever line up what these do on purpose:
+ * Starts the schedule of a run, and defines the schedules that any run may draw. A *schedule* lines up a
+ * sequence of faults that random acts would hardly ever produce:
  *
- * swizzle         nodes are cut off one by one and let back in another order (FoundationDB's swizzle-clogging)
- * chosen order    everybody is cut off, then a chosen few are let back first
- * short reigns    every leadership is short: whoever begins to lead is gone a moment later
- * wipe after ack  a holder loses its store right after an append was safely acknowledged, and the master goes
- * figure 8        two masters take turns, each with slow disks and a few followers (Raft, figure 8)
+ * - `swizzle`: Nodes are cut off one by one, and return in another order (FoundationDB's swizzle-clogging).
+ * - `chosen order`: All nodes are cut off or killed, and a chosen few return first.
+ * - `short reigns`: Each new leader is killed, frozen or disconnected a moment after it begins to lead.
+ * - `wipe after ack`: A node loses its store while only a bare majority holds the newest entries, and the
+ *   master fails.
+ * - `figure 8`: Two masters take turns, each with a slow disk and a few followers (figure 8 of the Raft
+ *   paper).
  *
- * Those at the borders of a log's life are in border-schedules.ts, and those for stores in memory in
- * memory-schedules.ts. Corruption of single records is in bit-rot.ts, and a dead lock queue in
- * fallback-lock.ts.
+ * The other schedules are in border-schedules.ts, memory-schedules.ts, bit-rot.ts and fallback-lock.ts.
  */
 
 import { isElected, leadingMaster, when } from '../checks/watching';
@@ -20,6 +21,7 @@ import { restarts, restartsAfterFailover } from './memory-schedules';
 import type { Nemesis } from './nemesis';
 import type { Schedule } from './profile';
 
+/** Starts a schedule. It acts on the timeline, at the latest until the nemesis heals the cluster. */
 export function follow(schedule: Schedule, nemesis: Nemesis): void {
   switch (schedule) {
     case 'random':
@@ -102,9 +104,10 @@ function shortLeaderships(nemesis: Nemesis): void {
 }
 
 /**
- * A bare majority holds what is acknowledged; then one of them loses its store, the master is gone,
- * and so are the others who had it; those who never had it are back, and the one that forgot.
- * Nobody may be elected by these alone.
+ * Cuts off half of the secondaries, so that a bare majority holds the newly acknowledged entries. Then one of
+ * the holders loses its store, while the master and the other holders fail. The nodes that never had the
+ * entries return, together with the node that lost them. These nodes alone must not be able to elect a
+ * master.
  */
 function wipeAfterAck(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
@@ -151,10 +154,15 @@ function wipeAfterAck(nemesis: Nemesis): void {
 }
 
 /**
- * Raft's figure 8. One master, cut off, goes on with a tail that nobody else has; the other one is elected
- * and is cut off before anybody has a record of its epoch; the first one is back with a slow disk, so its old
- * tail reaches others earlier than the first record of its new epoch; and it is gone again before that record
- * is anywhere, or a while later. Then the other one is back.
+ * Reproduces figure 8 of the Raft paper, in which an entry of an old epoch is overwritten although a majority
+ * holds it:
+ *
+ * 1. The first master is cut off, and keeps a tail that no other node has.
+ * 2. The second master is elected, and is cut off before any other node has a record of its epoch.
+ * 3. The first master returns with a slow disk, so that its old tail reaches the others before the first
+ *    record of its new epoch.
+ * 4. The first master fails again, before that record is stored anywhere or a little later.
+ * 5. The second master returns.
  */
 function figure8(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;

@@ -1,7 +1,17 @@
 /**
- * Disks that are not what their node had: of a former life, of another log, of another node, older than they
- * were. And what else a wild run does at the borders of a log's life. Unless the run goes beyond the
- * guarantees, nothing is done that they do not cover; and if it does, the ledger says so.
+ * Performs the acts of wild runs (profile.ts) for the nemesis. Most of them give a node a *strange* disk, one
+ * that it did not have when it stopped:
+ *
+ * - `former life`: The node gets a disk that some node lost earlier in the run.
+ * - `another log`: The node gets a disk of an unrelated log.
+ * - `swap`: Two nodes exchange their disks.
+ * - `roll back`: The node gets an older copy of its own disk.
+ * - `force`: An operator forces the log, or orders a new one.
+ * - `lose broker and disk`: A master's disk and the broker's data are lost at once.
+ * - `two holders`: The broker forgets the lock, so that a second master can take it.
+ *
+ * Only a run that goes beyond the guarantees performs an act that they do not cover. The act then updates the
+ * guarantee ledger (checks/guarantee-ledger.ts).
  */
 import { isPrefixOf } from '#protocol/identity';
 import { isAtLeastAsUpToDate, type LogEnd } from '#protocol/log/outline';
@@ -31,16 +41,16 @@ interface Nemesis {
   takeStore(node: string, how: 'wipe' | 'damage'): void;
 }
 
-/** An operator asks again so often, and so many times, whether a force is ready. */
+/** An operator repeats a force that is not ready yet at this interval, at most `ASKS` times. */
 const ASK_AGAIN_MS = 500;
 const ASKS = 25;
-/** Whoever is there for so long must have been heard. */
+/** A master must have heard every node that has been connected for this long. */
 const HEARD_MS = 6_000;
 
 export class StrangeDisks {
-  /** Ids of the other logs that were brought in. */
+  /** The ids of the unrelated logs that were brought in. */
   readonly logs = new Set<string>();
-  /** What was on disks when they were lost. */
+  /** The contents of the disks that were lost, for `former life`. */
   private readonly former: DiskSnapshot[] = [];
   private readonly backups = new Map<string, DiskSnapshot>();
 
@@ -73,7 +83,7 @@ export class StrangeDisks {
     }
   }
 
-  /** What a node loses may come back. */
+  /** Keeps the contents of a lost disk, so that `former life` can bring them back. */
   keep(snapshot: DiskSnapshot): void {
     if (snapshot.durableRecords.length > 0) this.former.push(snapshot);
   }
@@ -82,7 +92,10 @@ export class StrangeDisks {
     return this.nemesis.world;
   }
 
-  /** May it be done? An act that the log is not guaranteed to survive ends the guarantee, or is not done. */
+  /**
+   * Returns whether an act that takes the disks of `nodes` may be performed. If the log is not guaranteed to
+   * survive it, only a run that goes beyond the guarantees performs the act, and gives up its guarantee here.
+   */
   private allows(nodes: readonly string[], losses: Losses, what: string): boolean {
     const { ledger, profile } = this.nemesis;
     if (!ledger.isGuaranteed) return true;
@@ -130,7 +143,7 @@ export class StrangeDisks {
     for (const each of [node, other]) nemesis.plan(nemesis.some(), () => nemesis.start(each));
   }
 
-  /** The first time a copy is made; after that the disk is set back to it. */
+  /** Makes a backup of the node's disk, or restores the backup if one exists and is of the same store. */
   private rollBack(node: string): void {
     const { nemesis, world } = this;
     const backup = this.backups.get(node);
@@ -154,6 +167,7 @@ export class StrangeDisks {
     if (up.length > 0) this.ask(random.pick(up), random.chance(0.8) ? 'best' : 'new', ASKS);
   }
 
+  /** Asks a master for a force, and repeats the request up to `asks` times until it is ready or refused. */
   private ask(process: MasterProcess, begin: 'best' | 'new', asks: number): void {
     const { nemesis, world } = this;
     process.enter(() => {
@@ -171,8 +185,8 @@ export class StrangeDisks {
   }
 
   /**
-   * Nobody who is up, and was so for long enough to be heard, knows more of this log than the
-   * master that begins a branch of it.
+   * Checks that a force has kept the best reachable log, which ends at `last`. No secondary that was up long
+   * enough to be heard may have a more up-to-date log. The check is skipped while another master leads.
    */
   private checkBest({ node }: MasterProcess, last: LogEnd): void {
     const { world, nemesis } = this;
@@ -208,8 +222,8 @@ export class StrangeDisks {
 }
 
 /**
- * A folder of another log, with more or fewer epochs than the one at hand, with a majority or
- * without, and with its commit index known or not.
+ * Builds the disk of an unrelated log. Its number of epochs, its voters and its commit index are random, so
+ * it may look newer or older than the run's own log.
  */
 function strangeLog(
   random: SeededRandom,

@@ -1,6 +1,9 @@
 /**
- * Gives up the beginning of the log now and then: as an operator, up to any seq or beyond what may be, or
- * by the age of the entries, while the clock of one node is wrong. Some trims are purges.
+ * Trims the log at random times during a run, and checks the results (rule `trim` in checks/README.md). There
+ * are two kinds of trim, and either may be a purge:
+ *
+ * - An operator trims to a random seq, which may lie beyond the commit.
+ * - Retention trims by the age of the entries, while the clock of one node is ahead.
  */
 import type { Trim, TrimWay } from '#master/core/events';
 import { entryOf } from '#protocol/record';
@@ -9,27 +12,33 @@ import { Violation } from '../checks/violation';
 import type { MasterProcess } from '../model/master-process';
 import type { World } from '../model/world';
 
-/** Runs in which the log is trimmed. */
+/** The share of the runs in which the log is trimmed. */
 const SHARE = 0.3;
 const EAGER_SHARE = 0.5;
-/** Entries that an eager trim leaves at most. */
+/** In an eager run, an operator trims to a seq that is at most this far below the commit. */
 const EAGER_KEPT = 10;
-/** Mean time between two trims, in milliseconds. */
+/** The mean time between two trims. */
 const REST_MS = 1_500;
-/** Entries that are older are trimmed by age. */
+/** The age at which retention trims an entry. */
 const AGE_MS = 3_000;
-/** More than the age, and less than the step at which the clocks are not trusted any more. */
+/**
+ * The error of the wrong clock. It exceeds `AGE_MS`, so that trusting this clock would expire young entries.
+ * It stays below `SKEW_MS_MAX`, at which the master stops trusting the clocks.
+ */
 const AHEAD_MS = 50_000;
 
 export class Trimmer {
-  /** Trims that took effect. */
+  /** The number of trims that took effect. */
   done = 0;
   private isOver = false;
 
   constructor(
     private readonly world: World,
     private readonly random: SeededRandom,
-    /** Trims in more runs, and close to the commit: that drops whole streams and forces snapshots. */
+    /**
+     * An eager trimmer acts in more runs, and trims close to the commit. That drops whole streams, and makes
+     * lagging nodes fetch snapshots.
+     */
     private readonly isEager = false,
   ) {}
 
@@ -61,7 +70,7 @@ export class Trimmer {
     this.ask(process, before, { purge: this.random.chance(0.3), isUnrecorded: isByAge && this.random.chance(0.5) });
   }
 
-  /** Trims, and checks the answer. */
+  /** Requests a trim of the entries below `before`. If it succeeds, checks the result and calls `done`. */
   ask(process: MasterProcess, before: number, way: TrimWay, done: () => void = () => undefined): void {
     const onOutcome = (trim: Trim): void => {
       if (trim.outcome !== 'done') return;
@@ -73,11 +82,14 @@ export class Trimmer {
     process.trim(before, onOutcome, undefined, way);
   }
 
-  /** Seq of the first entry that RETENTION_AGE would keep. */
+  /**
+   * Returns the seq of the first entry that RETENTION_AGE would keep. Throws a `Violation` if the master's
+   * time would expire an entry that is still young.
+   */
   private firstYoung({ node, machine, disk, time }: MasterProcess): number {
     const { view } = machine;
     const voters = view.outline.newestConfiguration().members?.voters ?? [];
-    // One voter has nobody to ask.
+    // A single voter has no other clock that could outvote its own, so nothing is trimmed by age.
     if (time === null || voters.length < 2) return view.first;
     const { now } = this.world;
     for (let seq = view.first; seq <= view.commit; seq += 1) {
@@ -98,7 +110,10 @@ export class Trimmer {
       );
   }
 
-  /** A disk that was replaced or rolled back since its node confirmed the purge is no concern of the master. */
+  /**
+   * Checks that no member still holds a purged entry. A node that has ever lost a store is exempt, because
+   * its disk may have been replaced or rolled back after it confirmed the purge.
+   */
   private checkPurged({ node: master, machine }: MasterProcess, before: number): void {
     for (const node of [master, ...machine.view.members]) {
       const { durableRecords, base, lostStores } = this.world.diskOf(node);

@@ -1,13 +1,14 @@
 /**
- * Performs a rolling upgrade during the faults: restarts older nodes with this release, and keeps
- * asking any master to upgrade the log, also too early.
+ * Performs a rolling upgrade during the faults of a run (rule F1 in checks/README.md). It restarts each older
+ * node with the current release. Meanwhile it keeps asking the masters to upgrade the log to format 3, which
+ * they must refuse while a member runs an older release.
  */
 import type { SeededRandom } from '#simulator/seeded-random';
 import { Violation } from '../checks/violation';
 import type { MasterProcess } from '../model/master-process';
 import type { Nemesis } from './nemesis';
 
-/** Mean time between two requests. */
+/** The mean time between two requests to upgrade the log. */
 const REST_MS = 800;
 
 export function planUpgrade(nemesis: Nemesis, random: SeededRandom): void {
