@@ -152,31 +152,31 @@ export class History {
 
   /** Checks the final log against all operations. */
   judge(log: readonly Entry[]): void {
-    const places = new Map<string, readonly number[]>();
+    const seqsByText = new Map<string, readonly number[]>();
     for (const [at, { seq, message, position, type }] of log.entries()) {
       if (seq !== at + 1) throw new Violation('S2', `seq ${seq} is in place ${at + 1}`);
       // The client library chooses the texts of a consumer's own entries.
       if ((position !== undefined || type === 'rlog.fence') && !this.operations.has(message)) continue;
-      const former = places.get(message) ?? [];
-      if (former.some((place) => seq - place < this.idRetention))
+      const former = seqsByText.get(message) ?? [];
+      if (former.some((formerSeq) => seq - formerSeq < this.idRetention))
         throw new Violation('S5', `${message} is in the log as ${former} and as ${seq}`);
-      places.set(message, [...former, seq]);
+      seqsByText.set(message, [...former, seq]);
       const operation = this.operations.get(message);
       if (operation === undefined) throw new Violation('S7', `nobody has asked to append ${message.slice(0, 80)}`);
       this.checkOrigin(message, operation);
       this.checkFloor(operation, seq);
     }
-    for (const operation of this.operations.values()) this.judgeOperation(operation, places);
+    for (const operation of this.operations.values()) this.judgeOperation(operation, seqsByText);
   }
 
-  private judgeOperation({ texts, seq }: Operation, places: ReadonlyMap<string, readonly number[]>): void {
+  private judgeOperation({ texts, seq }: Operation, seqsByText: ReadonlyMap<string, readonly number[]>): void {
     if (seq !== 0) {
       for (const [at, text] of texts.entries()) {
         const expected = seq - texts.length + 1 + at;
-        if (places.get(text)?.includes(expected) !== true)
+        if (seqsByText.get(text)?.includes(expected) !== true)
           throw new Violation(
             'S4',
-            `${text} was acknowledged as ${expected} and is ${places.get(text) ?? 'not there'}`,
+            `${text} was acknowledged as ${expected} and is ${seqsByText.get(text) ?? 'not there'}`,
           );
       }
     }

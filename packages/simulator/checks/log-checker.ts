@@ -42,7 +42,7 @@ import { checkBoundary, checkNewRecord } from './units';
 import { Violation } from './violation';
 
 /** A record that some disk has stored. */
-interface Known {
+interface KnownRecord {
   readonly record: LogRecord;
   /** The reign of the preceding record. */
   readonly prevReign: string;
@@ -51,7 +51,7 @@ interface Known {
 }
 
 /** The checker's own model of a disk, which follows the changes that the disk reports. */
-interface Traced {
+interface TracedDisk {
   /** The disk's current store, as `node/store`. */
   readonly holder: string;
   readonly outline: LogOutline;
@@ -86,8 +86,8 @@ export class LogChecker implements Watcher {
   /** The highest trim point that each disk has saved. */
   private readonly points = new Map<DiskModel, number>();
   /** Every record that any disk has stored, by reign and then by index. */
-  private readonly known = new Map<string, Map<number, Known>>();
-  private readonly traced = new Map<DiskModel, Traced>();
+  private readonly known = new Map<string, Map<number, KnownRecord>>();
+  private readonly traced = new Map<DiskModel, TracedDisk>();
   private readonly processes = new Map<DiskModel, SimProcess>();
   /** The identity that each reign has named in its messages. */
   private readonly logOf = new Map<string, Identity>();
@@ -306,7 +306,7 @@ export class LogChecker implements Watcher {
       );
   }
 
-  private learn(reign: string, known: Known): void {
+  private learn(reign: string, known: KnownRecord): void {
     const records = this.known.get(reign);
     if (records === undefined) this.known.set(reign, new Map([[known.record.index, known]]));
     else records.set(known.record.index, known);
@@ -353,7 +353,7 @@ export class LogChecker implements Watcher {
   /**
    * Checks that a log holds an id only once, unless a trim before the second record has expired the id (S5).
    */
-  private checkId(disk: DiskModel, record: LogRecord, { ids, outline }: Traced): void {
+  private checkId(disk: DiskModel, record: LogRecord, { ids, outline }: TracedDisk): void {
     if (record.id === null) return;
     const there = ids.get(record.id);
     if (there !== undefined && this.ledger.remembers && there.seq >= outline.idsFromAt(record.index))
@@ -447,7 +447,7 @@ export class LogChecker implements Watcher {
       throw new Violation('S3', `${node} says that ${id} is stored as ${seq}, and does not have it`);
   }
 
-  private tracedOf(disk: DiskModel): Traced {
+  private tracedOf(disk: DiskModel): TracedDisk {
     const known = this.traced.get(disk);
     if (known !== undefined) return known;
     const ids = new Map(disk.durableRecords.flatMap((each) => (each.id === null ? [] : [[each.id, each] as const])));

@@ -32,7 +32,7 @@ interface Expected {
 
 /** The time for which a client polls a node for an acknowledged entry, and the interval between the polls. */
 const READ_MS = 2_000;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 /** The mean time between two reads of one tail, or of the reader of committed entries. */
 const THINK_MS = 300;
 const TAILS = 2;
@@ -78,12 +78,12 @@ export class Readers {
    */
   expect(node: string, expected: Expected): void {
     const deadline = this.world.now + READ_MS;
-    const look = (): void => {
+    const poll = (): void => {
       const process = this.world.processes.get(node);
       if (process !== undefined && process.shown.commit >= expected.seq) return this.compare(process, expected);
-      if (this.world.now < deadline && !this.isOver) this.world.timeline.after(LOOK_MS, look);
+      if (this.world.now < deadline && !this.isOver) this.world.timeline.after(POLL_MS, poll);
     };
-    look();
+    poll();
   }
 
   /** Checks at the end of a run that every tail can continue at this node, and then has the whole log. */

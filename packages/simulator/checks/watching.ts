@@ -23,9 +23,9 @@ export function isElected(nemesis: Nemesis, node: string): boolean {
  */
 export function when(nemesis: Nemesis, condition: () => boolean, next: () => void, ms = 4_000): void {
   const deadline = nemesis.world.now + ms;
-  const look = (): void => {
+  const poll = (): void => {
     if (condition() || nemesis.world.now >= deadline) return next();
-    nemesis.plan(5, look);
+    nemesis.plan(5, poll);
   };
-  nemesis.plan(5, look);
+  nemesis.plan(5, poll);
 }

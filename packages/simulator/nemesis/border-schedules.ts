@@ -37,17 +37,18 @@ export function configurationChanges(nemesis: Nemesis): void {
    * two old voters continue with the other master.
    */
   function grow(): void {
-    const [old, young] = [profile.secondaries.slice(0, 2), profile.secondaries.slice(2)];
+    const old = profile.secondaries.slice(0, 2);
+    const young = profile.secondaries.slice(2);
     for (const node of young) nemesis.cut(node);
     const voters = () => world.masterOf(leadingMaster(nemesis) ?? '')?.machine.view.voters.length ?? 0;
     when(
       nemesis,
       () => voters() === 3,
-      () => nemesis.plan(random.between(100, 1_000), takeIn),
+      () => nemesis.plan(random.between(100, 1_000), promoteYoung),
       5_000,
     );
 
-    function takeIn(): void {
+    function promoteYoung(): void {
       const first = leadingMaster(nemesis) ?? random.pick(profile.masters);
       const second = profile.masters.find((node) => node !== first) ?? first;
       for (const node of young) world.allow(node);
@@ -56,7 +57,7 @@ export function configurationChanges(nemesis: Nemesis): void {
         nemesis.plan(random.between(100, 2_000), () => {
           for (const node of [first, ...young]) nemesis.cut(node);
           for (const node of [second, ...old]) world.allow(node);
-          nemesis.plan(random.between(1_500, 4_000), together);
+          nemesis.plan(random.between(1_500, 4_000), reunite);
         });
       });
     }
@@ -65,18 +66,18 @@ export function configurationChanges(nemesis: Nemesis): void {
   function begin(): void {
     const first = leadingMaster(nemesis) ?? random.pick(profile.masters);
     const second = profile.masters.find((node) => node !== first) ?? first;
-    const away = some(0.3);
+    const away = someSecondaries(0.3);
     for (const node of away) nemesis.cut(node);
     change();
     const isUnderWay = (): boolean => configurationIsUnderWay(nemesis, first);
-    when(nemesis, isUnderWay, () => nemesis.plan(soon(), () => takeOver(first, second, away)), 1_500);
+    when(nemesis, isUnderWay, () => nemesis.plan(shortDelayMs(), () => takeOver(first, second, away)), 1_500);
   }
 
   /** Cuts the first master off, and lets the second be elected by some of the secondaries. */
   function takeOver(first: string, second: string, away: readonly string[]): void {
     nemesis.cut(first);
     for (const node of away) world.allow(node);
-    const silent = some(0.35);
+    const silent = someSecondaries(0.35);
     for (const node of silent) nemesis.cut(node);
     world.allow(second);
     nemesis.start(second);
@@ -86,7 +87,7 @@ export function configurationChanges(nemesis: Nemesis): void {
       () => {
         if (random.chance(0.5)) change();
         const isUnderWay = (): boolean => configurationIsUnderWay(nemesis, second);
-        when(nemesis, isUnderWay, () => nemesis.plan(soon(), () => comeBack(first, second, silent)), 600);
+        when(nemesis, isUnderWay, () => nemesis.plan(shortDelayMs(), () => comeBack(first, second, silent)), 600);
       },
     );
   }
@@ -95,19 +96,19 @@ export function configurationChanges(nemesis: Nemesis): void {
   function comeBack(first: string, second: string, silent: readonly string[]): void {
     if (random.chance(0.5)) nemesis.kill(second);
     else nemesis.cut(second);
-    for (const node of some(0.3)) if (!silent.includes(node)) nemesis.cut(node);
+    for (const node of someSecondaries(0.3)) if (!silent.includes(node)) nemesis.cut(node);
     for (const node of silent) world.allow(node);
     world.allow(first);
     nemesis.start(first);
     when(
       nemesis,
       () => isElected(nemesis, first),
-      () => nemesis.plan(random.below(800), together),
+      () => nemesis.plan(random.below(800), reunite),
       3_000,
     );
   }
 
-  function together(): void {
+  function reunite(): void {
     for (const node of nemesis.nodes) {
       world.allow(node);
       nemesis.start(node);
@@ -127,12 +128,11 @@ export function configurationChanges(nemesis: Nemesis): void {
     else nemesis.act('remove', node);
   }
 
-  /** Returns a random subset of the secondaries. */
-  function some(rate: number): string[] {
+  function someSecondaries(rate: number): string[] {
     return profile.secondaries.filter(() => random.chance(rate));
   }
 
-  function soon(): number {
+  function shortDelayMs(): number {
     return random.chance(0.6) ? random.below(12) : random.below(250);
   }
 }
@@ -141,14 +141,14 @@ export function configurationChanges(nemesis: Nemesis): void {
 export function bootstraps(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
   const [bootstrapNode = ''] = profile.masters;
-  if (profile.secondaries.length >= 4 && random.chance(0.6)) young();
+  if (profile.secondaries.length >= 4 && random.chance(0.6)) wipeYoungLog();
   else round(random.between(2, 6));
 
   /**
    * Wipes the bootstrap node while the log is young: some secondaries have never received it. The restarted
    * master hears these blank secondaries first.
    */
-  function young(): void {
+  function wipeYoungLog(): void {
     const blank = random.shuffle(profile.secondaries).slice(0, majority(nodeCount(profile.secondaries.length)) - 1);
     const others = profile.secondaries.filter((node) => !blank.includes(node));
     const [first = ''] = blank;
@@ -204,7 +204,7 @@ export function splitVotes(nemesis: Nemesis): void {
 
   function next(): void {
     if (random.chance(0.5)) begin();
-    else forget();
+    else forgetVotes();
   }
 
   /**
@@ -212,7 +212,7 @@ export function splitVotes(nemesis: Nemesis): void {
    * state. A vote that was granted before it was durable would be forgotten. Then the other master asks all
    * voters.
    */
-  function forget(): void {
+  function forgetVotes(): void {
     const first = leadingMaster(nemesis) ?? random.pick(profile.masters);
     const second = profile.masters.find((node) => node !== first) ?? first;
     const voters = profile.secondaries.filter((node) => node !== first && node !== second);
@@ -223,8 +223,8 @@ export function splitVotes(nemesis: Nemesis): void {
       else nemesis.cut(node);
     }
     nemesis.start(first);
-    const isOver = (): boolean => isElected(nemesis, first);
-    when(nemesis, isOver, () => {
+    const isFirstElected = (): boolean => isElected(nemesis, first);
+    when(nemesis, isFirstElected, () => {
       nemesis.kill(first);
       for (const node of kept) nemesis.kill(node);
       for (const node of voters) {
@@ -257,10 +257,10 @@ export function splitVotes(nemesis: Nemesis): void {
     world.broker.forgetLock();
     const hasSavedEpoch = (): boolean =>
       profile.secondaries.some((node, at) => (world.secondaryOf(node)?.machine.epoch ?? 0) > (epochs[at] ?? 0));
-    when(nemesis, hasSavedEpoch, () => nemesis.plan(random.below(40), () => goAfterVote(times)), 1_500);
+    when(nemesis, hasSavedEpoch, () => nemesis.plan(random.below(40), () => killAfterVote(times)), 1_500);
   }
 
-  function goAfterVote(times: number): void {
+  function killAfterVote(times: number): void {
     for (const node of profile.secondaries) {
       if (!random.chance(0.6)) continue;
       nemesis.kill(node);
@@ -277,7 +277,7 @@ export function lostMajority(nemesis: Nemesis): void {
   when(
     nemesis,
     () => leadingMaster(nemesis) !== null,
-    () => nemesis.plan(random.between(800, 3_000), random.chance(0.4) ? behind : begin),
+    () => nemesis.plan(random.between(800, 3_000), random.chance(0.4) ? forceAtStaleMaster : begin),
     6_000,
   );
 
@@ -285,7 +285,7 @@ export function lostMajority(nemesis: Nemesis): void {
    * Forces the log at a master that was cut off while the other master led. Only one secondary is left with
    * it.
    */
-  function behind(): void {
+  function forceAtStaleMaster(): void {
     const first = leadingMaster(nemesis) ?? random.pick(masters);
     const second = masters.find((node) => node !== first) ?? first;
     nemesis.cut(first);

@@ -167,21 +167,21 @@ const HOSTS_SHARE = 0.6;
 /** The share of the runs in which an operator pauses secondaries now and then. */
 const PAUSE_SHARE = 0.1;
 const STREAMS_SHARE = 0.6;
-/** The product's default limits. */
-const ROOMY = { inFlightBytesMax: 1 << 26, bufferBytesMax: 1 << 24 };
+const DEFAULT_LIMITS = { inFlightBytesMax: 1 << 26, bufferBytesMax: 1 << 24 };
 
 export function drawProfile(random: SeededRandom, wish: ProfileWish = {}): Profile {
   const profile = withTimers(drawCluster(random, wish), wish, random);
   const streams = random.split('streams');
   const hasStreams = streams.chance(STREAMS_SHARE);
   const drawn = (wish.streams ?? hasStreams) ? withStreams(profile, streams) : profile;
-  return wish.slow === true ? { ...drawn, ...ROOMY, messageBytesMax: undefined } : drawn;
+  return wish.slow === true ? { ...drawn, ...DEFAULT_LIMITS, messageBytesMax: undefined } : drawn;
 }
 
 /** Whether the run has the product's default limits, which allow appends of several megabytes. */
 export function takesLargeAppends({ inFlightBytesMax, bufferBytesMax, messageBytesMax }: Profile): boolean {
-  const isRoomy = inFlightBytesMax === ROOMY.inFlightBytesMax && bufferBytesMax === ROOMY.bufferBytesMax;
-  return isRoomy && messageBytesMax === undefined;
+  const hasDefaultLimits =
+    inFlightBytesMax === DEFAULT_LIMITS.inFlightBytesMax && bufferBytesMax === DEFAULT_LIMITS.bufferBytesMax;
+  return hasDefaultLimits && messageBytesMax === undefined;
 }
 
 const FAST = { heartbeatIntervalMs: 175, electionTimeoutMs: 350 };
@@ -189,10 +189,11 @@ const FAST = { heartbeatIntervalMs: 175, electionTimeoutMs: 350 };
 function withTimers(profile: Profile, { timers }: ProfileWish, random: SeededRandom): Profile {
   if (timers === undefined) return profile;
   const choices = timers === 'fast' ? [FAST] : [FAST, { heartbeatIntervalMs: 175 }, { heartbeatIntervalMs: 500 }];
-  const [nodes, own] = [[...profile.masters, ...profile.secondaries], random.split('timers')];
+  const nodes = [...profile.masters, ...profile.secondaries];
+  const timerRandom = random.split('timers');
   // These runs use the product's tick. Other runs save steps with longer ticks, but with short timers each
   // such tick would look like a pause of the process.
-  return { ...profile, tickMs: 20, timers: Object.fromEntries(nodes.map((node) => [node, own.pick(choices)])) };
+  return { ...profile, tickMs: 20, timers: Object.fromEntries(nodes.map((node) => [node, timerRandom.pick(choices)])) };
 }
 
 function withStreams(profile: Profile, random: SeededRandom): Profile {
@@ -295,7 +296,7 @@ function drawWildSchedule(
 ): Schedule {
   const drawn = random.pick(['random', 'random', schedule, random.pick(BORDER_SCHEDULES)] as const);
   const isLarge = masters.length > 1 && secondaries.length > 1;
-  const fits = (isLarge || !FOR_TWO.has(drawn)) && (isBeyond || drawn !== 'lost majority');
+  const fits = (isLarge || !TWO_MASTER_SCHEDULES.has(drawn)) && (isBeyond || drawn !== 'lost majority');
   return fits ? drawn : 'random';
 }
 
@@ -305,7 +306,7 @@ function fitsGuarantee(action: WildAction, { isBeyond, loses }: { isBeyond: bool
 }
 
 /** The schedules in which two masters take turns. They also need at least two secondaries. */
-const FOR_TWO: ReadonlySet<Schedule> = new Set([
+const TWO_MASTER_SCHEDULES: ReadonlySet<Schedule> = new Set([
   'short reigns',
   'figure 8',
   'wipe after ack',
@@ -318,20 +319,26 @@ function isBorder(schedule: Schedule): boolean {
   return (BORDER_SCHEDULES as readonly string[]).includes(schedule);
 }
 
-function drawTame(random: SeededRandom, wish: ProfileWish): Profile {
+function drawSeverity(random: SeededRandom): 0 | 1 | 2 | 3 {
   const roll = random.next();
-  const severity = roll < 0.1 ? 0 : roll < 0.4 ? 1 : roll < 0.8 ? 2 : 3;
+  if (roll < 0.1) return 0;
+  if (roll < 0.4) return 1;
+  return roll < 0.8 ? 2 : 3;
+}
+
+function drawTame(random: SeededRandom, wish: ProfileWish): Profile {
+  const severity = drawSeverity(random);
   const isAmnesia = wish.schedule === undefined && random.chance(0.03);
   const schedule = wish.schedule ?? (severity === 0 ? 'random' : drawSchedule(random));
-  const needsTwo = FOR_TWO.has(schedule);
-  const hasTwo = !isAmnesia && (random.chance(0.6) || needsTwo);
-  const members = needsTwo ? random.between(2, 4) : drawMembers(random);
+  const needsTwoMasters = TWO_MASTER_SCHEDULES.has(schedule);
+  const hasTwoMasters = !isAmnesia && (random.chance(0.6) || needsTwoMasters);
+  const secondaryCount = needsTwoMasters ? random.between(2, 4) : drawSecondaryCount(random);
   const inMemory = isAmnesia || (random.chance(0.1) && !isBorder(schedule));
   const openMembership = !inMemory && schedule !== 'wipe after ack' && random.chance(0.15);
   return {
-    name: isAmnesia ? 'amnesia' : (['calm', 'breezy', 'stormy', 'hellish'] as const)[severity as 0 | 1 | 2 | 3],
-    masters: hasTwo ? ['m1', 'm2'] : ['m1'],
-    secondaries: Array.from({ length: members }, (_, at) => `s${at + 1}`),
+    name: isAmnesia ? 'amnesia' : (['calm', 'breezy', 'stormy', 'hellish'] as const)[severity],
+    masters: hasTwoMasters ? ['m1', 'm2'] : ['m1'],
+    secondaries: Array.from({ length: secondaryCount }, (_, at) => `s${at + 1}`),
     isPromotable: false,
     hosts: 1,
     schedule,
@@ -339,11 +346,11 @@ function drawTame(random: SeededRandom, wish: ProfileWish): Profile {
     calmMs: [100_000, 1_500, 600, 250][severity] ?? 600,
     actions: drawActions(random, openMembership),
     openMembership,
-    faults: withHoles(drawFaults(random, severity, inMemory), schedule, random),
+    faults: withDropsAndDelays(drawFaults(random, severity, inMemory), schedule, random),
     tickMs: random.pick([50, 100, 100, 150]),
     asBytes: random.chance(0.05),
-    inFlightBytesMax: random.chance(0.2) ? random.between(2_000, 10_000) : ROOMY.inFlightBytesMax,
-    bufferBytesMax: random.chance(0.3) ? random.between(300, 3_000) : ROOMY.bufferBytesMax,
+    inFlightBytesMax: random.chance(0.2) ? random.between(2_000, 10_000) : DEFAULT_LIMITS.inFlightBytesMax,
+    bufferBytesMax: random.chance(0.3) ? random.between(300, 3_000) : DEFAULT_LIMITS.bufferBytesMax,
     clients: random.between(1, 4),
     thinkMs: random.pick([30, 100, 300]),
     inMemory,
@@ -358,7 +365,7 @@ function drawTame(random: SeededRandom, wish: ProfileWish): Profile {
  * Adds drops and delays to some runs of `figure 8`, so that more records are in flight or missing when a
  * leadership ends.
  */
-function withHoles(faults: Faults, schedule: Schedule, random: SeededRandom): Faults {
+function withDropsAndDelays(faults: Faults, schedule: Schedule, random: SeededRandom): Faults {
   if (schedule !== 'figure 8' || random.chance(0.4)) return faults;
   return { ...faults, dropRate: random.next() * 0.5, skewMs: random.below(800), storeMs: random.between(1, 60) };
 }
@@ -368,9 +375,9 @@ function withHoles(faults: Faults, schedule: Schedule, random: SeededRandom): Fa
  * other draws. `withPromotableNodes` adds `transfer` and `break host`.
  */
 function drawActions(random: SeededRandom, openMembership: boolean): Action[] {
-  const apart: readonly Action[] = ['admit', 'pause', 'transfer', 'break host'];
+  const drawnElsewhere: readonly Action[] = ['admit', 'pause', 'transfer', 'break host'];
   const drawn = ACTIONS.filter(
-    (action) => !apart.includes(action) && random.chance(0.5) && fits(action, openMembership),
+    (action) => !drawnElsewhere.includes(action) && random.chance(0.5) && fits(action, openMembership),
   );
   if (drawn.includes('remove') && random.split('admit').chance(0.7)) drawn.push('admit');
   if (random.split('pause').chance(PAUSE_SHARE)) drawn.push('pause');
@@ -391,7 +398,7 @@ function drawSchedule(random: SeededRandom): Schedule {
 }
 
 /** Draws the number of secondaries. With the master, a cluster has 1 to 7 nodes, and mostly 3 to 5. */
-function drawMembers(random: SeededRandom): number {
+function drawSecondaryCount(random: SeededRandom): number {
   return random.chance(0.7) ? random.between(2, 4) : random.between(0, 6);
 }
 

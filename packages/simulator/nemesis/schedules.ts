@@ -94,8 +94,8 @@ function shortLeaderships(nemesis: Nemesis): void {
   nemesis.plan(20, () => {
     const leader = leadingMaster(nemesis);
     if (leader === null) return shortLeaderships(nemesis);
-    const restMs = random.chance(0.2) ? random.below(2_500) : random.below(120);
-    nemesis.plan(restMs, () => {
+    const leadMs = random.chance(0.2) ? random.below(2_500) : random.below(120);
+    nemesis.plan(leadMs, () => {
       nemesis.act(random.pick(['kill', 'cut', 'cut', 'freeze', 'blink']), leader);
       if (random.chance(0.3)) nemesis.act(random.pick(['kill', 'cut', 'slow disk']), random.pick(profile.secondaries));
       shortLeaderships(nemesis);
@@ -139,8 +139,8 @@ function wipeAfterAck(nemesis: Nemesis): void {
     nemesis.plan(random.below(300), () => {
       for (const node of away) world.allow(node);
       if (isLost) nemesis.start(victim);
-      const isSucceeded = (): boolean => ![null, master].includes(leadingMaster(nemesis));
-      when(nemesis, isSucceeded, () => comeBack(gone), random.between(500, 4_000));
+      const hasSuccessor = (): boolean => ![null, master].includes(leadingMaster(nemesis));
+      when(nemesis, hasSuccessor, () => comeBack(gone), random.between(500, 4_000));
     });
   }
 

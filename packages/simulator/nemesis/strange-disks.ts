@@ -132,7 +132,8 @@ export class StrangeDisks {
     const { nemesis, world } = this;
     if (node === other || !this.allows([node], {}, `${node} has the disk of ${other}`)) return;
     for (const each of [node, other]) nemesis.end(each);
-    const [own, theirs] = [world.diskOf(node).snapshot(), world.diskOf(other).snapshot()];
+    const own = world.diskOf(node).snapshot();
+    const theirs = world.diskOf(other).snapshot();
     this.put(node, theirs);
     if (!this.allows([other], {}, `${other} has the disk of ${node}`)) {
       this.put(node, own);
@@ -237,7 +238,8 @@ function strangeLog(
     .map((each) => ({ node: each, store: random.hex(8) }));
   const durableRecords: LogRecord[] = [];
   const identity = random.hex(8);
-  let [epoch, reign] = [1, identity];
+  let epoch = 1;
+  let reign = identity;
   for (let leaderships = random.chance(0.5) ? 1 : random.between(2, 4); leaderships > 0; leaderships -= 1) {
     const seq = durableRecords.at(-1)?.seq ?? 0;
     durableRecords.push(
@@ -255,7 +257,8 @@ function strangeLog(
       return { seq: seq + at + 1, epoch, id: `${reign}-${at}`, ts: 't0', message };
     });
     durableRecords.push(...entryRecords(durableRecords.length + 1, entries));
-    [epoch, reign] = [epoch + random.between(1, 3), random.hex(8)];
+    epoch += random.between(1, 3);
+    reign = random.hex(8);
   }
   const commit = random.chance(0.5) ? 0 : random.below(durableRecords.length + 1);
   const last = { epoch: durableRecords.at(-1)?.epoch ?? 0, reign };

@@ -18,7 +18,7 @@ const EAGER_SHARE = 0.5;
 /** In an eager run, an operator trims to a seq that is at most this far below the commit. */
 const EAGER_KEPT = 10;
 /** The mean time between two trims. */
-const REST_MS = 1_500;
+const INTERVAL_MS = 1_500;
 /** The age at which retention trims an entry. */
 const AGE_MS = 3_000;
 /**
@@ -54,7 +54,7 @@ export class Trimmer {
   }
 
   private rest(): void {
-    this.world.timeline.after(1 + this.random.below(2 * REST_MS), () => {
+    this.world.timeline.after(1 + this.random.below(2 * INTERVAL_MS), () => {
       if (this.isOver) return;
       const masters = this.world.options.masters.flatMap((node) => this.world.masterOf(node) ?? []);
       if (masters.length > 0) this.trim(this.random.pick(masters));

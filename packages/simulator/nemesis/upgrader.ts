@@ -9,7 +9,7 @@ import type { MasterProcess } from '../model/master-process';
 import type { Nemesis } from './nemesis';
 
 /** The mean time between two requests to upgrade the log. */
-const REST_MS = 800;
+const INTERVAL_MS = 800;
 
 export function planUpgrade(nemesis: Nemesis, random: SeededRandom): void {
   const { world, profile } = nemesis;
@@ -23,7 +23,7 @@ export function planUpgrade(nemesis: Nemesis, random: SeededRandom): void {
     });
   }
   const ask = (): void =>
-    nemesis.plan(1 + random.below(2 * REST_MS), () => {
+    nemesis.plan(1 + random.below(2 * INTERVAL_MS), () => {
       const master = world.masterOf(random.chance(0.8) ? (world.broker.holder ?? '') : random.pick(profile.masters));
       master?.enter(() => upgrade(nemesis, master));
       ask();
