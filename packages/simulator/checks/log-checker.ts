@@ -9,7 +9,8 @@
  *
  * - S1: Two logs with the same (index, epoch, reign) hold the same record there, after the same predecessor.
  * - S2: Seqs have no gaps, and every visible record is durable. A node deletes or hides only entries that a
- *   request has trimmed (trim-book.ts) and that its disk knows as committed. They never reappear.
+ *   request has trimmed (trim-book.ts). It deletes them only once its disk knows them as committed, and its
+ *   first retained seq does not move back.
  * - S3: An acknowledgement names at least `w` nodes. Each has held the record durably, in the store that it
  *   last reported to the master. If the answer to a timeout says that the entry is stored, the master has it.
  * - S4: A new leader has every record that was committed in earlier epochs.
