@@ -1,7 +1,9 @@
 /**
- * Appends an entry, and waits for its write concern. A request that waits keeps a connection, of which
- * a browser has six for a node: of all tabs together. So only the first appends of a tab wait for as
- * long as they like; of the others the node is asked again and again.
+ * Appends an entry from the console, and waits for its write concern.
+ *
+ * A waiting request occupies a connection, and a browser opens only six connections to a node, for all tabs
+ * together. So at most `HELD_MAX` appends of a tab wait in an open request. Any further append is sent with a
+ * short timeout, and the page then polls the master for the entry's replication.
  */
 
 import { pause } from '#client/transport/retries';
@@ -9,14 +11,17 @@ import { type AppendOutcome, type AppendRequest, type Receipt, Refusal } from '.
 import { versionConflict } from '../model/version-conflict';
 import { detailOf, type HttpResponse, type NodeRequests, type Problem } from './node-requests';
 
-/** Appends of this tab that may keep a connection. */
+/** The number of appends of this tab that may hold a connection for their whole wait. */
 const HELD_MAX = 2;
-/** For how long the others wait at first, and how often they ask then. */
+/** The timeout of any further append, and also the pause between its polls. */
 const SHORT_MS = 1_000;
 
 interface Waiting {
   readonly signal: AbortSignal;
-  /** Told each time that the node is asked: the master lists no client that waits like this. */
+  /**
+   * Reports the progress of a polled append before each pause. The master does not list such an append as
+   * waiting, because no request for it is open.
+   */
   readonly taken: (receipt: Receipt) => void;
 }
 
@@ -25,11 +30,11 @@ export class Appender {
 
   constructor(
     private readonly requests: NodeRequests,
-    /** Id of the master; null: none is known. */
+    /** Returns the id of the master, or null if no master is known. */
     private readonly master: () => string | null,
   ) {}
 
-  /** Rejects with a `Refusal` of the kind `token` when the node asks for one. */
+  /** Resolves with the outcome, even if the append failed. Rejects only if the node refuses the token. */
   async append(request: AppendRequest, { signal, taken }: Waiting): Promise<AppendOutcome> {
     const startedAt = performance.now();
     const elapsedMs = () => Math.round(performance.now() - startedAt);
@@ -54,7 +59,10 @@ export class Appender {
     }
   }
 
-  /** The entry is in the log. Asks until its write concern is met, or the time is over. */
+  /**
+   * Polls the replication of an entry whose append has timed out (504), and returns the last response.
+   * Polling ends with any other status, or when the caller's own timeout has passed.
+   */
   private async waitFor(
     answer: HttpResponse,
     { w, timeoutMs }: AppendRequest,
@@ -95,14 +103,17 @@ function outcomeOf(request: AppendRequest, answer: HttpResponse, elapsedMs: numb
   }
   const { type, version = 0, seq = null, stored = 'unknown' } = (answer.body ?? {}) as Problem;
   const refused = stored === false ? 'refused' : 'unknown';
-  // The problem's seq is that of the stream's last entry.
+  // The seq in this problem belongs to the stream's last entry, so it must not be shown as this append's seq.
   if (type?.endsWith('/wrong-expected-version') === true)
     return { status: refused, seq: null, detail: versionConflict(request, version), stored, elapsedMs };
   const status = answer.status === 504 && stored === true ? 'timeout' : refused;
   return { status, seq, detail: detailOf(answer), stored, elapsedMs };
 }
 
-/** A request without an answer may have arrived. */
+/**
+ * Returns the outcome `unknown`, because an unanswered request may still have arrived. Rethrows a token
+ * refusal.
+ */
 function unanswered(error: unknown, signal: AbortSignal, elapsedMs: number): AppendOutcome {
   if (error instanceof Refusal && error.kind === 'token') throw error;
   const gone = 'You have stopped waiting. The entry stays if the master has accepted it.';

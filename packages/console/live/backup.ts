@@ -1,16 +1,20 @@
 /**
- * Streams a backup into a file. A response can end cleanly and still be partial, after a trim or behind
- * a proxy, so the file is committed only if it ends with the trailer (shared/storage/backup/format.ts).
+ * Streams a backup into a file. A response can end cleanly and still be partial, after a trim or behind a
+ * proxy. The file is therefore saved only if it ends with the trailer of a complete backup
+ * (shared/storage/backup/format.ts).
  */
 import type { BackupRequest } from '../model/operator';
 import { Refusal } from '../model/source';
 
 const STALLED_MS = 60_000;
-/** Several times the length of a trailer. */
+/**
+ * The size of the download's end that is kept to find the trailer. It is several times the length of a
+ * trailer.
+ */
 const TAIL_BYTES = 2_048;
 const TRAILER = /\n(\{.*\})\n[0-9a-f]{8}\n$/;
 
-/** Resolves with the last seq in the backup. */
+/** Writes the response of `open` to `file`, and resolves with the last seq in the backup. */
 export async function saveBackup(
   open: (signal: AbortSignal) => Promise<Response>,
   { file, signal, onProgress }: Omit<BackupRequest, 'linearizable'>,
@@ -46,6 +50,7 @@ export async function saveBackup(
   }
 }
 
+/** Returns the last seq that the trailer names. Throws a `Refusal` if the backup is incomplete. */
 function lastSeq(tail: string): number {
   const { end, stopped } = JSON.parse(TRAILER.exec(tail)?.[1] ?? '{}') as { end?: { seq: number }; stopped?: string };
   if (end !== undefined) return end.seq;

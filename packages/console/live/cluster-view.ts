@@ -1,9 +1,10 @@
 /**
- * Makes the view of the cluster from what its nodes say. Where they differ, each node is believed
- * about itself, and the master that leads about the others.
+ * Builds the `ClusterView` of a live cluster from the reports of its nodes. A node's own report decides its
+ * role and positions. The leading master's report supplies the node's health, and fills in for a node that
+ * cannot be read.
  *
- * Times of a report are those of its node's clock. They are moved to the browser's by the time at which
- * the report came, so clocks that differ do no harm.
+ * The times in a report come from its node's clock. They are converted to the browser's clock by means of the
+ * report's time of arrival, so clock skew does no harm.
  */
 
 import type { MasterReport, NodeReport, ReportedMember } from '#node/state/report';
@@ -12,20 +13,21 @@ import { appendsAmong } from '../model/waiting';
 import { brokerView } from './broker-view';
 import type { KnownNode, KnownState } from './known-state';
 
-/** A report with the id of its node, as long as the node can be read. */
+/** The latest report of a node that can currently be read. */
 interface Live<Report extends NodeReport = NodeReport> {
   readonly id: string;
   readonly report: Report;
   readonly receivedMs: number;
 }
 
-/** The cluster at `nowMs`, milliseconds since 1970. */
+/** Returns the view of the cluster at `nowMs`, in milliseconds since 1970 by the browser's clock. */
 export function clusterView(known: KnownState, nowMs: number): ClusterView {
   const live = Object.entries(known.nodes).flatMap(([id, node]): Live[] =>
     node === null || node.isLost ? [] : [{ id, ...node }],
   );
   const masters = live.filter(isMaster).sort((a, b) => b.report.epoch - a.report.epoch);
-  // One that was cut off still takes itself for the leader while another is elected in a later epoch.
+  // A partitioned master still reports itself as the leader while another is elected in a later epoch. Only
+  // the masters of the newest epoch therefore count.
   const newest = masters.filter(({ report }) => report.epoch === masters[0]?.report.epoch);
   const leading = newest.find(({ id, report }) => report.leader?.node === id) ?? null;
   const master = leading?.report ?? null;
@@ -46,6 +48,8 @@ export function clusterView(known: KnownState, nowMs: number): ClusterView {
     closed: (leading ?? masters[0])?.report.closed ?? (leading === null ? NO_MASTER : null),
     exposure: master === null ? null : exposureOf(master, ageOf),
     waiting: waiting.map((wait) => ({ ...wait, sinceMs: localTime(wait.sinceMs, leading) })),
+    // Older releases report only the number of requests. The copies among the listed requests are then
+    // subtracted.
     waitingCount:
       master === null ? 0 : (master.waitingEntries ?? master.waitingCount - master.waiting.length + waiting.length),
     answered: master?.answered ?? [],
@@ -66,12 +70,15 @@ function isMaster(node: Live): node is Live<MasterReport> {
   return node.report.role === 'master';
 }
 
-/** A time of a node's clock by the browser's. */
+/** Converts a time from the clock of `node` to the browser's clock. */
 function localTime(ms: number, node: Live | null): number {
   return node === null ? ms : ms - node.report.atMs + node.receivedMs;
 }
 
-/** The master that others follow, while nothing says that it is gone. */
+/**
+ * Returns the leader that a readable node of the highest epoch names. Returns null if no node names a leader,
+ * or if that leader is known to be unreadable.
+ */
 function heardMaster(live: readonly Live[], { nodes }: KnownState): string | null {
   const followed = live.filter(({ report }) => report.leader !== null).sort((a, b) => b.report.epoch - a.report.epoch);
   const heard = followed[0]?.report.leader?.node ?? null;
@@ -79,7 +86,10 @@ function heardMaster(live: readonly Live[], { nodes }: KnownState): string | nul
   return isLost ? null : heard;
 }
 
-/** The nodes of the log and those that hold another one, by name. */
+/**
+ * Returns the sorted ids of the nodes to show: the members, the nodes that hold another log, and the nodes
+ * that report. While no master leads, unreadable nodes are included even if they are not members.
+ */
 function namesOf(known: KnownState, live: readonly Live[], master: MasterReport | null): readonly string[] {
   const named = master === null ? live.flatMap(({ report }) => report.nodes) : master.nodes;
   const foreign = master?.foreign.map(({ id }) => id) ?? [];
@@ -88,6 +98,7 @@ function namesOf(known: KnownState, live: readonly Live[], master: MasterReport 
   return [...new Set([...named, ...foreign, ...read])].sort(byName);
 }
 
+/** Returns the master's exposure, with the time of the oldest uncommitted entry converted to an age. */
 function exposureOf({ exposure }: MasterReport, ageOf: (ms: number) => number): ClusterView['exposure'] {
   const { masterOnly, belowMajority, oldestMs } = exposure;
   if (oldestMs === null) return { masterOnly, belowMajority, oldestMs: belowMajority === 0 ? 0 : null };
@@ -97,7 +108,7 @@ function exposureOf({ exposure }: MasterReport, ageOf: (ms: number) => number): 
 interface Around {
   readonly known: KnownState;
   readonly leading: Live<MasterReport> | null;
-  /** How long ago a time of the leading master's clock was. */
+  /** Returns how many milliseconds ago a time of the leading master's clock was. */
   readonly ageOf: (ms: number) => number;
 }
 
@@ -105,7 +116,7 @@ function nodeView(id: string, { known, leading, ageOf }: Around): NodeView {
   const node = known.nodes[id] ?? null;
   const master = leading?.report ?? null;
   const member = leading?.id === id ? null : (master?.members.find((each) => each.id === id) ?? null);
-  // What a new master says of a node that it has never heard is a guess.
+  // If a new master has never heard from the node, its data about the node is only a guess.
   const heard = member?.heardMs === null ? null : member;
   const report = node?.report ?? null;
   const own = node?.isLost === false ? report : null;
@@ -145,7 +156,10 @@ function nodeView(id: string, { known, leading, ageOf }: Around): NodeView {
   };
 }
 
-/** The master of the highest epoch, lost or not. It stands in while no master leads. */
+/**
+ * Returns the report of the master with the highest epoch, even if that node can no longer be read. The
+ * report supplies the voters and the default write concern while no master leads.
+ */
 function lastMaster({ nodes }: KnownState): MasterReport | undefined {
   const reports = Object.values(nodes).flatMap((node: KnownNode | null) =>
     node?.report.role === 'master' ? [node.report] : [],
@@ -158,7 +172,13 @@ function foreignLogOf(id: string, own: NodeReport | null, master: MasterReport |
   return own?.role === 'secondary' && own.status === 'foreign' ? own.log : held;
 }
 
-/** What is wrong with a node by its own word comes first, then how its master hears it. */
+/**
+ * Returns the state to show for a node. A fault that the node reports itself takes precedence over the
+ * master's opinion of its health.
+ *
+ * @param own the node's own report, or null if the node cannot be read
+ * @param member the leading master's data about the node, or null if there is none
+ */
 function stateOf(own: NodeReport | null, member: ReportedMember | null): NodeState {
   if (own === null) return member === null || member.status === 'Healthy' ? 'unreachable' : member.status;
   if (own.role === 'master') return own.status;

@@ -1,4 +1,7 @@
-/** Reads a node's log as NDJSON, so that the page never buffers a whole response. */
+/**
+ * Implements `LogReader` over a node's HTTP API. Entries are streamed as NDJSON, so that the page never
+ * buffers a whole response of them.
+ */
 import { capitalLabel, nodeLabel } from '#protocol/node-label';
 import { matchesByReading } from '../model/local-filter';
 import {
@@ -17,7 +20,7 @@ import {
 import { Refusal } from '../model/source';
 import { answerOf, detailOf, type NodeRequests } from './node-requests';
 
-/** Bounds each request, because a frozen node keeps its connections open. */
+/** Each request needs a timeout, because a frozen node keeps its connections open. */
 const TIMEOUT_MS = 30_000;
 
 export class HttpReader implements LogReader {
@@ -90,7 +93,16 @@ export class HttpReader implements LogReader {
     return this.requests.send({ node: this.node, path, signal: this.deadline() }, 'application/x-ndjson');
   }
 
-  /** The page filters a partly trimmed stream itself, and hides the positions that an earlier release sends. */
+  /**
+   * Handles a filtered read that the node has not served, by filtering in the page instead. There are two
+   * cases:
+   *
+   * - The read reaches the trimmed part of a stream (410).
+   * - The node runs an earlier release without partial scans. The page then only hides consumers' positions,
+   *   and refuses the other filters.
+   *
+   * Any other error response is thrown as a `Refusal`.
+   */
   private async *matchesWithoutNode(
     query: ReadQuery,
     filter: EntryFilter,
@@ -100,6 +112,8 @@ export class HttpReader implements LogReader {
     const answer = response.ok ? null : answerOf(response, await response.text());
     const faults = (answer?.body as { readonly errors?: readonly Record<'path' | 'message', string>[] } | null)?.errors;
     const isOld = answer === null || faults?.some(({ path }) => path === 'partial') === true;
+    // A message that begins with "must" rejects the filter's value. Any other means that the parameter is
+    // unknown.
     const isHeaderUnknown = faults?.some(({ path, message }) => path === 'header' && !message.startsWith('must '));
     if (filter.header !== undefined && (isOld || isHeaderUnknown))
       throw new Refusal(
@@ -114,7 +128,11 @@ export class HttpReader implements LogReader {
     yield* matchesByReading(this, query, filter);
   }
 
-  /** A node refuses a page that reaches a stream's trimmed versions. Other refusals are thrown. */
+  /**
+   * Handles a refused read. A node answers 410 if a page would reach a stream's trimmed versions, so a
+   * descending read is repeated with a limit that ends at the first retained version. Any other refusal is
+   * thrown.
+   */
   private async *retainedPart(query: ReadQuery, refused: Response): AsyncIterable<Entry> {
     const answer = answerOf(refused, await refused.text());
     if (answer.status !== 410) throw new Refusal(`Cannot read from ${nodeLabel(this.node)}: ${detailOf(answer)}`);
@@ -147,6 +165,7 @@ function searchOf(query: object): URLSearchParams {
   );
 }
 
+/** Yields the entries of an NDJSON response as they arrive. Throws if the body was cut short. */
 async function* entriesOf({ body, headers }: Response): AsyncIterable<Entry> {
   if (body === null) throw new Error('the response has no body');
   const chunks = body.pipeThrough(new TextDecoderStream()).getReader();

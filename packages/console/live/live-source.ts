@@ -1,6 +1,6 @@
 /**
- * The console's source for a live cluster. What the views show comes as a stream of state
- * (state-link.ts); what people do are requests of the public API.
+ * Implements `ClusterSource` for a live cluster. The state arrives as a stream of events (state-link.ts), and
+ * the user's actions are sent as requests to the public HTTP API.
  */
 
 import type { NodeAction } from '#node/peers/launcher';
@@ -25,24 +25,27 @@ import { LiveOperator } from './operator';
 import { StateLink } from './state-link';
 import type { Told } from './state-stream';
 
-/** Ages grow while nothing happens. */
+/** The view is rebuilt at this interval, so that the ages in it grow even while no event arrives. */
 const AGING_MS = 1_000;
 
 type Listener = Parameters<ClusterSource['subscribe']>[0];
 
 export interface LiveSourceOptions {
-  /** URL of the folder of the page, which ends with a slash. */
+  /** The URL of the page's folder. It ends with a slash. */
   readonly baseUrl: string;
-  /** As `StateLink` takes it. */
+  /**
+   * Returns a port to the SharedWorker, or null if there is none. Calls `failed` if the worker does not
+   * start.
+   */
   readonly connect: (failed: () => void) => MessagePort | null;
-  /** Keeps the token of this tab. */
+  /** The storage that keeps this tab's access token. */
   readonly tokens: Pick<Storage, 'getItem' | 'setItem'>;
 }
 
-/** Name of the token in the tab's storage. */
+/** The key of the token in the tab's storage. */
 const TOKEN = 'rlog.token';
 
-/** No node is lost: there is nothing to ask. */
+/** Answers the what-if question for the loss of no node, which needs no request to the master. */
 function asItIs(view: ClusterView | null): WhatIf {
   const isWell = view !== null && view.closed === null;
   const why = view?.closed?.detail ?? 'No node is lost.';
@@ -56,7 +59,10 @@ export class LiveSource implements ClusterSource {
   private readonly appender: Appender;
   private readonly link: StateLink;
   readonly operator: LiveOperator;
-  /** Null: the view does not age, because nothing new is told. */
+  /**
+   * The latest state, or null while the tab is hidden or has no connection. The view is not rebuilt then,
+   * because its ages would grow although the nodes may be well.
+   */
   private state: KnownState | null = null;
   private view: ClusterView | null = null;
   private refusal: Refusal | null = null;
@@ -103,6 +109,7 @@ export class LiveSource implements ClusterSource {
     const log = foreign === null ? '' : `&log=${encodeURIComponent(foreign)}`;
     const path = `/messages?from=${from}&limit=${limit}${log}`;
     const answer = await this.requests.ask({ node, path });
+    // The start of the range was trimmed, so only its retained part is read.
     if (answer.status === 410) {
       const { first = from + limit } = answer.body as { readonly first?: number };
       return first < from + limit ? this.entries(node, first, from + limit - first) : [];
@@ -145,7 +152,7 @@ export class LiveSource implements ClusterSource {
     await this.turn(node, isPaused ? 'pause' : 'resume');
   }
 
-  /** The node that serves the page asks the launcher. */
+  /** Sends the action to the node that serves the page, which passes it to its launcher. */
   private async turn(node: string, to: NodeAction): Promise<void> {
     const path = `/nodes/${encodeURIComponent(node)}/${to}`;
     await this.requests.get({ node: null, path, method: 'POST', body: {} });

@@ -1,27 +1,27 @@
 /**
- * Sends the requests of the page to the node that serves it, which passes on what is for others
- * (`/nodes/<id>/…`): a page may call its own origin only.
+ * Sends the page's HTTP requests. A page may call only its own origin, so every request goes to the node that
+ * serves the page. That node proxies the requests for other nodes (`/nodes/<id>/…`).
  */
 import { Refusal } from '../model/source';
 
 export interface RequestSpec {
-  /** Node that it is for; null: the one that serves the page. */
+  /** The id of the target node, or null for the node that serves the page. */
   readonly node: string | null;
-  /** With its query. */
+  /** The path, including its query string. */
   readonly path: string;
   readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE';
-  /** Replaces the tab's token. */
+  /** A token for this request only. If it is absent or null, the tab's token is sent. */
   readonly token?: string | null;
-  /** Sent as JSON. */
+  /** The body, which is sent as JSON. */
   readonly body?: unknown;
   readonly signal?: AbortSignal;
 }
 
-/** An answer that was read to its end. */
+/** A response whose body has been read completely. */
 export interface HttpResponse {
   readonly status: number;
   readonly isOk: boolean;
-  /** Null: it was empty, or a refusal that is no JSON. */
+  /** The parsed JSON. It is null for an empty body, and for an error response that is not JSON. */
   readonly body: unknown;
 }
 
@@ -34,7 +34,7 @@ export interface Problem {
   readonly stored?: boolean | 'unknown';
 }
 
-/** In place of a redirect, of which a browser shows nothing. */
+/** The response that stands in for a redirect, whose status and body the browser hides from the page. */
 const ELSEWHERE: HttpResponse = {
   status: 307,
   isOk: false,
@@ -43,19 +43,19 @@ const ELSEWHERE: HttpResponse = {
 
 export class NodeRequests {
   token: string | null = null;
-  /** The node that serves the page; null: not known yet. */
+  /** The id of the node that serves the page, or null until the first state has arrived. */
   self: string | null = null;
 
-  /** @param baseUrl the URL of the folder of the page, which ends with a slash */
+  /** @param baseUrl the URL of the page's folder, which ends with a slash */
   constructor(private readonly baseUrl: string) {}
 
   /**
-   * Rejects with a `Refusal` of the kind `token` when the node asks for one, of the kind `unreachable`
-   * without an answer; with an `AbortError` when the signal aborts.
+   * Sends a request and reads its response. Rejects with a `Refusal` of kind `token` on 401 or 403, and of
+   * kind `unreachable` if no node answers. If the signal aborts, rejects with the signal's reason.
    */
   async ask(spec: RequestSpec): Promise<HttpResponse> {
     const response = await this.send(spec, 'application/json');
-    // A node that ends in mid-answer has not answered.
+    // A response that breaks off in the body counts as no response.
     return answerOf(response, await response.text().catch(unanswered(spec.signal)));
   }
 
@@ -72,14 +72,20 @@ export class NodeRequests {
     return fetch(`${this.baseUrl}${target.slice(1)}`, init).catch(unanswered(signal));
   }
 
-  /** As `ask`; rejects with a `Refusal` for every problem. */
+  /**
+   * Sends a request of any method, and resolves with the parsed body. Any error status rejects with a
+   * `Refusal`.
+   */
   async get(spec: RequestSpec): Promise<unknown> {
     const answer = await this.ask(spec);
     if (!answer.isOk) throw new Refusal(detailOf(answer));
     return answer.body;
   }
 
-  /** As `get`, but leaves the body to be streamed. */
+  /**
+   * Resolves with a successful response whose body is still unread. Any error status rejects with a
+   * `Refusal`.
+   */
   async download(spec: RequestSpec): Promise<Response> {
     const response = await this.send(spec, '*/*');
     if (!response.ok) throw new Refusal(detailOf(answerOf(response, await response.text())));
@@ -101,12 +107,15 @@ function unanswered(signal: AbortSignal | undefined): (error: unknown) => never 
   };
 }
 
-/** Throws a `Refusal` if the token was refused, or the response is not a node's. */
+/**
+ * Parses a response. Throws a `Refusal` if the token was refused, or if the response did not come from a
+ * node.
+ */
 export function answerOf(response: Response, text: string): HttpResponse {
-  // To another node, which the page may not call: this one names a master that the page does not reach.
+  // The node redirects to another node as the master. The page cannot follow, because that is another origin.
   if (response.type === 'opaqueredirect') return ELSEWHERE;
   const answer = { status: response.status, isOk: response.ok, body: parsed(text) };
-  // As the login page of a proxy.
+  // A successful response that is not JSON may be the login page of a proxy, for example.
   if (answer.isOk && answer.body === null && text !== '')
     throw new Refusal('The response is not JSON, so it did not come from a node.', 'unreachable');
   if (answer.status === 401 || answer.status === 403) throw new Refusal(detailOf(answer), 'token');
@@ -121,7 +130,7 @@ function parsed(text: string): unknown {
   }
 }
 
-/** What a problem says, for people. */
+/** Returns the text of an error response that is shown to the user. */
 export function detailOf({ status, body }: HttpResponse): string {
   return (body as Problem | null)?.detail ?? `The node answered ${status}.`;
 }

@@ -1,4 +1,4 @@
-/** Sends administrative requests to the master, through the node that serves the page. */
+/** Implements `Operator` for a live cluster: leadership transfers, membership changes and backups. */
 import { nodeLabel } from '#protocol/node-label';
 import type { BackupRequest, MemberChange, Operator } from '../model/operator';
 import { Refusal } from '../model/source';
@@ -11,7 +11,7 @@ const ELECTION_MS_MAX = 15_000;
 const POLL_MS = 100;
 
 export class LiveOperator implements Operator {
-  /** @param master the current master; null: none */
+  /** @param master returns the id of the current master, or null if there is none */
   constructor(
     private readonly requests: NodeRequests,
     private readonly master: () => string | null,
@@ -25,7 +25,8 @@ export class LiveOperator implements Operator {
       throw error;
     });
     if (answer !== null && !answer.isOk && answer.status < 500) throw new Refusal(detailOf(answer));
-    // A node drops the requests that it proxies when it is promoted, so the cluster's state decides.
+    // A node drops the requests that it proxies when it is promoted, so a successful transfer may get no
+    // response. The cluster's state therefore decides whether a transfer is done.
     const isDone = change.kind === 'transfer' ? await this.untilMasterIs(change.node) : answer?.isOk;
     if (isDone) return;
     if (answer?.isOk)

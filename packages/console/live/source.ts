@@ -1,4 +1,6 @@
-/** Makes the source of a page that a node has served. */
+/**
+ * Creates the `LiveSource` of a page that a node has served, from the browser's location, worker and storage.
+ */
 import type { ClusterSource } from '../model/source';
 import { connectWorker } from './connect-worker';
 import { LiveSource } from './live-source';

@@ -1,17 +1,17 @@
 /**
- * Shares one stream a token among all tabs of a browser: HTTP/1.1 allows six connections to a node, and
- * each tab with a stream of its own would take one for good. It runs in a SharedWorker
- * (state-worker.ts).
+ * Shares one `GET /state` stream per token among all tabs of a browser. Over HTTP/1.1 a browser opens only
+ * six connections to a node, and each tab with a stream of its own would occupy one permanently. The hub
+ * normally runs in a SharedWorker (state-worker.ts).
  *
- * A tab asks while it is seen, and rests while it is hidden or closed. The stream of a token ends with
- * the last tab that asks for it.
+ * A tab subscribes while it is visible, and unsubscribes when it is hidden or closed (state-link.ts). A
+ * stream ends when its last tab unsubscribes.
  */
 import { StateStream, type Told } from './state-stream';
 
-/** From a tab. Null: it rests. */
+/** A tab's message to the hub: the stream to which it subscribes, or null to unsubscribe. */
 export type Asked = { readonly baseUrl: string; readonly token: string | null } | null;
 
-/** A `MessagePort`, as far as it is used. */
+/** The part of a `MessagePort` that the hub uses. */
 export interface Port {
   postMessage(told: Told): void;
   onmessage: ((event: { readonly data: Asked }) => void) | null;
@@ -20,13 +20,17 @@ export interface Port {
 interface Shared {
   readonly stream: StateStream;
   readonly ports: Set<Port>;
+  /**
+   * The stream's latest update, which a tab receives at once when it joins. It is null before the first
+   * update.
+   */
   last: Told | null;
 }
 
 export class StateHub {
   private readonly shared = new Map<string, Shared>();
 
-  /** A tab has connected. */
+  /** Starts to serve a tab. Each message from the tab replaces its previous subscription. */
   connect(port: Port): void {
     port.onmessage = ({ data }) => {
       this.leave(port);
@@ -46,7 +50,7 @@ export class StateHub {
     const tell = (told: Told) => {
       shared.last = told;
       for (const each of ports) each.postMessage(told);
-      // A stream that was refused is over: who asks again begins another one.
+      // A stream ends when its token is refused, so the next subscriber must start a new stream.
       if (told.refusal?.kind === 'token') this.shared.delete(key);
     };
     const shared: Shared = { ports, last: null, stream: new StateStream({ baseUrl, token, tell }) };

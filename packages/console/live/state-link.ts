@@ -1,16 +1,22 @@
 /**
- * Connects a tab to the state: through the browser's SharedWorker, or where there is none through a
- * stream of its own. While the tab is hidden it asks for nothing.
+ * Subscribes a tab to the cluster's state while the tab is visible. The link uses the `StateHub` in the
+ * browser's SharedWorker. If there is no such worker, the tab runs a hub of its own.
  */
 import { type Port, StateHub } from './state-hub';
 import type { Told } from './state-stream';
 
 interface LinkOptions {
   readonly baseUrl: string;
-  /** A port to the worker; null: there is none. `failed` is called if it does not start. */
+  /**
+   * Returns a port to the SharedWorker, or null if there is none. Calls `failed` if the worker does not
+   * start.
+   */
   readonly connect: (failed: () => void) => MessagePort | null;
   readonly tell: (told: Told) => void;
-  /** Called when it asks no longer: what was told last grows old. */
+  /**
+   * Called when the tab is hidden. No updates arrive until it is visible again, so the last state becomes
+   * stale.
+   */
   readonly rest: () => void;
 }
 
@@ -24,7 +30,7 @@ export class StateLink {
     this.listen();
   }
 
-  /** Asks from now on, as long as the tab is seen. */
+  /** Subscribes with this token from now on, whenever the tab is visible. */
   open(token: string | null): void {
     this.token = token;
     if (!this.isOpen) for (const [target, type] of CHANGES) target().addEventListener(type, this.ask);
@@ -38,6 +44,7 @@ export class StateLink {
     this.port.postMessage(null);
   }
 
+  /** Subscribes or unsubscribes, according to the tab's visibility. */
   private readonly ask = (event?: Event): void => {
     const { baseUrl } = this.options;
     const isSeen = document.visibilityState === 'visible' && event?.type !== 'pagehide';
@@ -56,14 +63,16 @@ export class StateLink {
   }
 }
 
-/** When a tab begins or ceases to be seen. A page that is gone may be brought back. */
+/**
+ * The events at which a tab becomes visible or hidden. After `pagehide`, the browser may restore the page.
+ */
 const CHANGES = [
   [() => document, 'visibilitychange'],
   [() => window, 'pagehide'],
   [() => window, 'pageshow'],
 ] as const;
 
-/** A hub for this tab alone. */
+/** Creates a hub for this tab alone, and returns a port to it. */
 function ownPort(): MessagePort {
   const { port1, port2 } = new MessageChannel();
   new StateHub().connect(port2 as unknown as Port);

@@ -1,35 +1,39 @@
 /**
- * Reads `GET /state` of the node that serves the page, by `fetch`: an EventSource cannot send a token.
+ * Follows the event stream `GET /state` of the node that serves the page, and reconnects when it ends. It
+ * uses `fetch`, because an `EventSource` cannot send a token.
  *
  *     connecting ──events──▶ following ──the stream ends──▶ connecting
- *         └──no answer, or silence──▶ waiting ──after a pause that grows──▶ connecting
- *         └──the node asks for a token──▶ refused, until another stream is begun with one
+ *         └──no answer, or silence──▶ waiting ──after a growing backoff──▶ connecting
+ *         └──the node refuses the token──▶ refused (final: another token needs a new `StateStream`)
  */
 import { createParser } from 'eventsource-parser';
 import { pause } from '#client/transport/retries';
 import type { StateEvent } from '#node/state/report';
 import { type KnownState, withEvent } from './known-state';
 
-/** What a stream tells. Plain data: it passes from a worker to a page. */
+/** An update from the stream. It is plain data, because it is posted from a worker to a page. */
 export interface Told {
-  /** Null: there is no connection. */
+  /** The state of the cluster, or null if there is no connection. `refusal` then says why. */
   readonly state: KnownState | null;
   readonly refusal: { readonly kind: 'token' | 'unreachable'; readonly message: string } | null;
 }
 
 interface StreamOptions {
-  /** URL of the folder of the page, which ends with a slash. */
+  /** The URL of the page's folder. It ends with a slash. */
   readonly baseUrl: string;
-  /** Null: none is known. */
+  /** The access token, or null if the user has given none. */
   readonly token: string | null;
   readonly tell: (told: Told) => void;
 }
 
-/** The node sends something three times a second. */
+/**
+ * A connection is dropped after this silence. Even an idle node sends a keep-alive about three times a
+ * second.
+ */
 const SILENT_MS_MAX = 3_000;
 const RETRY_MS = { first: 250, max: 4_000 };
 
-/** Begins at once. `end` ends it without another word. */
+/** The stream connects as soon as it is constructed. `end` stops it without a final update. */
 export class StateStream {
   private readonly ending = new AbortController();
   private state: KnownState | null = null;
@@ -57,7 +61,11 @@ export class StateStream {
     }
   }
 
-  /** One connection. Resolves with null where the node has ended it: it may change its role. */
+  /**
+   * Reads one connection to its end. The refusal is null if the node closed the stream cleanly after at least
+   * one event. A node does that when it changes its role, so the caller reconnects at once without reporting
+   * a failure.
+   */
   private async follow(): Promise<Pick<Told, 'refusal'>> {
     const { baseUrl, token } = this.options;
     const silence = new AbortController();
@@ -95,7 +103,7 @@ export class StateStream {
   }
 }
 
-/** The events of a body; null for a comment, by which the node says that it is there. */
+/** Yields the server-sent events of a body, and null for each keep-alive comment. */
 async function* eventsOf(body: ReadableStream<Uint8Array>): AsyncGenerator<StateEvent | null> {
   const reader = body.getReader();
   const decoder = new TextDecoder();

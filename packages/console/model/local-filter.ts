@@ -1,11 +1,11 @@
-/** Applies a filter in the page, where the node cannot. */
+/** Filters entries in the page, for the reads that the node cannot filter (see live/http-reader.ts). */
 import type { Entry, EntryFilter, LogReader, ReadQuery, ScanEnd } from './log-reader';
 
-/** Entries and characters that one scan downloads. */
+/** A scan stops after this many entries, or after `SIZE_MAX` characters of messages. */
 const ENTRIES_MAX = 500;
 const SIZE_MAX = 2_000_000;
 
-/** `LogReader.matches`, by a plain read. */
+/** Implements `LogReader.matches` with an unfiltered read. */
 export async function* matchesByReading(
   reader: Pick<LogReader, 'read'>,
   query: ReadQuery,
@@ -20,6 +20,8 @@ export async function* matchesByReading(
     }
     scanned += 1;
     size += entry.message.length;
+    // This many entries of the log or stream precede this entry. If a descending read ends before them, they
+    // were trimmed.
     older = (query.stream === undefined ? entry.seq : (entry.version ?? 1)) - 1;
     if (step < 0 && older === 0) break;
     if (found < query.limit && scanned < ENTRIES_MAX && size < SIZE_MAX) continue;

@@ -1,11 +1,11 @@
-/** The port through which the page reads one node's log. Every method rejects with a `Refusal`. */
+/** Defines the interface through which the page reads one node's log. Its methods fail with a `Refusal`. */
 import type { ConsumerInput } from '#protocol/consumer-input';
 
 export interface Entry {
   readonly seq: number;
   readonly epoch: number;
   readonly id: string;
-  /** Milliseconds since 1970, of the master's clock. */
+  /** The time of the append, in milliseconds since 1970 by the master's clock. */
   readonly ts: number;
   readonly message: string;
   readonly stream?: string | undefined;
@@ -30,15 +30,18 @@ export interface ReadQuery {
 export interface EntryFilter {
   readonly prefix?: string | undefined;
   readonly type?: string | undefined;
-  /** `NAME:VALUE`. */
+  /** A header and its exact value, as `NAME:VALUE`. */
   readonly header?: string | undefined;
-  /** False: omit the positions and fences of consumers. */
+  /** If false, the positions and fences of consumers are omitted. */
   readonly positions?: false | undefined;
 }
 
-/** Ends a bounded scan for matches. */
+/** The last item of a bounded scan for matches. */
 export interface ScanEnd {
-  /** The seq at which the scan continues, or why it cannot. */
+  /**
+   * The seq at which the scan continues. `none` means that no entries are left, and `trimmed` that the
+   * remaining entries were trimmed.
+   */
   readonly next: number | 'none' | 'trimmed';
 }
 
@@ -53,12 +56,12 @@ export interface StreamInfo {
 /** One answer of `GET /streams`. */
 export interface StreamsPage {
   readonly streams: readonly (StreamInfo & { readonly stream: string })[];
-  /** Continues the listing; null: it is complete. */
+  /** The cursor of the next page, or null if the listing is complete. */
   readonly next: StreamsCursor | null;
 }
 
 export interface StreamsCursor {
-  /** The seq of the listing's commit, and its resume token. */
+  /** The committed seq that all pages of the listing describe. `holds` is its resume token. */
   readonly at: number;
   readonly holds: string;
   /** The seq from which the scan continues backwards. */
@@ -70,13 +73,16 @@ export interface StreamsQuery extends Partial<StreamsCursor> {
   readonly limit: number;
 }
 
+/** A consumer, as `GET /consumers` lists it. docs/reading.md describes the fields. */
 export interface ConsumerInfo {
   readonly name: string;
   readonly input: ConsumerInput | null;
   readonly position: number;
   readonly lag: number;
   readonly lagExact: boolean;
-  /** Nodes up to 0.5.0 omit it. */
+  /**
+   * The age of the consumer's oldest unhandled entry, or null if it is unknown. Nodes up to 0.5.0 omit it.
+   */
   readonly waitingMs?: number | null;
   readonly trimmed: boolean;
   readonly active: boolean | null;
@@ -85,7 +91,9 @@ export interface ConsumerInfo {
 /** The answer of `GET /consumers`. */
 export interface ConsumerList {
   readonly consumers: readonly ConsumerInfo[];
-  /** Why some may be missing, as in `Rlog-Incomplete`; null: none is. */
+  /**
+   * The reason why consumers may be missing (the header `Rlog-Incomplete`), or null if the list is complete.
+   */
   readonly incomplete: string | null;
 }
 
@@ -95,14 +103,14 @@ export interface LogReader {
    * oldest retained entry. A read that starts at a trimmed entry is refused as `trimmed`.
    */
   read(query: ReadQuery): AsyncIterable<Entry>;
-  /** Yields up to `limit` matches of a bounded scan, and then its end. */
+  /** Yields up to `limit` matches of a bounded scan, and then a `ScanEnd`. */
   matches(query: ReadQuery, filter: EntryFilter): AsyncIterable<Entry | ScanEnd>;
   stream(name: string): Promise<StreamInfo>;
   streams(query: StreamsQuery): Promise<StreamsPage>;
   consumers(): Promise<ConsumerList>;
 }
 
-/** The first entry of a read; null if there is none. */
+/** Returns the first entry of a read, or null if there is none. */
 export async function readOne(reader: LogReader, query: Omit<ReadQuery, 'limit'>): Promise<Entry | null> {
   let found: Entry | null = null;
   // Reading to the end keeps the connection reusable.

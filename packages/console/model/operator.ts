@@ -1,4 +1,4 @@
-/** The administrative operations of a live cluster. Every method rejects with a `Refusal`. */
+/** Defines the administrative operations of a live cluster. Its methods fail with a `Refusal`. */
 
 export interface MemberChange {
   /** `transfer` makes the node the master. */
@@ -7,9 +7,12 @@ export interface MemberChange {
 }
 
 export interface BackupRequest {
-  /** True: everything committed so far, from the master. False: what the serving node holds. */
+  /**
+   * If true, the master supplies everything committed so far. Otherwise the serving node supplies its own
+   * copy.
+   */
   readonly linearizable: boolean;
-  /** Closed only after a complete backup, and aborted otherwise. */
+  /** The destination. It is closed after a complete backup, and aborted otherwise. */
   readonly file: WritableStream<Uint8Array<ArrayBuffer>>;
   readonly signal: AbortSignal;
   readonly onProgress: (progress: BackupProgress) => void;
@@ -21,7 +24,7 @@ export interface BackupProgress {
 }
 
 export interface Operator {
-  /** @param token used for this request only; null: the tab's token */
+  /** @param token a token for this request only, or null to use the tab's token */
   change(change: MemberChange, token: string | null): Promise<void>;
   /** Resolves with the last seq in the backup. */
   backUp(request: BackupRequest): Promise<number>;

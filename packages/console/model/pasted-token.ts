@@ -1,4 +1,4 @@
-/** The token in what a user has pasted, which often begins with the header's name or its scheme. */
+/** Returns the token in a pasted text, which often begins with `Bearer` or `Authorization: Bearer`. */
 export function pastedToken(text: string): string {
   return text.replace(/^\s*(Authorization:\s*)?Bearer\s/i, '').trim();
 }

@@ -1,6 +1,7 @@
 /**
- * Where the console gets its data, and through which it acts: a live cluster behind the node that
- * serves the page, or the simulation in the lab. Every method that acts rejects with a `Refusal`.
+ * Defines `ClusterSource`, through which the console reads a cluster's state and acts on the cluster. The
+ * source is either a live cluster behind the node that serves the page (live/), or the simulation of the lab
+ * (lab/). Its methods fail with a `Refusal`.
  */
 import type { WriteConcern } from '#protocol/write-concern';
 import type { Entry, LogReader } from './log-reader';
@@ -11,33 +12,35 @@ export type { Entry };
 
 export interface AppendRequest {
   readonly message: string;
-  /** Null: the master's default. */
+  /** The write concern, or null for the master's default. */
   readonly w: WriteConcern | null;
-  /** Null: waits as long as it takes. */
+  /** The time to wait for the write concern, or null to wait indefinitely. */
   readonly timeoutMs: number | null;
-  /** Null: the master makes one. */
+  /** The entry's id, or null to have an id generated. */
   readonly id: string | null;
-  /** Null: whatever the head is. */
+  /** The seq that the head must have, or null for an unconditional append. */
   readonly expectedSeq: number | null;
   readonly stream?: string | undefined;
   readonly type?: string | undefined;
   readonly expectedVersion?: number | undefined;
 }
 
-/** An entry whose client waits, and the nodes that are known to hold it. */
+/**
+ * The progress of an append that waits for its write concern. `acks` names the nodes known to hold the entry.
+ */
 export interface Receipt {
   readonly seq: number;
-  /** Number of nodes that have to hold it. */
+  /** The number of nodes that must hold the entry. */
   readonly w: number;
   readonly acks: readonly string[];
 }
 
-/** How an append ended. `stored`: whether the entry is in the log. */
+/** The result of an append. After a failure, `stored` says whether the entry is in the log nevertheless. */
 export type AppendOutcome =
   | {
       readonly status: 'acknowledged';
       readonly seq: number;
-      /** In its stream, if it has one. */
+      /** The entry's version, if the entry belongs to a stream. */
       readonly version?: number | undefined;
       readonly w: number;
       readonly acks: readonly string[];
@@ -51,7 +54,10 @@ export type AppendOutcome =
       readonly elapsedMs: number;
     };
 
-/** An entry's biography: what happened to it, in ms since it was received. */
+/**
+ * The times of the steps in an entry's replication, in milliseconds since the master received the entry. Null
+ * means that the master has not seen that step.
+ */
 export interface Biography {
   readonly storedMs: number | null;
   readonly publishedMs: number | null;
@@ -60,6 +66,7 @@ export interface Biography {
   readonly committedMs: number | null;
 }
 
+/** The consequences of losing some nodes together with their disks. */
 export interface WhatIf {
   readonly canElect: boolean;
   readonly canCommit: boolean;
@@ -68,15 +75,18 @@ export interface WhatIf {
   readonly why: string;
 }
 
-/** What a source refuses or cannot do, with the reason for people. */
+/** The error of a source that refuses or fails to do something. Its message is shown to the user. */
 export class Refusal extends Error {
   override readonly name = 'Refusal';
 
   constructor(
     message: string,
-    /** `token`: the node asks for one, or for one with more rights. */
+    /** The kind `token` means that the node requires a token, or a token with more rights. */
     readonly kind: 'token' | 'unreachable' | 'trimmed' | 'refused' = 'refused',
-    /** With `trimmed`: the first retained seq, and the last one before it that may have been a consumer's input. */
+    /**
+     * The details of the kind `trimmed`. `first` is the first retained seq, and `lastInput` is the last
+     * trimmed seq that may have been a consumer's input.
+     */
     readonly trim: { readonly first: number; readonly lastInput: number } | null = null,
   ) {
     super(message);
@@ -92,27 +102,34 @@ export class Refusal extends Error {
 export interface ClusterSource {
   readonly kind: 'live' | 'lab';
   /**
-   * Calls back with every new state, at once with the present one if there is one; `null` while the
-   * source has no connection. Returns what ends it.
+   * Calls `listener` with every new view, and at once with the current view if there is one. The view is null
+   * while the source has no connection. Returns a function that unsubscribes.
    */
   subscribe(listener: (view: ClusterView | null, refusal: Refusal | null) => void): () => void;
-  /** What the user gave after a refusal of kind `token`. Reads again with it, at once. */
+  /**
+   * Sets the token that the user has entered after a refusal of kind `token`, and reconnects with it at once.
+   */
   useToken(token: string): void;
-  /** @param taken called, perhaps often, for an append that waits and is not in the view's `waiting` */
+  /**
+   * @param taken called, possibly many times, for a waiting append that the view's `waiting` does not list
+   */
   append(request: AppendRequest, signal: AbortSignal, taken: (receipt: Receipt) => void): Promise<AppendOutcome>;
-  /** Entries of one node, from a seq on, at most so many; fewer where its log ends. */
+  /** Returns a node's entries among the `limit` seqs that begin at `from`. */
   entries(node: string, from: number, limit: number): Promise<readonly Entry[]>;
-  /** Indexed reads of one node, until `signal` aborts. Left out: the source has no Messages view. */
+  /**
+   * Returns a reader of one node's log, which works until `signal` aborts. The lab has no reader, and
+   * therefore no Messages view.
+   */
   reader?(node: string, signal: AbortSignal): LogReader;
-  /** Null: it is not kept any more. */
+  /** Returns the replication history of an entry, or null if the master has no record of it. */
   history(seq: number): Promise<Biography | null>;
-  /** What would be left if these nodes were lost now, disks included. */
+  /** Evaluates what would happen if these nodes were lost now, together with their disks. */
   whatIf(lost: readonly string[]): Promise<WhatIf>;
   setFaults(node: string, change: Partial<Faults>): Promise<void>;
   stop(node: string): Promise<void>;
   start(node: string): Promise<void>;
   /** Suspends the node's process, or resumes it. */
   setPaused(node: string, isPaused: boolean): Promise<void>;
-  /** Left out in the lab. */
+  /** The administrative operations, which the lab does not have. */
   readonly operator?: Operator;
 }

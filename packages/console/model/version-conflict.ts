@@ -1,7 +1,7 @@
-/** Words a failed `expectedVersion`, for live clusters and the lab alike. */
+/** Builds the message for a failed `expectedVersion`, which is the same for a live cluster and the lab. */
 import type { AppendRequest } from './source';
 
-/** @param version the stream's current version; 0: it was never written */
+/** @param version the stream's current version, or 0 if the stream was never written */
 export function versionConflict(
   { stream, expectedVersion }: Pick<AppendRequest, 'stream' | 'expectedVersion'>,
   version: number,

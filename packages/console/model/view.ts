@@ -1,18 +1,22 @@
 /**
- * What the console shows: the state of all nodes of one log at one moment. A live cluster and the
- * lab both produce it, and no part of the page knows which of them did.
+ * Defines `ClusterView`, the state of all nodes of one log at one moment. A live cluster and the lab both
+ * produce it, so the same components can show either.
  *
- * Positions are seqs, 0 is "nothing yet". Times are milliseconds of the source's clock.
+ * Positions are seqs, and 0 means that there is no entry yet. Times are milliseconds of the source's clock.
  */
 import type { WriteConcern } from '#protocol/write-concern';
 
-/** A run of seqs, both ends included. */
+/** A range of seqs, with both ends included. */
 export interface SeqRange {
   readonly from: number;
   readonly to: number;
 }
 
-/** `unreachable`: this node's own state cannot be read; what is shown of it is what others say. */
+/**
+ * The state of a node. The first five values are a master's status, and the capitalized values are the health
+ * of a member as the master sees it. `unreachable` means that the node's own state cannot be read, so the
+ * view shows its last report and what the master knows of it.
+ */
 export type NodeState =
   | 'ok'
   | 'degraded'
@@ -29,7 +33,7 @@ export type NodeState =
   | 'unreachable'
   | 'stopped';
 
-/** The faults that a secondary can be told to have: those of `GET /faults`. */
+/** The faults that can be injected into a secondary, as in `GET /faults`. */
 export interface Faults {
   readonly delayMs: number;
   readonly failRate: number;
@@ -41,7 +45,7 @@ export interface Faults {
 
 interface StorageView {
   readonly logBytes: number;
-  /** Null: the log is in memory. */
+  /** The free space on the node's disk, or null if the log is in memory. */
   readonly disk: { readonly freeBytes: number | null; readonly freeBytesMin: number } | null;
 }
 
@@ -49,57 +53,79 @@ export interface NodeView {
   readonly id: string;
   readonly role: 'master' | 'secondary';
   readonly state: NodeState;
-  /** A master that has won its election; false: a candidate. Left out: only `state` tells. */
+  /** Whether a master has won its election or is still a candidate. Only the lab sets this field. */
   readonly isElected?: boolean;
-  /** What the lab has done to it, whether or not any node has noticed. Left out or null: nothing. */
+  /**
+   * The fault that the lab has injected, whether or not any node has noticed it. Absent or null means none.
+   */
   readonly injected?: { readonly word: string; readonly isOutage: boolean } | null;
-  /** It has the lock of the log at the broker; of several masters one has it. */
+  /** Whether the node holds the log's lock at the broker. Only one of several masters can hold it. */
   readonly holdsLock: boolean;
   readonly isVoter: boolean;
   readonly epoch: number;
-  /** Seq of the first entry that it keeps: those before it were trimmed. */
+  /** The seq of the node's first retained entry. Earlier entries were trimmed. */
   readonly first: number;
-  /** Seq up to which its own store holds the log without a gap. */
+  /** The seq up to which the node's own store holds the log without a gap. */
   readonly applied: number;
-  /** False: it has never reported, so `epoch` and `commit` are placeholders, and `applied` is `acked` or 0. */
+  /**
+   * False if the node has never reported. `epoch` and `commit` are then placeholders, and `applied` is
+   * `acked` or 0.
+   */
   readonly hasReported?: boolean;
-  /** Its last ack at the master, read together with the head; left out: unknown. */
+  /** The node's last ack, from the same report of the master as the head. It is absent if unknown. */
   readonly acked?: number | undefined;
-  /** Seq up to which it knows entries to be committed. */
+  /** The seq up to which the node knows entries to be committed. */
   readonly commit: number;
-  /** Entries that it holds out of order, above `applied`. */
+  /** The entries above `applied` that the node has received out of order. */
   readonly buffered: readonly SeqRange[];
   /** The last range of the node's log that a new master truncated, or null if none since the node started. */
   readonly truncated: SeqRange | null;
-  /** The newest epoch in its log, if that has no entry yet; left out: not known. */
+  /**
+   * The newest epoch in the node's log if that epoch has no entry yet, or else null. Only the lab sets this
+   * field.
+   */
   readonly emptyEpoch?: number | null;
-  /** It fetches entries from others instead of its queue. */
+  /** Whether the node is so far behind that it fetches entries instead of taking them from its queue. */
   readonly isCatchingUp: boolean;
-  /** Its queue at the broker, where each message is a batch of entries; null: not known. */
+  /**
+   * The depth of the node's queue at the broker, or null if it is unknown. Each message is a batch of
+   * entries.
+   */
   readonly queue: { readonly messages: number; readonly bytes: number } | null;
-  /** Since the master heard it last; null: never, or it is the master. */
+  /**
+   * The time since the master last heard from the node. It is null if the master never has, if no master
+   * leads, and for the master itself.
+   */
   readonly lastSeenMs: number | null;
-  /** Id of the log that it holds instead of this one; null: it holds this one, or none. */
+  /** The id of the other log that a foreign node holds, or null if the node holds this log or none. */
   readonly foreignLog: string | null;
-  /** Seq of its first entry that is not the master's, 0 while it is searched; null: none. */
+  /**
+   * The seq of the node's first entry that differs from the master's. It is 0 while that entry is being
+   * located, and null if no entry differs.
+   */
   readonly differsAt: number | null;
-  /** Duplicate entries that it has discarded since it started; left out: unknown, or not a secondary. */
+  /**
+   * The number of duplicate entries that a secondary has discarded since it started. It is absent if unknown.
+   */
   readonly duplicates?: number | undefined;
-  /** Null: it takes none (`FAULT_INJECTION=true` is not set). */
+  /**
+   * The injected faults, or null if the node accepts none. That is the case for a master, for a secondary
+   * without `FAULT_INJECTION=true`, and for a node that is down.
+   */
   readonly faults: Faults | null;
-  /** Whether the source can stop, start and pause it. */
+  /** Whether the source can stop, start and pause the node. */
   readonly canStop: boolean;
-  /** Its process is suspended, as by `rlog pause`. */
+  /** Whether the node's process is suspended, as by `rlog pause`. */
   readonly isPaused?: boolean;
-  /** A sentence of the node's own about what is wrong with it; null: nothing. */
+  /** The node's own description of what is wrong with it, as a sentence, or null if it reports nothing. */
   readonly trouble: string | null;
-  /** Where the node serves this page itself; left out or null: nowhere that is known. */
+  /** The address at which the node serves its own console. It is absent or null if unknown. */
   readonly httpUrl?: string | null;
-  /** As last reported; left out: unknown. */
+  /** The node's release and settings, as last reported. They are absent if unknown. */
   readonly setup?:
     | { readonly version: string; readonly format: number | null; readonly promotable: boolean }
     | undefined;
-  /** Left out: unknown. */
+  /** The size of the node's log and its free space. They are absent if unknown. */
   readonly storage?: StorageView | undefined;
 }
 
@@ -107,93 +133,100 @@ export interface NodeView {
 export interface WaitingAppend {
   readonly seq: number;
   readonly id: string;
-  /** Number of nodes that have to hold it. */
+  /** The number of nodes that must hold the entry. */
   readonly w: number;
-  /** Names of the nodes that are known to hold it. */
+  /** The ids of the nodes that are known to hold the entry. */
   readonly acks: readonly string[];
-  /** Time at which the master took it. */
+  /** The time at which the master received the append. */
   readonly sinceMs: number;
 }
 
 /**
- * The answered appends of one write concern since the source began, by latency. Numbers only grow;
- * one that shrank means that another master, or a new process, counts from 0.
+ * A latency histogram of the answered appends of one write concern. The counts only grow. If a count shrinks,
+ * another master or a new process has started again from 0.
  */
 export interface AnsweredAppends {
-  /** As asked for: `1`, `majority`, `all`. */
+  /** The write concern as it was requested, such as `1`, `majority` or `all`. */
   readonly w: string;
-  /** For each of `LATENCY_BOUNDS_MS` how many took at most so long, then how many there were. */
+  /** The cumulative count for each bound in `LATENCY_BOUNDS_MS`, followed by the total. */
   readonly within: readonly number[];
 }
 
-/** Why no entry is taken. */
+/** The reason why appends are refused. */
 export interface Closed {
-  /** Name of the rule: a problem's type without `/problems/`. */
+  /** The type of the problem that an append would get, without `/problems/`. */
   readonly reason: string;
-  /** A sentence that says what would end it. */
+  /** An explanation for the user, which says what would end the refusal. */
   readonly detail: string;
-  /** Nodes that are missing. */
+  /** The ids of the members that the master does not hear. */
   readonly missing: readonly string[];
 }
 
 /** An exchange or a queue. */
 export interface BrokerObject {
   readonly name: string;
-  /** Its page in the management UI; null: unknown. */
+  /** The URL of the object's page in the management UI, or null if it is unknown. */
   readonly url: string | null;
 }
 
 /** The log's topology in RabbitMQ. A queue's backlog is in `NodeView.queue`. */
 export interface BrokerView {
   readonly logName: string;
-  /** The management UI, without credentials; null: unknown. */
+  /** The URL of the management UI without credentials, or null if it is unknown. */
   readonly url: string | null;
   readonly exchange: BrokerObject;
   readonly replies: BrokerObject;
-  /** By node id. */
+  /** The queue of each node, by node id. */
   readonly queues: Readonly<Record<string, BrokerObject>>;
 }
 
 export interface ClusterView {
   readonly atMs: number;
-  /** Id of the log; null: there is none yet. */
+  /** The id of the log, or null if there is no log yet. */
   readonly log: string | null;
-  /** Node that leads the log; null: none does, or it is not known. */
+  /** The id of the node that leads the log, or null if no node is known to lead. */
   readonly master: string | null;
   readonly epoch: number;
-  /** Highest seq of the master's log. */
+  /** The highest seq in the master's log. Without a master, it is the highest seq that any node reports. */
   readonly head: number;
   readonly commit: number;
   readonly nodes: readonly NodeView[];
   readonly quorum: { readonly required: number; readonly alive: number; readonly ok: boolean } | null;
-  /** Null: appends are taken. */
+  /** The reason why appends are refused, or null if they are accepted. */
   readonly closed: Closed | null;
-  /** Entries that a loss of disks could take now; null: not known. */
+  /** The numbers of entries that a loss of disks could destroy now, or null if no master leads. */
   readonly exposure: {
     readonly masterOnly: number;
     readonly belowMajority: number;
-    /** Null: not known. */
+    /**
+     * The age of the oldest uncommitted entry. It is 0 if there is no such entry, and null if the age is
+     * unknown.
+     */
     readonly oldestMs: number | null;
   } | null;
-  /** The oldest ones, at most `WAITING_SHOWN_MAX`. */
+  /** The appends that have waited longest, at most `WAITING_SHOWN_MAX` of them. */
   readonly waiting: readonly WaitingAppend[];
-  /** Number of all that wait. Several requests for one entry count once. */
+  /** The number of all waiting appends. Several requests for one entry count once. */
   readonly waitingCount: number;
-  /** Empty: not known. */
+  /** The latencies of the answered appends, by write concern. The list is empty if none are known. */
   readonly answered: readonly AnsweredAppends[];
-  /** The node that serves the page, which cannot be stopped from it; left out: none does. */
+  /**
+   * The node that serves the page, and therefore cannot be stopped from the page. It is absent in the lab.
+   */
   readonly servedBy?: string;
-  /** The master's `DEFAULT_W`; null: unknown; left out: `all`. */
+  /** The master's `DEFAULT_W`, or null if it is unknown. An absent value means `all`. */
   readonly defaultW?: WriteConcern | null;
-  /** The master's limits; null: none; left out: unknown. */
+  /**
+   * The master's retention limits. Null means that there are none, and an absent value that they are unknown.
+   */
   readonly retention?: Readonly<Record<'entries' | 'bytes' | 'ageMs', number | null>> | null | undefined;
-  /** Left out: no node reports it. */
+  /** The log's exchange and queues. They are absent if no node has reported its setup. */
   readonly broker?: BrokerView | undefined;
 }
 
 export const WAITING_SHOWN_MAX = 50;
 
-/** Upper bounds in milliseconds, inclusive: those of `rlog_append_duration_seconds`. */
+/** The inclusive upper bounds of the buckets of `rlog_append_duration_seconds`, in milliseconds. */
 export const LATENCY_BOUNDS_MS: readonly number[] = [
   0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 60_000,
 ];

@@ -1,4 +1,4 @@
-/** What the page consists of. */
+/** Lays out the console's page: the header, the panels of the current view, and the notices and dialogs. */
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { Refusal } from '#console/model/source';
@@ -28,11 +28,11 @@ import { WhatIf } from './views/what-if';
 const VIEWS = { overview: Overview, messages: Messages, streams: Streams, cluster: Cluster, lab: Lab };
 
 interface PageProps {
-  /** Shown above the state of the log. */
+  /** The lab's controls, which are shown above the state of the log. */
   readonly controls: ComponentChildren;
 }
 
-/** The page, in a `ConsoleContext`. */
+/** The root component. It must be rendered inside a `ConsoleContext`. */
 export function Page({ controls }: PageProps) {
   const state = useConsole();
   useEffect(() => state.follow(), [state]);
@@ -75,7 +75,10 @@ export function Page({ controls }: PageProps) {
   );
 }
 
-/** Fits on one screen. Panels that come and go are last, so that nothing moves. */
+/**
+ * The overview fits on one screen. Panels that appear and disappear come last, so that they move no other
+ * panel.
+ */
 function Overview({ view }: { readonly view: ClusterView }) {
   return (
     <>
@@ -103,7 +106,10 @@ function Lab({ view }: { readonly view: ClusterView }) {
   );
 }
 
-/** Where no state ever came: `npm run lab` serves this page without a node, too. */
+/**
+ * Explains why no state has ever arrived. It links to the lab, because `npm run lab` serves this page without
+ * a node.
+ */
 function Unanswered({ refusal }: { readonly refusal: Refusal }) {
   if (useConsole().source.kind === 'lab') return <>{refusal.message}</>;
   return (
@@ -113,7 +119,7 @@ function Unanswered({ refusal }: { readonly refusal: Refusal }) {
   );
 }
 
-/** What the title of the tab says is wrong; null: nothing. */
+/** Returns the problem that the tab's title names, or null if there is none. */
 function troubleOf({ link, view }: ConsoleState): string | null {
   if (link.value instanceof Refusal) return 'No connection';
   return (view.value?.closed ?? null) === null ? null : 'Refuses appends';

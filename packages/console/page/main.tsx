@@ -1,6 +1,6 @@
 /**
- * Opens the console of the cluster behind the node that served the page, or at `#lab` that of a
- * simulated one. The lab is loaded only there.
+ * The page's entry point. It opens the console for the cluster of the node that served the page, or for a
+ * simulated cluster if the URL's fragment begins with `#lab`. The lab's code is loaded only in that case.
  */
 import { createLiveSource } from '../live/source';
 import { chooseTheme, themeChoice } from './parts/colours';
@@ -10,7 +10,7 @@ const isLab = () => location.hash.startsWith('#lab');
 
 async function start(root: HTMLElement): Promise<void> {
   const wasLab = isLab();
-  // What follows `#lab` is the lab's own.
+  // Only a switch between the console and the lab needs a reload. The lab itself handles what follows `#lab`.
   addEventListener('hashchange', () => {
     if (isLab() !== wasLab) location.reload();
   });

@@ -1,4 +1,4 @@
-/** Begins the page. */
+/** Loads the style sheets and renders the page, for a live cluster or for the lab. */
 import { type ComponentChildren, h, render } from 'preact';
 import type { ClusterSource } from '#console/model/source';
 import { Page } from './app';
@@ -17,7 +17,7 @@ import './style/cluster.css';
 interface Start {
   readonly root: HTMLElement;
   readonly source: ClusterSource;
-  /** Shown above the state of the log. */
+  /** The lab's controls, which are shown above the state of the log. */
   readonly controls?: ComponentChildren;
 }
 

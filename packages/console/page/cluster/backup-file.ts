@@ -9,9 +9,9 @@ interface FilePicker {
   showSaveFilePicker?(options: { suggestedName: string }): Promise<{ createWritable(): Promise<BackupFile> }>;
 }
 
-/** Other browsers must hold the whole backup before they save it. */
+/** Without that API, the page must hold the whole backup in memory before saving it, up to this limit. */
 const BUFFERED_BYTES_MAX = 256 * 1024 * 1024;
-/** Long enough for the browser to start saving. */
+/** The blob's URL stays valid for this time, which is long enough for the browser to start saving. */
 const URL_LIFETIME_MS = 10_000;
 
 /** Rejects with an `AbortError` if the user dismisses the file dialog. */

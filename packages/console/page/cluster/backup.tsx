@@ -7,7 +7,7 @@ import { Panel } from '../parts/panel';
 import { openBackupFile } from './backup-file';
 import { bytes } from './units';
 
-// Outside the component, because a download continues while another view is open.
+// This state lives outside the component, because a download continues while another view is open.
 const running = signal<AbortController | null>(null);
 const progress = signal<BackupProgress | null>(null);
 const outcome = signal<{ readonly tone: 'good' | 'bad' | 'idle'; readonly text: string } | null>(null);

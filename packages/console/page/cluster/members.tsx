@@ -11,7 +11,9 @@ import { inOrder, lagOf, STATES } from '../state/node-states';
 import { ChangeDialog } from './change-dialog';
 import { bytes } from './units';
 
-/** A missing value is unknown. */
+/**
+ * The columns by title. A column returns null or undefined for an unknown value, which is shown as a dash.
+ */
 const COLUMNS: Readonly<Record<string, (node: NodeView, view: ClusterView) => string | number | null | undefined>> = {
   State: ({ state }) => STATES[state].word,
   Version: ({ setup }) => setup?.version,

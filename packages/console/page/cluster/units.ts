@@ -1,4 +1,4 @@
-/** Formats sizes and retention limits. Pure. */
+/** Formats sizes and retention limits. */
 import type { ClusterView } from '#console/model/view';
 import { count, list } from '../format';
 
@@ -10,13 +10,13 @@ const AGES = [
   ['s', 1_000],
 ] as const;
 
-/** `512 B`, `1.5 MiB`. */
+/** Formats a size in binary units, as in `512 B` or `1.5 MiB`. */
 export function bytes(size: number): string {
   const power = Math.min(SIZES.length - 1, Math.floor(Math.log2(Math.max(1, size)) / 10));
   return `${Number((size / 1024 ** power).toFixed(1))} ${SIZES[power]}`;
 }
 
-/** In the largest unit that needs no rounding. */
+/** Formats a duration in the largest unit that needs no rounding. */
 function age(ms: number): string {
   const [unit, unitMs] = AGES.find(([, each]) => ms % each === 0) ?? ['ms', 1];
   return `${count(ms / unitMs)} ${unit}`;

@@ -24,10 +24,10 @@ export function Flow({ view }: { readonly view: ClusterView }) {
 
 interface DiagramProps {
   readonly view: ClusterView;
-  /** Nodes that are known to have no connection to the broker. */
+  /** The nodes that are known to have no connection to the broker. */
   readonly disconnected?: readonly string[];
   readonly brokerLabel?: string;
-  /** Drawn above the diagram. */
+  /** Elements that are drawn on top of the diagram, such as the lab's moving messages. */
   readonly children?: ComponentChildren;
 }
 
@@ -71,7 +71,8 @@ export function FlowDiagram({ view, disconnected = [], brokerLabel = 'RabbitMQ',
 function Wires({ layout, disconnected }: { readonly layout: FlowLayout; readonly disconnected: readonly string[] }) {
   const nodes = layout.master === null ? layout.others : [layout.master, ...layout.others];
   const isDown = ({ id, state }: NodeView) => state === 'stopped' || disconnected.includes(id);
-  // Wires share their trunks, so the working ones are drawn last.
+  // The wires of different nodes partly overlap. Working wires are drawn last, so that broken ones do not
+  // cover them.
   const ordered = [...nodes.filter(isDown), ...nodes.filter((node) => !isDown(node))];
   return (
     <svg class="flow-wires" viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
@@ -159,7 +160,10 @@ export function placed([x, y]: Point): { readonly left: string; readonly top: st
   return { left: `${x}%`, top: `${y}%` };
 }
 
-/** Nodes report these URLs, so any other scheme is ignored. */
+/**
+ * Returns `url` if its scheme is HTTP or HTTPS, and null otherwise. The URL comes from a node, and becomes a
+ * link.
+ */
 function webUrl(url: string | null = null): string | null {
   return url !== null && /^https?:\/\//.test(url) ? url : null;
 }

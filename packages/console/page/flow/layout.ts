@@ -16,11 +16,16 @@ export interface Leg {
   readonly node: string;
   readonly via: 'entries' | 'replies' | 'control';
   readonly isToBroker: boolean;
-  /** A delivery that has waited starts at the queue instead of the exchange. */
+  /**
+   * Whether a delivery has waited in the node's queue. Its route then starts at the queue instead of the
+   * exchange.
+   */
   readonly hasWaited?: boolean;
 }
 
-/** Centres of the columns. The widths of their boxes are in flow.css. */
+/**
+ * The centres of the columns. A `…Bus` column holds a vertical wire. The widths of the boxes are in flow.css.
+ */
 const X = {
   master: 10,
   masterBus: 19,
@@ -33,7 +38,10 @@ const X = {
 };
 
 export class FlowLayout {
-  /** The master, or the candidate that holds the lock; null: neither exists. */
+  /**
+   * The node in the master's place: the leader, or else the holder of the lock, or else any node in the
+   * master's role. It is null if there is no such node.
+   */
   readonly master: NodeView | null;
   readonly others: readonly NodeView[];
   readonly masterPoint: Point = [X.master, 50];
@@ -70,7 +78,7 @@ export class FlowLayout {
     return [X.queue, this.nodePoint(id)[1]];
   }
 
-  /** The corners of a leg, in the direction of travel. */
+  /** Returns the corners of a leg, in the direction of travel. */
   route({ node, via, isToBroker, hasWaited = false }: Leg): readonly Point[] {
     if (via === 'entries' && isToBroker) return [this.nodePoint(node), this.exchange];
     if (via === 'entries' && hasWaited) return [this.queuePoint(node), this.nodePoint(node)];

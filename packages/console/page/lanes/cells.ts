@@ -1,25 +1,29 @@
 /**
- * Says what a node holds of each seq of the log. Pure; a run of a million entries costs what one does, since
- * only the positions where the answer can change are looked at.
+ * Computes the state of each cell in a node's lane, that is, what the node holds at each seq. Only the seqs
+ * at which the state can change are examined, so a range of a million entries costs no more than a single
+ * entry.
  *
- * A node's own knowledge of the commit position counts, not the master's: a former master may hold
- * other entries at seqs that have been committed since.
+ * A cell counts as committed by the node's own commit position, not the master's. A former master may hold
+ * other entries at seqs that have since been committed.
  */
 import type { NodeView, SeqRange } from '#console/model/view';
 
 export const CELL_STATES = ['committed', 'held', 'buffered', 'fetching', 'missing', 'cut', 'other'] as const;
 
 /**
- * - `committed`: held, and known there to be committed
- * - `held`: held, not known to be committed; a new master may truncate it
- * - `buffered`: received out of order; entries before it are missing
- * - `fetching`: missing, and the node catches up by fetches
- * - `missing`: the master holds it, the node does not
- * - `cut`: truncated by a new master, and not replaced yet
- * - `other`: an entry of another log, or one that is not the master's
+ * The state of one seq on one node:
+ *
+ * - `committed`: The node holds the entry, and knows that it is committed.
+ * - `held`: The node holds the entry, but does not know it to be committed. A new master may truncate it.
+ * - `buffered`: The node has received the entry out of order, and lacks earlier entries.
+ * - `fetching`: The node lacks the entry, and is catching up by fetching.
+ * - `missing`: The master holds the entry, but the node does not.
+ * - `cut`: A new master has truncated the entry, and no other entry has replaced it yet.
+ * - `other`: The entry belongs to another log, or differs from the master's.
  */
 export type CellState = (typeof CELL_STATES)[number];
 
+/** A range of consecutive cells with the same state. */
 export interface Segment extends SeqRange {
   readonly state: CellState;
 }
@@ -31,10 +35,10 @@ export type Lane = Pick<
 >;
 
 /**
- * Segments of the seqs in `shown`, in order, neighbours of different states. Seqs that neither the
- * log nor the node has are in none.
+ * Divides the seqs in `shown` into as few segments as possible, in order. A seq without a state (see
+ * `stateOf`) belongs to no segment.
  *
- * @param head highest seq of the master's log
+ * @param head the highest seq in the master's log
  */
 export function segmentsOf(lane: Lane, head: number, shown: SeqRange): readonly Segment[] {
   const buffered = lane.buffered.filter(({ from, to }) => from <= shown.to && to >= shown.from);
@@ -52,7 +56,7 @@ export function segmentsOf(lane: Lane, head: number, shown: SeqRange): readonly 
   return segments;
 }
 
-/** The first shown seq, and all those whose state can differ from that of the seq before. */
+/** Returns the first shown seq, and every shown seq whose state may differ from that of the previous seq. */
 function startsOf(
   { first, applied, commit, buffered, truncated, differsAt }: Lane,
   head: number,
@@ -71,7 +75,7 @@ function startsOf(
   return [...new Set([shown.from, ...inside])].sort((a, b) => a - b);
 }
 
-/** Null: there is no such entry. */
+/** Returns the state of a cell, or null if the node has trimmed the seq or the log has not reached it. */
 export function stateOf(lane: Lane, head: number, seq: number): CellState | null {
   if (seq < lane.first) return null;
   if (seq <= lane.applied) return stateOfHeld(lane, seq);
@@ -87,7 +91,10 @@ function stateOfHeld({ commit, foreignLog, differsAt }: Lane, seq: number): Cell
   return seq <= commit ? 'committed' : 'held';
 }
 
-/** What the log has and the node does not hold in order, from its end on. */
+/**
+ * Returns the ranges above `applied` that the node lacks: the gaps before its buffered ranges, and the rest
+ * up to `head`.
+ */
 export function missingOf({ applied, buffered }: Lane, head: number): readonly SeqRange[] {
   const missing: SeqRange[] = [];
   let from = applied + 1;

@@ -1,22 +1,23 @@
 /**
- * Keeps the entries that the lanes have asked for, in chunks, so that a pointer that moves over
- * neighbours asks a node once. Only what is looked at is ever fetched, and a chunk once at a time.
+ * Caches the entries that the lanes show. Entries are fetched on demand and in chunks, so that moving the
+ * pointer over neighbouring cells costs one request. At most one request per chunk is in flight.
  *
- * A node's chunks are forgotten when it truncates its log. An entry that is not committed can be
- * replaced, so such chunks are also forgotten when their node follows another epoch.
+ * A node's chunks become invalid when the node truncates its log. An uncommitted entry can be replaced, so a
+ * chunk with such entries also becomes invalid when the node's epoch changes.
  */
 import { type ClusterSource, type Entry, Refusal } from '#console/model/source';
 import type { NodeView } from '#console/model/view';
 
+/** The number of seqs in a chunk. */
 const CHUNK = 32;
-/** Of all messages that are kept, in characters. */
+/** The limit on the size of the cache, in characters. The oldest chunks are evicted first. */
 const SIZE_MAX = 8_000_000;
-/** What an entry costs besides its message. */
+/** The size that is counted for each entry in addition to its message, and once more for each chunk. */
 const ENTRY_SIZE = 200;
 
 interface Chunk {
   readonly entries: readonly Entry[];
-  /** The node's state when it was asked. */
+  /** The node's state at the time of the request. */
   readonly node: Node;
   readonly isCommitted: boolean;
   readonly size: number;
@@ -25,18 +26,22 @@ interface Chunk {
 type Node = Pick<NodeView, 'id' | 'epoch' | 'commit' | 'applied'> & Partial<Pick<NodeView, 'truncated'>>;
 
 export class EntryCache {
-  /** Oldest first. */
+  /** The chunks by node and first seq, oldest first. */
   private chunks = new Map<string, Chunk>();
+  /** The keys of the chunks that are being fetched. */
   private asked = new Set<string>();
   private size = 0;
 
-  /** @param onNews entries have come */
+  /** @param onNews called whenever a fetch has completed */
   constructor(
     private readonly source: Pick<ClusterSource, 'entries'>,
     private readonly onNews: () => void,
   ) {}
 
-  /** Undefined: the node does not hold it, or it was asked for just now. */
+  /**
+   * Returns the entry if it is cached. Otherwise returns undefined, and starts a fetch if that may find the
+   * entry.
+   */
   get(node: Node, seq: number): Entry | undefined {
     if (seq > node.applied) return undefined;
     const from = seq - ((seq - 1) % CHUNK);
@@ -47,12 +52,13 @@ export class EntryCache {
       isSameTruncation(chunk.node, node) &&
       (chunk.isCommitted || chunk.node.epoch === node.epoch);
     const entry = isValid ? chunk.entries.find((each) => each.seq === seq) : undefined;
+    // If a valid chunk lacks the entry, another fetch is useless until the node's log has changed.
     const isAnswered = isValid && chunk.node.applied === node.applied;
     if (entry === undefined && !isAnswered && !this.asked.has(key)) void this.fetch(key, node, from);
     return entry;
   }
 
-  /** Forgets everything: another log, or another time of a simulation, is shown. */
+  /** Empties the cache. Called when the page shows another log, or a simulation has been rewound. */
   clear(): void {
     this.chunks = new Map();
     this.asked = new Set();
@@ -63,7 +69,7 @@ export class EntryCache {
     const { asked } = this;
     asked.add(key);
     const entries = await this.source.entries(node.id, from, CHUNK).catch(noneIfRefused);
-    // Everything was forgotten meanwhile.
+    // `clear` was called during the fetch, so the entries may belong to another history.
     if (asked !== this.asked) return;
     this.asked.delete(key);
     this.forget(key);
@@ -88,7 +94,7 @@ function isSameTruncation(a: Node, b: Node): boolean {
   return a.truncated?.from === b.truncated?.from && a.truncated?.to === b.truncated?.to;
 }
 
-/** A node that does not answer has no entries to show. It is asked again when its state changes. */
+/** Turns a refused read into an empty chunk, which is fetched again when the node's log or epoch changes. */
 function noneIfRefused(error: unknown): readonly Entry[] {
   if (error instanceof Refusal) return [];
   throw error;

@@ -1,14 +1,15 @@
-/** Scrolls, zooms and picks entries with pointer, wheel and keys. */
+/** Handles the pointer, the wheel and the keys on the lanes, which scroll, zoom and select cells. */
 import type { ConsoleState } from '../state/console-state';
 import type { Stage } from './stage';
 
-/** A press that moves less than this, in pixels, picks a cell. */
+/** A press that moves less than this many pixels selects a cell instead of dragging. */
 const DRAG_MIN = 4;
+/** The zoom factor for one key press. */
 const ZOOM_KEY = 1.5;
-/** Of the wheel: the factor for a pixel. */
+/** The zoom factor for each pixel that the wheel scrolls. */
 const ZOOM_WHEEL = 1.004;
 
-/** Returns what ends it. */
+/** Adds the event listeners to `frame`, and returns a function that removes them. */
 export function listen(frame: HTMLElement, stage: Stage, { cell }: Pick<ConsoleState, 'cell'>): () => void {
   const ended = new AbortController();
   const { signal } = ended;

@@ -1,6 +1,6 @@
 /**
- * Tells what is known of the entry that is looked at: what the node holds of it, the entry itself,
- * and what happened to it since the master received it. It has one height, whatever it tells.
+ * Shows the details of the selected cell below the lanes: its state on the node, the entry itself, and the
+ * entry's history since the master received it.
  */
 
 import { capitalLabel } from '#console/model/node-label';
@@ -39,7 +39,7 @@ export function Inspector({ nodes, view, lanes }: InspectorProps) {
   const isEmpty = view.head === 0 && nodes.every(({ applied }) => !applied);
   if (cell === null || node === undefined) return <p class="inspector empty">{isEmpty ? EMPTY : HINT}</p>;
   const { seq } = cell;
-  // Read, so that this is shown anew when the entry comes.
+  // Reading the signal subscribes to it, so the component renders again when the entry has been fetched.
   lanes.fetched.value;
   const entry = lanes.known(node, seq);
   const state = stateOf(node, view.head, seq);
@@ -70,9 +70,9 @@ export function Inspector({ nodes, view, lanes }: InspectorProps) {
   );
 }
 
-/** A message that is longer has to be scrolled, also by keyboard. */
+/** A longer message may need scrolling, so it is made focusable for keyboard users. */
 const SHORT = 100;
-/** The Messages view shows the rest. */
+/** A message is cut off after this many characters. The Messages view shows the rest. */
 const SHOWN_LENGTH = 2_000;
 
 function Message({ text }: { readonly text: string }) {

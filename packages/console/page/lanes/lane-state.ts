@@ -1,4 +1,4 @@
-/** What the parts of the lanes' panel share: the canvas, and the entries that were fetched. */
+/** Holds the state that the components of the lanes' panel share: the `Stage` and the cache of entries. */
 import { type ReadonlySignal, signal } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
 import type { Entry } from '#console/model/source';
@@ -9,7 +9,9 @@ import { throughput } from '../state/samples';
 import { EntryCache } from './entry-cache';
 import { Stage } from './stage';
 
-/** At more entries a second nobody reads the messages in cells, and they are not fetched. */
+/**
+ * Above this many appended entries per second, nobody can read the cells, so their messages are not fetched.
+ */
 const READ_PER_SECOND_MAX = 10;
 
 const lessMotion = matchMedia('(prefers-reduced-motion: reduce)');
@@ -32,20 +34,23 @@ export class LaneState {
     });
   }
 
-  /** Changes when entries have come. */
+  /** A signal that changes whenever a fetch of entries has completed. */
   get fetched(): ReadonlySignal<number> {
     return this.news;
   }
 
-  /** Takes a new state over. A clock that went back is that of a simulation, and of another history. */
+  /** Passes a new view to the stage. */
   show(nodes: readonly NodeView[], view: ClusterView, perSecond: number): void {
+    // A clock that goes back means that a simulation was rewound or restarted, and may take another course.
     if (view.atMs < this.atMs || view.log !== this.log) this.cache.clear();
     this.log = view.log;
     this.atMs = view.atMs;
     this.stage.show(nodes, view, perSecond);
   }
 
-  /** The entry, if it is here; else it is fetched, and `fetched` tells. */
+  /**
+   * Returns the entry if it is cached. Otherwise a fetch may start, and `fetched` changes when it completes.
+   */
   known(node: NodeView, seq: number): Entry | undefined {
     // The lab can read the disk of any node, even a stopped one.
     return isHeard(node) || this.state.source.kind === 'lab' ? this.cache.get(node, seq) : undefined;
@@ -56,7 +61,7 @@ export class LaneState {
   }
 }
 
-/** Made once for a console. */
+/** Returns a `LaneState` that lasts as long as the calling component and its console. */
 export function useLanes(): LaneState {
   const state = useConsole();
   return useMemo(() => new LaneState(state), [state]);

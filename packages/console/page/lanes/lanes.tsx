@@ -1,6 +1,7 @@
 /**
- * Shows the log as one lane a node on a common axis of seqs, and what is known of the entry that is
- * looked at. The canvas takes the pointer and the keyboard; the same state is there as a table.
+ * Shows the "Entries" panel. Each node has a *lane*, a row of cells on a common axis of seqs, and each *cell*
+ * shows what the node holds at one seq. The lanes are painted on a canvas, which takes pointer and keyboard
+ * input. An inspector describes the selected cell, and a table repeats the positions as text.
  */
 import { effect } from '@preact/signals';
 import { useLayoutEffect, useRef } from 'preact/hooks';
@@ -28,9 +29,11 @@ export function Lanes({ view }: { readonly view: ClusterView }) {
   const { stage } = lanes;
   const nodes = inOrder(view.nodes.filter((node) => node.state !== 'removed'));
   const perSecond = throughput(state.samples.value).at(-1) ?? 0;
-  // Before the screen is painted, so that rows and canvas have the same height in every frame.
+  // A layout effect runs before the browser paints, so the names and the canvas have the same height in every
+  // frame.
   useLayoutEffect(() => lanes.show(nodes, view, perSecond), [lanes, view]);
-  // After the stage has its entries, and only once: the request may come from another view.
+  // Another panel, possibly in another view, may have asked to show a range. This effect must follow the one
+  // above, which gives the stage its entries. It clears the request, so that the range is shown only once.
   const shown = state.shown.value;
   useLayoutEffect(() => {
     if (shown !== null) stage.showRange(shown);

@@ -1,4 +1,4 @@
-/** Explains the cells, with samples that the lanes' own brush has painted. */
+/** Shows the legend of the lanes. Its samples are painted by the same function as the cells. */
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { colours, theme } from '../parts/colours';
 import type { CellState } from './cells';
@@ -34,7 +34,7 @@ const WIDTH = 16;
 function Sample({ state }: { readonly state: CellState }) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const shownTheme = theme.value;
-  // Colours are read anew when the theme changes.
+  // The effect depends on the theme, so that the colours are read again when the theme changes.
   useLayoutEffect(() => {
     const brush = canvas.current?.getContext('2d');
     if (!brush) return;
@@ -49,5 +49,5 @@ function Sample({ state }: { readonly state: CellState }) {
   );
 }
 
-/** Pixels of the canvas for one of the page. */
+/** The number of canvas pixels per CSS pixel. */
 const SHARPNESS = 2;

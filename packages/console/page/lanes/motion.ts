@@ -1,14 +1,15 @@
 /**
- * Moves the shown positions of the log smoothly between two states, which come some ten times a
- * second. Pure: time is an argument.
+ * Interpolates the positions that the lanes show between two states of the cluster, which arrive about ten
+ * times a second. The caller passes the time, so this file reads no clock.
  *
  * All positions move by the same fraction, so an order among them (commit ≤ applied ≤ head) holds at every
- * moment. A position that becomes smaller jumps, because a truncation must not look like a slow shrink.
+ * moment. If any position decreases, all of them jump, because a truncation must not look like a slow shrink.
  */
 export type Positions = ReadonlyMap<string, number>;
 
-/** Between two states, in ms: what is usual when no two have been seen, and the longest to spread. */
+/** The usual interval between two states, in milliseconds. It is only the initial value of `lengthMs`. */
 const USUAL_MS = 100;
+/** A movement lasts as long as the interval before its state arrived, up to this limit. */
 const SPREAD_MS_MAX = 250;
 
 export class Motion {
@@ -17,10 +18,10 @@ export class Motion {
   private startedAt = Number.NEGATIVE_INFINITY;
   private lengthMs = USUAL_MS;
 
-  /** @param isSmooth false: jump, for people who asked for less motion */
+  /** @param isSmooth returns false if the user prefers reduced motion, in which case positions jump */
   constructor(private readonly isSmooth: () => boolean) {}
 
-  /** New positions have come. Those of unknown names are shown at once. */
+  /** Starts a movement from the shown positions to `to`. A position with a new name is shown at once. */
   move(to: Positions, now: number): void {
     const shown = this.at(now);
     const sinceLast = now - this.startedAt;
@@ -31,7 +32,7 @@ export class Motion {
     this.startedAt = now;
   }
 
-  /** With fractions. */
+  /** Returns the positions to show at `now`, which may be fractional. */
   at(now: number): Positions {
     const part = this.partAt(now);
     if (part === 1) return this.to;

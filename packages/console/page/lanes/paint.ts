@@ -1,9 +1,9 @@
 /**
- * Paints the lanes on a canvas: a row for each node, and the axis of seqs below. Where entries are
- * wide enough each is a cell, else neighbours of one state are one bar; so the cost depends on the
- * width of the canvas and not on the length of the log.
+ * Paints the lanes on a canvas: a row for each node, and the axis of seqs below. If entries are wide enough,
+ * each is painted as a cell. Otherwise neighbours with the same state form one bar, so the cost depends on
+ * the width of the canvas and not on the length of the log.
  *
- * A state is told by height and form, not by colour alone.
+ * States differ in height and shape, not only in colour.
  */
 import type { Entry } from '#console/model/source';
 import { count } from '../format';
@@ -14,16 +14,20 @@ export const ROW_HEIGHT = 34;
 export const AXIS_HEIGHT = 22;
 export const CELL_HEIGHT = 24;
 const CELL_TOP = (ROW_HEIGHT - CELL_HEIGHT) / 2;
-/** From this width on each entry is a cell of its own, and its message is written into it. */
+/** From this width on, each entry is a cell of its own. */
 const CELL_WIDTH_MIN = 5;
+/** From this width on, a cell shows the beginning of its message. */
 const TEXT_WIDTH_MIN = 34;
-/** The room that a message keeps beside the epoch: some six characters. */
+/**
+ * A cell shows the epoch beside its message only if this width, about six characters, remains for the
+ * message.
+ */
 const BOTH_WIDTH_MIN = 50;
-/** From this width on a cell shows its epoch. */
+/** From this width on, a cell has text. The narrowest such cells show only the epoch. */
 const EPOCH_WIDTH_MIN = 22;
-/** The slash at the right end of a cell that differs from the master's. */
+/** The width of the slash at the right end of a cell that differs from the master's. */
 const SLASH_WIDTH = 15;
-/** Between two labels of the axis, in pixels. */
+/** The minimum gap between two labels of the axis, in pixels. */
 const TICK_GAP = 18;
 const FONT = '11px ui-monospace, "SF Mono", Menlo, Consolas, monospace';
 const CHARACTER_WIDTH = 6.7;
@@ -45,22 +49,22 @@ export const COLOUR_NAMES = [
 export type Palette = Readonly<Record<(typeof COLOUR_NAMES)[number], string>>;
 
 export interface Row extends Lane {
-  /** Its positions are the last that were heard. */
+  /** Whether the node is silent, so that the row shows its last known positions. Such a row is faded. */
   readonly isSilent: boolean;
   readonly emptyEpoch?: number | null;
 }
 
 export interface Scene {
   readonly rows: readonly Row[];
-  /** Highest seq of the master's log. */
+  /** The highest seq in the master's log. */
   readonly head: number;
-  /** Highest seq that a row shows. */
+  /** The highest seq that any row shows. */
   readonly last: number;
   readonly window: Window;
   readonly width: number;
-  /** The cell that is looked at, by the number of its row. */
+  /** The selected cell, with the index of its row, or null if no cell is selected. */
   readonly cell: { readonly row: number; readonly seq: number } | null;
-  /** An entry, where it is known. */
+  /** Returns the entry of a cell, or null if it is not available. */
   readonly entryOf: (row: number, seq: number) => Entry | null;
 }
 
@@ -72,7 +76,7 @@ interface Box {
   readonly width: number;
 }
 
-/** Paints everything anew. The context is scaled to CSS pixels. */
+/** Repaints the whole canvas. The caller has scaled the context to the lanes' own pixels (see stage.ts). */
 export function paint(brush: Brush, scene: Scene, palette: Palette): void {
   const { rows, window, width, cell } = scene;
   brush.clearRect(0, 0, width, rows.length * ROW_HEIGHT + AXIS_HEIGHT);
@@ -103,7 +107,7 @@ function paintSegment(
   if (scale < CELL_WIDTH_MIN) {
     const x = Math.max(0, xOf(window, from));
     const end = Math.min(width, xOf(window, to + 1));
-    // A single entry among a million must still be seen.
+    // The minimum width keeps a single entry among a million visible.
     return paintBar(brush, { x, y, width: Math.max(1.5, end - x) }, state, palette);
   }
   const gap = scale < 12 ? 1 : 2;
@@ -112,7 +116,7 @@ function paintSegment(
     paintCell(brush, box, state, palette);
     const entry = scale >= EPOCH_WIDTH_MIN ? entryOf(at, seq) : null;
     if (entry === null) continue;
-    // The cells of a silent node are faded, and their text is not.
+    // The cells of a silent node are faded, but their text is not.
     const { globalAlpha } = brush;
     const isOnDark = globalAlpha === 1 && (state === 'committed' || state === 'other');
     brush.globalAlpha = 1;
@@ -132,7 +136,10 @@ function paintEntry(brush: Brush, { x, y, width }: Box, { epoch, message }: Entr
   if (width >= TEXT_WIDTH_MIN) brush.fillText(fitting(message, (hasTag ? tagX - 4 : width) - 5), x + 3, middle);
 }
 
-/** The record that starts a later epoch has no seq and thus no cell, but it decides elections. */
+/**
+ * Marks the start of an epoch that has no entry yet, except for the first epoch. The record that starts an
+ * epoch has no seq and thus no cell, but it decides elections.
+ */
 function paintEmptyEpoch(
   brush: Brush,
   { window }: Scene,
@@ -144,19 +151,19 @@ function paintEmptyEpoch(
   const x = xOf(window, applied + 1);
   brush.fillStyle = palette['odd-mark'];
   brush.fillRect(x, at * ROW_HEIGHT + CELL_TOP, 3, CELL_HEIGHT);
-  // The text stands clear of truncated cells.
+  // The label is placed after any truncated cells, so that it does not overlap them.
   const textX = xOf(window, Math.max(applied, truncated?.to ?? 0) + 1) + 7;
   brush.fillText(`e${emptyEpoch} starts`, textX, (at + 0.5) * ROW_HEIGHT + 0.5);
 }
 
-/** The beginning of a message, without what would not be seen as a character. */
+/** Returns as much of a message as fits in `width`, with a dot in place of each unprintable character. */
 function fitting(message: string, width: number): string {
   const length = Math.floor(width / CHARACTER_WIDTH);
   const text = message.slice(0, length + 1).replace(/\p{C}/gu, '·');
   return text.length > length ? `${text.slice(0, Math.max(1, length - 1))}…` : text;
 }
 
-/** One entry. Also the legend's samples are made by it. */
+/** Paints the shape of one cell, without text. The legend also uses it for its samples. */
 export function paintCell(brush: Brush, { x, y, width }: Box, state: CellState, palette: Palette): void {
   const outline = (colour: string, line = 1.5) => {
     brush.strokeStyle = colour;
@@ -199,7 +206,7 @@ function paintLine(brush: Brush, [x1, y1, x2, y2]: readonly [number, number, num
   brush.stroke();
 }
 
-/** Height and colour of a state where entries are too narrow for a form. */
+/** The height and colour of each state's bar, which is used when entries are too narrow for cells. */
 const BARS: Readonly<Record<CellState, readonly [height: number, colour: keyof Palette]>> = {
   committed: [CELL_HEIGHT, 'cell'],
   held: [CELL_HEIGHT, 'cell-soft'],
@@ -220,7 +227,7 @@ function paintBar(brush: Brush, { x, y, width }: Box, state: CellState, palette:
   brush.fillRect(x, y + CELL_HEIGHT - 1.5, width, 1.5);
 }
 
-/** Underlines entries that stand where others were truncated. */
+/** Underlines the entries that have replaced truncated entries. */
 function paintTruncationMark(
   brush: Brush,
   { window }: Scene,

@@ -1,4 +1,4 @@
-/** What the lanes show, as a table: for screen readers, and for everybody who wants the numbers. */
+/** Shows the lanes' positions as a table, for screen readers and for anyone who wants the numbers. */
 import type { NodeView } from '#console/model/view';
 import { count, range, ranges } from '../format';
 import { appearanceOf, positionsOf } from '../state/node-states';

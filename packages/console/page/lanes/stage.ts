@@ -1,14 +1,16 @@
 /**
- * The lanes' canvas: decides which part of the log is seen, and paints it when something has changed.
+ * Controls the lanes' canvas: decides which part of the log is visible (the *window*), and repaints when
+ * something changes. The stage is in one of two modes:
  *
- *     following   the newest entries stay at the right edge; the width of an entry follows the rate
- *     free        the user has scrolled; the window rests until `follow()`, or until it is scrolled
- *                 to the end again
+ * - Following: The newest entries stay at the right edge. The width of an entry adapts to the append rate,
+ *   unless the user has zoomed.
+ * - Free: The user has scrolled away. The window stays in place until `follow()` is called, or until the user
+ *   scrolls to the end again.
  *
- * Lengths are pixels at a font size of 16, so the lanes grow with the page's text. Only `resize` and the
- * pointer's methods take CSS pixels.
+ * Lengths are in the lanes' own pixels, which equal CSS pixels at a root font size of 16. The lanes therefore
+ * grow with the page's text. Only `resize`, `scrollBy`, `zoomBy` and `cellAt` take CSS pixels.
  *
- * It paints in animation frames, and asks for the next one only while something moves.
+ * The stage paints in animation frames, and requests a further frame only while something moves.
  */
 
 import { signal } from '@preact/signals';
@@ -31,22 +33,24 @@ import {
   zoom,
 } from './window';
 
-/** Of the change of an entry's width, in ms: the part 1 − 1/e is done after it. */
+/** The time constant of an animated zoom, in milliseconds. After this time, 1 − 1/e of the change is done. */
 const ZOOM_MS = 70;
 
 const FONT_SIZE = 16;
 
 interface StageParts {
-  /** False for people who asked for less motion. */
+  /** Returns false if the user prefers reduced motion. */
   readonly isSmooth: () => boolean;
-  /** An entry, where it is known. */
+  /** Returns the entry of a cell, or null if it is not available. */
   readonly entryOf: (node: NodeView, seq: number) => Entry | null;
 }
 
 export class Stage {
-  /** The newest entries are seen, and stay so. */
+  /** Whether the window follows the end of the log. */
   readonly isFollowing = signal(true);
-  /** Where the window is: the first seq that is seen, and the highest that the first one can be. */
+  /**
+   * The position of the scrollbar: `left` is the first visible seq, and `max` is the highest possible `left`.
+   */
   readonly position = signal({ left: 1, max: 1 });
 
   private canvas: HTMLCanvasElement | null = null;
@@ -54,23 +58,25 @@ export class Stage {
   private head = 0;
   private perSecond = 0;
   private window: Window = { left: 1, scale: SCALE_MAX };
-  /** Chosen by the user; null: it follows the rate. */
+  /** The width of an entry that the user has chosen, or null if the width adapts to the append rate. */
   private chosenScale: number | null = null;
   private followedScale = SCALE_MAX;
   private width = 0;
-  /** CSS pixels for each of the lanes' own. */
+  /** The number of CSS pixels per pixel of the lanes. */
   private magnification = 1;
   private palette: Palette | null = null;
   private cell: Cell | null = null;
   private readonly motion: Motion;
+  /** The id of the requested animation frame, or 0 if none is pending. */
   private frame = 0;
+  /** The time of the last paint. The value 0 makes the next paint skip the zoom animation. */
   private paintedAt = 0;
 
   constructor(private readonly parts: StageParts) {
     this.motion = new Motion(parts.isSmooth);
   }
 
-  /** @param nodes in the order of their rows */
+  /** Shows a new state. `nodes` are in the order of their rows, and `perSecond` is the append rate. */
   show(nodes: readonly NodeView[], { head }: ClusterView, perSecond: number): void {
     const isTaller = nodes.length !== this.nodes.length;
     this.nodes = nodes;
@@ -86,6 +92,7 @@ export class Stage {
     this.repaint();
   }
 
+  /** The highest seq that any lane shows, not counting the lanes of foreign nodes. It is at least 1. */
   private get last(): number {
     const ends = this.nodes
       .filter(({ foreignLog }) => foreignLog === null)
@@ -117,12 +124,12 @@ export class Stage {
     canvas.width = Math.round(width * devicePixelRatio);
     canvas.height = Math.round(height * devicePixelRatio);
     canvas.style.height = `${height}px`;
-    // At the end it stays there.
+    // While the window follows the log, `draw` moves it to the end instead.
     if (!this.isFollowing.value) this.window = clamp(this.window, this.extent);
     this.report();
-    // Another width is no reason for a zoom that moves.
+    // A resize changes the scale at once, without a zoom animation.
     this.paintedAt = 0;
-    // A canvas that was resized is empty: it must not be seen so.
+    // Resizing has cleared the canvas. It is painted at once, so that the user never sees it empty.
     this.draw(performance.now());
   }
 
@@ -143,12 +150,15 @@ export class Stage {
     this.move(scroll(this.window, dx / this.magnification, this.extent));
   }
 
-  /** @param seq of the left edge */
+  /** Scrolls so that `seq` is at the left edge. */
   scrollTo(seq: number): void {
     this.move(clamp({ ...this.window, left: seq }, this.extent));
   }
 
-  /** @param x stays where it is; the middle, or the end while it is followed, if left out */
+  /**
+   * Zooms around `x`, which stays in place. The default is the right edge while the window follows the log,
+   * and the middle otherwise.
+   */
   zoomBy(factor: number, x?: number): void {
     const usual = this.isFollowing.value ? this.width : this.width / 2;
     const zoomed = zoom(this.window, factor, x === undefined ? usual : x / this.magnification, this.extent);
@@ -156,7 +166,7 @@ export class Stage {
     this.move(zoomed);
   }
 
-  /** Moves so that the range is seen, as far as it fits. */
+  /** Centres the range in the window, and zooms out if the range does not fit. */
   showRange({ from, to }: SeqRange): void {
     const scale = Math.min(this.window.scale, (this.width * 0.9) / (to - from + 1));
     const left = (from + to + 1) / 2 - this.width / scale / 2;
@@ -169,14 +179,17 @@ export class Stage {
     if (window.left !== this.window.left) this.move(window);
   }
 
-  /** The cell at a place on the canvas; null: there is none. */
+  /** Returns the cell at a point of the canvas, or null if there is none. */
   cellAt(x: number, y: number): Cell | null {
     const node = this.nodes[Math.floor(y / this.magnification / ROW_HEIGHT)];
     const seq = seqAt(this.window, x / this.magnification);
     return node === undefined || seq < 1 || seq > this.last ? null : { node: node.id, seq };
   }
 
-  /** The cell that is `rows` and `seqs` away from the one that is looked at, or from the newest entry. */
+  /**
+   * Returns the cell that is `rows` and `seqs` away from the selected cell, or from the head if none is
+   * selected.
+   */
   neighbour(rows: number, seqs: number): Cell | null {
     const { cell } = this;
     const row = this.nodes.findIndex(({ id }) => id === cell?.node);
@@ -187,7 +200,7 @@ export class Stage {
     return { node: node.id, seq: Math.min(this.last, Math.max(first, seq)) };
   }
 
-  /** Number of entries that fit. */
+  /** The number of entries that fit in the window. */
   get span(): number {
     return Math.max(1, Math.floor(this.width / this.window.scale));
   }
@@ -201,12 +214,13 @@ export class Stage {
   private move(window: Window): void {
     this.window = window;
     const end = newest(window.scale, this.extent);
-    // Half an entry: the end is reached by a pointer, not by arithmetic.
+    // A user cannot scroll to the exact end, so half an entry before the end counts as the end.
     this.isFollowing.value = window.left >= end.left - 0.5;
     this.report();
     this.repaint();
   }
 
+  /** Updates `position` for the scrollbar. */
   private report(): void {
     const max = Math.ceil(newest(this.window.scale, this.extent).left);
     const left = this.isFollowing.value ? max : Math.round(this.window.left);
@@ -214,7 +228,7 @@ export class Stage {
     if (value.left !== left || value.max !== max) this.position.value = { left, max };
   }
 
-  /** Something has changed that is seen. */
+  /** Schedules a paint for the next animation frame. */
   repaint(): void {
     if (this.frame === 0) this.frame = requestAnimationFrame((now) => this.draw(now));
   }
@@ -246,21 +260,21 @@ export class Stage {
     if (isZooming || this.motion.isMoving(now)) this.repaint();
   }
 
-  /** Moves the window to the end of the log. Returns whether the entries' width still changes. */
+  /** Moves the window to the end of the log. Returns whether the width of the entries is still changing. */
   private followEnd(last: number, now: number): boolean {
     const extent = { width: this.width, last };
     const { scale } = this.window;
     this.followedScale = followedScale(this.followedScale, this.perSecond, this.extent);
     const wanted = this.chosenScale ?? this.followedScale;
     const isNear = Math.abs(Math.log(wanted / scale)) < 0.01 || !this.parts.isSmooth() || this.paintedAt === 0;
-    // A frame's time is that of its beginning, and may lie before that of a resize.
+    // A frame's timestamp is the start of that frame, so it may be earlier than the paint of a resize.
     const passedMs = Math.min(50, Math.max(0, now - this.paintedAt));
     const part = 1 - Math.exp(-passedMs / ZOOM_MS);
     this.window = newest(isNear ? wanted : scale * (wanted / scale) ** part, extent);
     return !isNear;
   }
 
-  /** On whole pixels of the screen, so that cells have sharp edges. */
+  /** The window, aligned to whole pixels of the screen so that cells have sharp edges. */
   private get aligned(): Window {
     const { left, scale } = this.window;
     const pixels = scale * devicePixelRatio * this.magnification;
@@ -274,7 +288,10 @@ export class Stage {
   }
 }
 
-/** Positions are rounded up: a new entry is seen in the frame in which it is known. */
+/**
+ * Returns a node's row with its interpolated positions. They are rounded up, so that a new entry appears as
+ * soon as its movement starts.
+ */
 function rowOf(node: NodeView, shown: ReadonlyMap<string, number>): Row {
   const at = (name: string, known: number) => Math.ceil(shown.get(`${name} ${node.id}`) ?? known);
   return {

@@ -1,14 +1,13 @@
 /**
- * Places seqs on the lanes' common axis, and decides which part of the log is seen. Pure.
- *
- * Seq s covers the axis from s to s + 1. A window is the seq at the left edge, with its fraction,
- * and the width of one entry.
+ * Maps seqs to positions on the lanes' common axis, and computes which part of the log is visible (the
+ * *window*). Seq s covers the axis from s to s + 1. All functions are pure.
  */
 import type { SeqRange } from '#console/model/view';
 
 export interface Window {
+  /** The seq at the left edge, which may be fractional. */
   readonly left: number;
-  /** Pixels of one entry. */
+  /** The width of one entry, in pixels. */
   readonly scale: number;
 }
 
@@ -18,16 +17,22 @@ export interface Extent {
   readonly last: number;
 }
 
-/** Wide enough for the beginning of a message. */
+/** The greatest width of an entry, which is enough for the beginning of a message. */
 export const SCALE_MAX = 96;
-/** The usual width of a cell: a target for a finger. */
+/** The usual width of a cell, which is large enough to tap with a finger. */
 const SCALE_USUAL = 24;
-/** Cells with room for a short message. A log of up to `READABLE_LAST_MAX` entries scrolls to keep them. */
+/**
+ * The width of a cell with room for a short message. A log of up to `READABLE_LAST_MAX` entries scrolls
+ * rather than shrinking its cells to `SCALE_USUAL`.
+ */
 const SCALE_READABLE = 48;
 const READABLE_LAST_MAX = 100;
-/** While the log grows the window has at least so many seconds of entries. */
+/** While the window follows a growing log, it spans the entries of at least this many seconds. */
 const FOLLOWED_S = 5;
-/** Entries become wider again only if they would stay so at a rate that is higher by this factor. */
+/**
+ * The hysteresis of the scale. Entries become wider again only if they would stay so at this multiple of the
+ * rate.
+ */
 const ROOM = 1.3;
 
 export function xOf(window: Window, seq: number): number {
@@ -38,12 +43,16 @@ export function seqAt(window: Window, x: number): number {
   return Math.floor(window.left + x / window.scale);
 }
 
-/** The seqs that are seen at least in part. */
+/** Returns the seqs that are at least partly visible. */
 export function shownRange(window: Window, { width, last }: Extent): SeqRange {
   return { from: Math.max(1, Math.floor(window.left)), to: Math.min(last, seqAt(window, width - 0.001)) };
 }
 
-/** The nearest window that begins in the log, ends with it where that fills the width, and shows it all at most. */
+/**
+ * Returns the nearest valid window. A valid window does not start before seq 1, and extends past the last seq
+ * only if the log does not fill the width. Zooming out stops at the step at which the whole log fits, or at
+ * `SCALE_USUAL` for a short log.
+ */
 export function clamp({ left, scale }: Window, extent: Extent): Window {
   const width = Math.max(1, extent.width);
   const scaleMin = stepBelow(Math.min(SCALE_USUAL, width / Math.max(1, extent.last)));
@@ -52,35 +61,35 @@ export function clamp({ left, scale }: Window, extent: Extent): Window {
   return { left: Math.min(leftMax, Math.max(1, left)), scale: clamped };
 }
 
-/** Makes entries `factor` times as wide; what is at `x` stays there. */
+/** Makes entries `factor` times as wide. The entry at `x` stays in place. */
 export function zoom(window: Window, factor: number, x: number, extent: Extent): Window {
   const { scale } = clamp({ ...window, scale: window.scale * factor }, extent);
   return clamp({ scale, left: window.left + x / window.scale - x / scale }, extent);
 }
 
-/** Moves by pixels; positive: towards newer entries. */
+/** Moves the window by `dx` pixels. A positive value moves towards newer entries. */
 export function scroll({ left, scale }: Window, dx: number, extent: Extent): Window {
   return clamp({ left: left + dx / scale, scale }, extent);
 }
 
-/** The newest entries at the right edge. */
+/** Returns the window that has the newest entries at its right edge. */
 export function newest(scale: number, extent: Extent): Window {
   return clamp({ left: extent.last + 1 - extent.width / scale, scale }, extent);
 }
 
-/** Moves as little as possible so that all of `seq` is seen. */
+/** Moves the window as little as possible so that the whole cell of `seq` is visible. */
 export function reveal(window: Window, seq: number, extent: Extent): Window {
   const leftMin = seq + 1 - extent.width / window.scale;
   return clamp({ ...window, left: Math.min(seq, Math.max(leftMin, window.left)) }, extent);
 }
 
 /**
- * The width of an entry while the window follows the end of the log: wide cells for a young log,
- * narrow ones for one that grows fast. It changes in steps, and back only when there is room to
- * spare, so that it rests while the rate wavers.
+ * Returns the width of an entry while the window follows the end of the log: wide for a short log, and narrow
+ * for a log that grows fast. The width changes in steps and with hysteresis (`ROOM`), so that it stays the
+ * same while the rate fluctuates.
  *
- * @param scale the last answer
- * @param perSecond entries a second at present
+ * @param scale the previous result
+ * @param perSecond the current append rate, in entries per second
  */
 export function followedScale(scale: number, perSecond: number, { width, last }: Extent): number {
   const usual = Math.min(last, width / (last <= READABLE_LAST_MAX ? SCALE_READABLE : SCALE_USUAL));
@@ -88,13 +97,19 @@ export function followedScale(scale: number, perSecond: number, { width, last }:
   return wide(1) < scale ? wide(1) : Math.max(scale, wide(ROOM));
 }
 
-/** 96, 72, 48, 36, 24, 18 …: the widest that is not above `scale`. Whole pixels make sharp cells. */
+/**
+ * Rounds `scale` down to a step of the series 96, 72, 48, 36, 24, 18 … The larger steps are whole pixels,
+ * which give sharp cells.
+ */
 function stepBelow(scale: number): number {
   const half = SCALE_MAX * 2 ** Math.min(0, Math.floor(Math.log2(scale / SCALE_MAX) + 1e-9));
   return half < SCALE_MAX && half * 1.5 <= scale ? half * 1.5 : half;
 }
 
-/** Steps of 1, 2, 5 × 10ⁿ for the axis, so that labels are `spacing` pixels apart at least. */
+/**
+ * Returns the number of seqs between two labels of the axis. It is the smallest of 1, 2 or 5 × 10ⁿ that keeps
+ * the labels at least `spacing` pixels apart.
+ */
 export function tickStep(scale: number, spacing: number): number {
   const least = Math.max(1, spacing / scale);
   const power = 10 ** Math.floor(Math.log10(least));
