@@ -49,8 +49,8 @@ export class Appender {
         body: bodyOf(request, timeoutMs),
         signal,
       });
-      const isOver = isHeld || timeoutMs === request.timeoutMs || answer.status !== 504;
-      const last = isOver ? answer : await this.waitFor(answer, request, { elapsedMs, signal, taken });
+      const isFinal = isHeld || timeoutMs === request.timeoutMs || answer.status !== 504;
+      const last = isFinal ? answer : await this.pollReplication(answer, request, { elapsedMs, signal, taken });
       return outcomeOf(request, last, elapsedMs());
     } catch (error) {
       return unanswered(error, signal, elapsedMs());
@@ -63,7 +63,7 @@ export class Appender {
    * Polls the replication of an entry whose append has timed out (504), and returns the last response.
    * Polling ends with any other status, or when the caller's own timeout has passed.
    */
-  private async waitFor(
+  private async pollReplication(
     answer: HttpResponse,
     { w, timeoutMs }: AppendRequest,
     { elapsedMs, signal, taken }: Waiting & { readonly elapsedMs: () => number },
@@ -117,6 +117,10 @@ function outcomeOf(request: AppendRequest, answer: HttpResponse, elapsedMs: numb
 function unanswered(error: unknown, signal: AbortSignal, elapsedMs: number): AppendOutcome {
   if (error instanceof Refusal && error.kind === 'token') throw error;
   const gone = 'You have stopped waiting. The entry stays if the master has accepted it.';
-  const detail = signal.aborted ? gone : error instanceof Error ? error.message : String(error);
+  const detail = signal.aborted ? gone : messageOf(error);
   return { status: 'unknown', seq: null, detail, stored: 'unknown', elapsedMs };
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

@@ -105,14 +105,14 @@ function exposureOf({ exposure }: MasterReport, ageOf: (ms: number) => number): 
   return { masterOnly, belowMajority, oldestMs: ageOf(oldestMs) };
 }
 
-interface Around {
+interface NodeContext {
   readonly known: KnownState;
   readonly leading: Live<MasterReport> | null;
   /** Returns how many milliseconds ago a time of the leading master's clock was. */
   readonly ageOf: (ms: number) => number;
 }
 
-function nodeView(id: string, { known, leading, ageOf }: Around): NodeView {
+function nodeView(id: string, { known, leading, ageOf }: NodeContext): NodeView {
   const node = known.nodes[id] ?? null;
   const master = leading?.report ?? null;
   const member = leading?.id === id ? null : (master?.members.find((each) => each.id === id) ?? null);

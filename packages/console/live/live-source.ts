@@ -46,7 +46,7 @@ export interface LiveSourceOptions {
 const TOKEN = 'rlog.token';
 
 /** Answers the what-if question for the loss of no node, which needs no request to the master. */
-function asItIs(view: ClusterView | null): WhatIf {
+function whatIfNothingIsLost(view: ClusterView | null): WhatIf {
   const isWell = view !== null && view.closed === null;
   const why = view?.closed?.detail ?? 'No node is lost.';
   return { canElect: isWell, canCommit: isWell, writable: isWell, atRisk: null, why };
@@ -131,7 +131,7 @@ export class LiveSource implements ClusterSource {
   }
 
   async whatIf(lost: readonly string[]): Promise<WhatIf> {
-    if (lost.length === 0) return asItIs(this.view);
+    if (lost.length === 0) return whatIfNothingIsLost(this.view);
     const path = `/members/what-if?lose=${lost.map(encodeURIComponent).join(',')}`;
     return (await this.requests.get({ node: this.master, path })) as WhatIf;
   }
@@ -141,20 +141,20 @@ export class LiveSource implements ClusterSource {
   }
 
   async stop(node: string): Promise<void> {
-    await this.turn(node, 'stop');
+    await this.askLauncher(node, 'stop');
   }
 
   async start(node: string): Promise<void> {
-    await this.turn(node, 'start');
+    await this.askLauncher(node, 'start');
   }
 
   async setPaused(node: string, isPaused: boolean): Promise<void> {
-    await this.turn(node, isPaused ? 'pause' : 'resume');
+    await this.askLauncher(node, isPaused ? 'pause' : 'resume');
   }
 
   /** Sends the action to the node that serves the page, which passes it to its launcher. */
-  private async turn(node: string, to: NodeAction): Promise<void> {
-    const path = `/nodes/${encodeURIComponent(node)}/${to}`;
+  private async askLauncher(node: string, action: NodeAction): Promise<void> {
+    const path = `/nodes/${encodeURIComponent(node)}/${action}`;
     await this.requests.get({ node: null, path, method: 'POST', body: {} });
   }
 

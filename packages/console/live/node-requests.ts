@@ -35,7 +35,7 @@ export interface Problem {
 }
 
 /** The response that stands in for a redirect, whose status and body the browser hides from the page. */
-const ELSEWHERE: HttpResponse = {
+const REDIRECTED: HttpResponse = {
   status: 307,
   isOk: false,
   body: { detail: 'The master is changing. Try again in a moment.', stored: false } satisfies Problem,
@@ -113,7 +113,7 @@ function unanswered(signal: AbortSignal | undefined): (error: unknown) => never 
  */
 export function answerOf(response: Response, text: string): HttpResponse {
   // The node redirects to another node as the master. The page cannot follow, because that is another origin.
-  if (response.type === 'opaqueredirect') return ELSEWHERE;
+  if (response.type === 'opaqueredirect') return REDIRECTED;
   const answer = { status: response.status, isOk: response.ok, body: parsed(text) };
   // A successful response that is not JSON may be the login page of a proxy, for example.
   if (answer.isOk && answer.body === null && text !== '')

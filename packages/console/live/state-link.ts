@@ -33,13 +33,13 @@ export class StateLink {
   /** Subscribes with this token from now on, whenever the tab is visible. */
   open(token: string | null): void {
     this.token = token;
-    if (!this.isOpen) for (const [target, type] of CHANGES) target().addEventListener(type, this.ask);
+    if (!this.isOpen) for (const [target, type] of VISIBILITY_EVENTS) target().addEventListener(type, this.ask);
     this.isOpen = true;
     this.ask();
   }
 
   close(): void {
-    for (const [target, type] of CHANGES) target().removeEventListener(type, this.ask);
+    for (const [target, type] of VISIBILITY_EVENTS) target().removeEventListener(type, this.ask);
     this.isOpen = false;
     this.port.postMessage(null);
   }
@@ -47,9 +47,9 @@ export class StateLink {
   /** Subscribes or unsubscribes, according to the tab's visibility. */
   private readonly ask = (event?: Event): void => {
     const { baseUrl } = this.options;
-    const isSeen = document.visibilityState === 'visible' && event?.type !== 'pagehide';
-    this.port.postMessage(isSeen ? { baseUrl, token: this.token } : null);
-    if (!isSeen) this.options.rest();
+    const isVisible = document.visibilityState === 'visible' && event?.type !== 'pagehide';
+    this.port.postMessage(isVisible ? { baseUrl, token: this.token } : null);
+    if (!isVisible) this.options.rest();
   };
 
   private listen(): void {
@@ -66,7 +66,7 @@ export class StateLink {
 /**
  * The events at which a tab becomes visible or hidden. After `pagehide`, the browser may restore the page.
  */
-const CHANGES = [
+const VISIBILITY_EVENTS = [
   [() => document, 'visibilitychange'],
   [() => window, 'pagehide'],
   [() => window, 'pageshow'],

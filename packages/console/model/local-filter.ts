@@ -12,7 +12,10 @@ export async function* matchesByReading(
   filter: EntryFilter,
 ): AsyncIterable<Entry | ScanEnd> {
   const step = query.order === 'desc' ? -1 : 1;
-  let [scanned, found, size, older] = [0, 0, 0, 0];
+  let scanned = 0;
+  let found = 0;
+  let size = 0;
+  let older = 0;
   for await (const entry of reader.read({ ...query, limit: ENTRIES_MAX })) {
     if (isMatch(entry, filter)) {
       found += 1;

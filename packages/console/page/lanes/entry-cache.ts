@@ -32,10 +32,10 @@ export class EntryCache {
   private asked = new Set<string>();
   private size = 0;
 
-  /** @param onNews called whenever a fetch has completed */
+  /** @param onFetched called whenever a fetch has completed */
   constructor(
     private readonly source: Pick<ClusterSource, 'entries'>,
-    private readonly onNews: () => void,
+    private readonly onFetched: () => void,
   ) {}
 
   /**
@@ -81,7 +81,7 @@ export class EntryCache {
       if (this.size <= SIZE_MAX || oldest === key) break;
       this.forget(oldest);
     }
-    this.onNews();
+    this.onFetched();
   }
 
   private forget(key: string): void {

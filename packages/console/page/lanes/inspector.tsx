@@ -71,13 +71,13 @@ export function Inspector({ nodes, view, lanes }: InspectorProps) {
 }
 
 /** A longer message may need scrolling, so it is made focusable for keyboard users. */
-const SHORT = 100;
+const UNSCROLLED_LENGTH_MAX = 100;
 /** A message is cut off after this many characters. The Messages view shows the rest. */
 const SHOWN_LENGTH = 2_000;
 
 function Message({ text }: { readonly text: string }) {
   return (
-    <p class="inspector-message" tabIndex={text.length > SHORT ? 0 : undefined}>
+    <p class="inspector-message" tabIndex={text.length > UNSCROLLED_LENGTH_MAX ? 0 : undefined}>
       <bdi>{text.length > SHOWN_LENGTH ? `${text.slice(0, SHOWN_LENGTH)}…` : text}</bdi>
     </p>
   );

@@ -19,7 +19,7 @@ const lessMotion = matchMedia('(prefers-reduced-motion: reduce)');
 export class LaneState {
   readonly stage: Stage;
   private readonly cache: EntryCache;
-  private readonly news = signal(0);
+  private readonly fetchCount = signal(0);
   private atMs = 0;
   private log: string | null = null;
 
@@ -29,14 +29,14 @@ export class LaneState {
       entryOf: (node, seq) => (this.isReadable ? (this.known(node, seq) ?? null) : null),
     });
     this.cache = new EntryCache(state.source, () => {
-      this.news.value += 1;
+      this.fetchCount.value += 1;
       this.stage.repaint();
     });
   }
 
   /** A signal that changes whenever a fetch of entries has completed. */
   get fetched(): ReadonlySignal<number> {
-    return this.news;
+    return this.fetchCount;
   }
 
   /** Passes a new view to the stage. */

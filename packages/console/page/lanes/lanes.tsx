@@ -65,13 +65,14 @@ function LaneCanvas({ stage }: { readonly stage: Stage }) {
   const frame = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
   useLayoutEffect(() => {
-    const [element, drawn] = [frame.current, canvas.current];
-    if (element === null || drawn === null) return undefined;
-    stage.attach(drawn);
+    const element = frame.current;
+    const canvasElement = canvas.current;
+    if (element === null || canvasElement === null) return undefined;
+    stage.attach(canvasElement);
     stage.resize(element.clientWidth);
     const observer = new ResizeObserver(() => stage.resize(element.clientWidth));
     observer.observe(element);
-    const ends = [
+    const cleanups = [
       () => observer.disconnect(),
       listen(element, stage, state),
       effect(() => {
@@ -82,7 +83,7 @@ function LaneCanvas({ stage }: { readonly stage: Stage }) {
       () => stage.end(),
     ];
     return () => {
-      for (const end of ends) end();
+      for (const cleanUp of cleanups) cleanUp();
     };
   }, [stage, state]);
   return (

@@ -25,7 +25,8 @@ export class Motion {
   move(to: Positions, now: number): void {
     const shown = this.at(now);
     const sinceLast = now - this.startedAt;
-    const jumps = !this.isSmooth() || sinceLast > SPREAD_MS_MAX * 4 || [...to].some(([name, p]) => p < at(shown, name));
+    const wasIdle = sinceLast > SPREAD_MS_MAX * 4;
+    const jumps = !this.isSmooth() || wasIdle || hasDecrease(shown, to);
     this.from = jumps ? to : new Map([...to].map(([name, position]) => [name, shown.get(name) ?? position]));
     this.to = to;
     this.lengthMs = Math.min(SPREAD_MS_MAX, Math.max(16, sinceLast));
@@ -34,20 +35,29 @@ export class Motion {
 
   /** Returns the positions to show at `now`, which may be fractional. */
   at(now: number): Positions {
-    const part = this.partAt(now);
-    if (part === 1) return this.to;
-    return new Map([...this.to].map(([name, to]) => [name, at(this.from, name) + (to - at(this.from, name)) * part]));
+    const progress = this.progressAt(now);
+    if (progress === 1) return this.to;
+    return new Map(
+      [...this.to].map(([name, to]) => [
+        name,
+        positionOf(this.from, name) + (to - positionOf(this.from, name)) * progress,
+      ]),
+    );
   }
 
   isMoving(now: number): boolean {
-    return this.partAt(now) < 1 && [...this.to].some(([name, to]) => at(this.from, name) !== to);
+    return this.progressAt(now) < 1 && [...this.to].some(([name, to]) => positionOf(this.from, name) !== to);
   }
 
-  private partAt(now: number): number {
+  private progressAt(now: number): number {
     return Math.min(1, Math.max(0, (now - this.startedAt) / this.lengthMs));
   }
 }
 
-function at(positions: Positions, name: string): number {
+function hasDecrease(from: Positions, to: Positions): boolean {
+  return [...to].some(([name, position]) => position < positionOf(from, name));
+}
+
+function positionOf(positions: Positions, name: string): number {
   return positions.get(name) ?? 0;
 }

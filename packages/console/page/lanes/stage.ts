@@ -78,7 +78,7 @@ export class Stage {
 
   /** Shows a new state. `nodes` are in the order of their rows, and `perSecond` is the append rate. */
   show(nodes: readonly NodeView[], { head }: ClusterView, perSecond: number): void {
-    const isTaller = nodes.length !== this.nodes.length;
+    const hasRowCountChanged = nodes.length !== this.nodes.length;
     this.nodes = nodes;
     this.head = head;
     this.perSecond = perSecond;
@@ -87,8 +87,8 @@ export class Stage {
       [`commit ${id}`, commit] as const,
     ]);
     this.motion.move(new Map([['head', head], ['last', this.last], ...own]), performance.now());
-    if (isTaller) this.resize(this.width * this.magnification);
-    this.report();
+    if (hasRowCountChanged) this.resize(this.width * this.magnification);
+    this.updatePosition();
     this.repaint();
   }
 
@@ -126,7 +126,7 @@ export class Stage {
     canvas.style.height = `${height}px`;
     // While the window follows the log, `draw` moves it to the end instead.
     if (!this.isFollowing.value) this.window = clamp(this.window, this.extent);
-    this.report();
+    this.updatePosition();
     // A resize changes the scale at once, without a zoom animation.
     this.paintedAt = 0;
     // Resizing has cleared the canvas. It is painted at once, so that the user never sees it empty.
@@ -142,7 +142,7 @@ export class Stage {
   follow(): void {
     this.chosenScale = null;
     this.isFollowing.value = true;
-    this.report();
+    this.updatePosition();
     this.repaint();
   }
 
@@ -216,12 +216,11 @@ export class Stage {
     const end = newest(window.scale, this.extent);
     // A user cannot scroll to the exact end, so half an entry before the end counts as the end.
     this.isFollowing.value = window.left >= end.left - 0.5;
-    this.report();
+    this.updatePosition();
     this.repaint();
   }
 
-  /** Updates `position` for the scrollbar. */
-  private report(): void {
+  private updatePosition(): void {
     const max = Math.ceil(newest(this.window.scale, this.extent).left);
     const left = this.isFollowing.value ? max : Math.round(this.window.left);
     const { value } = this.position;
@@ -266,12 +265,12 @@ export class Stage {
     const { scale } = this.window;
     this.followedScale = followedScale(this.followedScale, this.perSecond, this.extent);
     const wanted = this.chosenScale ?? this.followedScale;
-    const isNear = Math.abs(Math.log(wanted / scale)) < 0.01 || !this.parts.isSmooth() || this.paintedAt === 0;
+    const skipsAnimation = Math.abs(Math.log(wanted / scale)) < 0.01 || !this.parts.isSmooth() || this.paintedAt === 0;
     // A frame's timestamp is the start of that frame, so it may be earlier than the paint of a resize.
     const passedMs = Math.min(50, Math.max(0, now - this.paintedAt));
     const part = 1 - Math.exp(-passedMs / ZOOM_MS);
-    this.window = newest(isNear ? wanted : scale * (wanted / scale) ** part, extent);
-    return !isNear;
+    this.window = newest(skipsAnimation ? wanted : scale * (wanted / scale) ** part, extent);
+    return !skipsAnimation;
   }
 
   /** The window, aligned to whole pixels of the screen so that cells have sharp edges. */

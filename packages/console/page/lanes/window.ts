@@ -29,11 +29,8 @@ const SCALE_READABLE = 48;
 const READABLE_LAST_MAX = 100;
 /** While the window follows a growing log, it spans the entries of at least this many seconds. */
 const FOLLOWED_S = 5;
-/**
- * The hysteresis of the scale. Entries become wider again only if they would stay so at this multiple of the
- * rate.
- */
-const ROOM = 1.3;
+/** Entries become wider again only if they would stay so at this multiple of the append rate. */
+const HYSTERESIS = 1.3;
 
 export function xOf(window: Window, seq: number): number {
   return (seq - window.left) * window.scale;
@@ -85,16 +82,17 @@ export function reveal(window: Window, seq: number, extent: Extent): Window {
 
 /**
  * Returns the width of an entry while the window follows the end of the log: wide for a short log, and narrow
- * for a log that grows fast. The width changes in steps and with hysteresis (`ROOM`), so that it stays the
- * same while the rate fluctuates.
+ * for a log that grows fast. The width changes in steps and with hysteresis, so that it stays the same while
+ * the rate fluctuates.
  *
  * @param scale the previous result
  * @param perSecond the current append rate, in entries per second
  */
 export function followedScale(scale: number, perSecond: number, { width, last }: Extent): number {
   const usual = Math.min(last, width / (last <= READABLE_LAST_MAX ? SCALE_READABLE : SCALE_USUAL));
-  const wide = (room: number) => stepBelow(width / Math.max(1, usual, Math.min(last, perSecond * FOLLOWED_S * room)));
-  return wide(1) < scale ? wide(1) : Math.max(scale, wide(ROOM));
+  const scaleAt = (rateFactor: number) =>
+    stepBelow(width / Math.max(1, usual, Math.min(last, perSecond * FOLLOWED_S * rateFactor)));
+  return scaleAt(1) < scale ? scaleAt(1) : Math.max(scale, scaleAt(HYSTERESIS));
 }
 
 /**
@@ -102,8 +100,8 @@ export function followedScale(scale: number, perSecond: number, { width, last }:
  * which give sharp cells.
  */
 function stepBelow(scale: number): number {
-  const half = SCALE_MAX * 2 ** Math.min(0, Math.floor(Math.log2(scale / SCALE_MAX) + 1e-9));
-  return half < SCALE_MAX && half * 1.5 <= scale ? half * 1.5 : half;
+  const halved = SCALE_MAX * 2 ** Math.min(0, Math.floor(Math.log2(scale / SCALE_MAX) + 1e-9));
+  return halved < SCALE_MAX && halved * 1.5 <= scale ? halved * 1.5 : halved;
 }
 
 /**
