@@ -162,7 +162,8 @@ export class Appends {
 
   private appendOne(): void {
     const process = this.masterFor(undefined);
-    if (process === null || process.machine.view.head >= LOAD_SEQ_MAX) return;
+    // The load skips a frozen master. Queued appends would grow without a limit until the thaw.
+    if (process === null || process.isFrozen || process.machine.view.head >= LOAD_SEQ_MAX) return;
     this.loadMessages += 1;
     const { w } = this.load;
     const beganAt = this.world.now;

@@ -171,3 +171,18 @@ test('a step back passes an event that made several machines step', () => {
   session.stepBack();
   expect(session.stage.world.trace.busySteps).toBeLessThan(busySteps);
 });
+
+test('a frozen master takes none of the load, and takes it again when it is thawed', () => {
+  const session = sessionWith();
+  const lastSeq = () => session.stage.world.masterOf('master').machine.view.lastSeq;
+  goTo(session, 3_000);
+  session.perform({ do: 'load', perSecond: 100, w: 1 });
+  goTo(session, 3_500);
+  session.perform({ do: 'freeze', node: 'master' });
+  const [frozenSeq, frozenSteps] = [lastSeq(), jest.spyOn(session.stage.world.masterOf('master').machine, 'step')];
+  goTo(session, 4_000);
+  expect([frozenSteps.mock.calls.length, lastSeq()]).toEqual([0, frozenSeq]);
+  session.perform({ do: 'thaw', node: 'master' });
+  goTo(session, 4_500);
+  expect(lastSeq()).toBeGreaterThan(frozenSeq);
+});
