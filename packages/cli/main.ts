@@ -6,12 +6,12 @@
 import { bypassProxyOnLoopback } from '#process/loopback-proxy';
 import { ProcessHost } from './process-host';
 import { become, PROGRAMS } from './programs';
-import { rlog } from './rlog';
+import { rlog, splitCommand } from './rlog';
 
 function main(): void {
-  const [name = '', ...args] = process.argv.slice(2);
-  const program = PROGRAMS.get(name === 'help' ? (args[0] ?? '') : name);
-  if (program !== undefined) return become(program, name === 'help' ? ['--help'] : args);
+  const { name = '', others } = splitCommand(process.argv.slice(2));
+  const program = PROGRAMS.get(name === 'help' ? (others[0] ?? '') : name);
+  if (program !== undefined) return become(program, name === 'help' ? ['--help'] : others);
   const host = new ProcessHost(process.argv.includes('--json'));
   void rlog(process.argv.slice(2), host).then((code) => {
     host.close();

@@ -113,9 +113,7 @@ export async function rlog(args: readonly string[], host: Host): Promise<number>
 }
 
 async function dispatch(args: readonly string[], host: Host): Promise<number> {
-  const at = indexOfCommand(args);
-  const name = args[at];
-  const others = args.filter((_, index) => index !== at);
+  const { name, others } = splitCommand(args);
   if (name === undefined || name === 'help') return help(args, others[0], host);
   const command = COMMANDS.get(name);
   if (command === undefined) {
@@ -128,11 +126,11 @@ async function dispatch(args: readonly string[], host: Host): Promise<number> {
   return command.start(others, host);
 }
 
-/** Returns the index of the command's name, which follows any leading options and their values. */
-function indexOfCommand(args: readonly string[]): number {
+/** Returns the command's name, which follows any leading options and their values, and all other arguments. */
+export function splitCommand(args: readonly string[]): { name: string | undefined; others: string[] } {
   let at = 0;
   while (args[at]?.startsWith('-')) at += WITH_VALUE.includes(args[at] ?? '') ? 2 : 1;
-  return at;
+  return { name: args[at], others: args.filter((_, index) => index !== at) };
 }
 
 /**
