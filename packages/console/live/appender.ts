@@ -49,7 +49,7 @@ export class Appender {
         body: bodyOf(request, timeoutMs),
         signal,
       });
-      const isFinal = isHeld || timeoutMs === request.timeoutMs || answer.status !== 504;
+      const isFinal = isHeld || timeoutMs === request.timeoutMs || !isConcernTimeout(answer);
       const last = isFinal ? answer : await this.pollReplication(answer, request, { elapsedMs, signal, taken });
       return outcomeOf(request, last, elapsedMs());
     } catch (error) {
@@ -61,25 +61,32 @@ export class Appender {
 
   /**
    * Polls the replication of an entry whose append has timed out (504), and returns the last response.
-   * Polling ends with any other status, or when the caller's own timeout has passed.
+   * Polling ends with any other response, or when the caller's own timeout has passed.
    */
   private async pollReplication(
     answer: HttpResponse,
     { w, timeoutMs }: AppendRequest,
     { elapsedMs, signal, taken }: Waiting & { readonly elapsedMs: () => number },
   ): Promise<HttpResponse> {
-    const { seq } = answer.body as Receipt;
+    const { seq, id } = answer.body as Problem;
+    // A failover between two polls can give the seq to another entry, whose acks must not count.
+    const holds = id === undefined ? '' : `&holds=${encodeURIComponent(`${seq}::${id}`)}`;
     const concern = w === null ? '' : `w=${w}&`;
     let last = answer;
-    while (last.status === 504 && (timeoutMs === null || elapsedMs() < timeoutMs)) {
+    while (isConcernTimeout(last) && (timeoutMs === null || elapsedMs() < timeoutMs)) {
       taken(last.body as Receipt);
       await pause(SHORT_MS, signal);
       signal.throwIfAborted();
-      const path = `/messages/${seq}/replication?${concern}timeoutMs=0`;
+      const path = `/messages/${seq}/replication?${concern}timeoutMs=0${holds}`;
       last = await this.requests.ask({ node: this.master(), path, signal });
     }
     return last;
   }
+}
+
+/** Returns whether the master has stored the entry, and still lacks acks. A proxy's 504 says neither. */
+function isConcernTimeout({ status, body }: HttpResponse): boolean {
+  return status === 504 && (body as Problem | null)?.stored === true;
 }
 
 function bodyOf(request: AppendRequest, timeoutMs: number | null): unknown {
@@ -106,7 +113,7 @@ function outcomeOf(request: AppendRequest, answer: HttpResponse, elapsedMs: numb
   // The seq in this problem belongs to the stream's last entry, so it must not be shown as this append's seq.
   if (type?.endsWith('/wrong-expected-version') === true)
     return { status: refused, seq: null, detail: versionConflict(request, version), stored, elapsedMs };
-  const status = answer.status === 504 && stored === true ? 'timeout' : refused;
+  const status = isConcernTimeout(answer) ? 'timeout' : refused;
   return { status, seq, detail: detailOf(answer), stored, elapsedMs };
 }
 

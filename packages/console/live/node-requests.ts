@@ -30,6 +30,7 @@ export interface Problem {
   readonly type?: string;
   readonly detail?: string;
   readonly seq?: number;
+  readonly id?: string;
   readonly version?: number;
   readonly stored?: boolean | 'unknown';
 }

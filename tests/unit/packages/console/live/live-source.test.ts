@@ -192,6 +192,36 @@ describe('an append', () => {
     expect((await Promise.all(held)).map(({ status }) => status)).toEqual(['unknown', 'unknown']);
     jest.useRealTimers();
   });
+
+  /** Returns the outcome of an append that has to poll, because two others hold their connections. */
+  async function polled(answers: Page['answers']) {
+    let release: (answer: Answered) => void = () => undefined;
+    const released = new Promise<Answered>((resolve) => {
+      release = resolve;
+    });
+    page.answers = () => released;
+    const held = [append({ id: 'one' }), append({ id: 'two' })];
+    page.answers = answers;
+    jest.useFakeTimers({ advanceTimers: true });
+    const [outcome] = await Promise.all([append({ id: 'a&b' }), jest.advanceTimersByTimeAsync(3_000)]);
+    jest.useRealTimers();
+    release([201, receipt]);
+    await Promise.all(held);
+    return outcome;
+  }
+
+  test('that polls is not acknowledged for another entry that a failover has put at its seq', async () => {
+    const outcome = await polled((path) => {
+      if (!path.includes('/replication')) return [504, { seq: 7, id: 'a&b', w: 3, acks: ['master'], stored: true }];
+      const holds = new URL(path, BASE_URL).searchParams.get('holds');
+      return holds === '7::a&b' ? [409, { detail: 'the log went on without it' }] : [200, { ...receipt, seq: 7 }];
+    });
+    expect(outcome).toMatchObject({ status: 'unknown', detail: 'the log went on without it' });
+  });
+
+  test('does not poll after a 504 that no node has sent', async () => {
+    expect(await polled(() => [504, null])).toMatchObject({ status: 'unknown', detail: 'The node answered 504.' });
+  });
 });
 
 test('an append carries its stream, type and expected version, and may leave w to the master', async () => {
