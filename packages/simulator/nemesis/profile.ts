@@ -463,12 +463,7 @@ export function describeProfile(profile: Profile): string {
     : `${masters.length} masters, ${secondaries.length} secondaries`;
   const rates = Object.entries(faults)
     .filter(([key, value]) => value !== CALM[key as keyof Faults])
-    .map(
-      ([key, value]) =>
-        `${key}=${Number(value)
-          .toPrecision(3)
-          .replace(/\.?0+$/, '')}`,
-    );
+    .map(([key, value]) => `${key}=${Number(Number(value).toPrecision(3))}`);
   return [
     `${name}, ${schedule}: ${nodes}${inMemory ? ' in memory' : ''}, ${clients} clients`,
     `trouble for ${troubleMs} ms, every ${calmMs} ms one of: ${actions.join(', ')}`,
