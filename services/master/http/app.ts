@@ -37,7 +37,7 @@ import { addWhatIfRoute } from './what-if-route';
 interface MasterAppOptions {
   readonly master: MasterPort;
   readonly logger: Logger;
-  /** Aborts when the server stops: `HttpServer.stopping`. */
+  /** Aborts when this role instance ends: at a shutdown, a repair or a change of role. */
   readonly stopping: AbortSignal;
   /** Without a metrics page, requests are not counted and `/metrics` is not served. */
   readonly metrics?: MetricsPage | undefined;

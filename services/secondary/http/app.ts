@@ -26,7 +26,7 @@ import type { SecondaryPort } from './ports';
 interface SecondaryAppOptions {
   readonly secondary: SecondaryPort;
   readonly logger: Logger;
-  /** Aborts when the server stops: `HttpServer.stopping`. */
+  /** Aborts when this role instance ends: at a shutdown, a repair or a change of role. */
   readonly stopping: AbortSignal;
   /** Without a metrics page, requests are not counted and `/metrics` is not served. */
   readonly metrics?: MetricsPage | undefined;
