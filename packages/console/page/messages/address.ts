@@ -4,28 +4,36 @@ import { Refusal } from '#console/model/source';
 import { hrefOf, route } from '../state/route';
 import { linkTimeOf } from './link-time';
 
-/** Which entries the table lists. Paging and jumping keep it. */
+/**
+ * The filters that decide which entries the table lists. Paging keeps them, and so does a jump to a seq or to
+ * a time. A jump to an id keeps only `positions`.
+ */
 export interface Selection {
   readonly stream?: string | undefined;
   readonly prefix?: string | undefined;
   readonly type?: string | undefined;
-  /** `NAME:VALUE`. */
+  /** The header that an entry must have, as `NAME:VALUE`. */
   readonly header?: string | undefined;
-  /** Shows the positions and fences of consumers. */
+  /** If set, the table also lists the positions and fences that consumers have stored. */
   readonly positions?: 'true' | undefined;
 }
 
+/** The state of the Messages view. Each field is a query parameter in the URL's fragment. */
 export interface Address extends Selection {
   /** The search text. */
   readonly q?: string | undefined;
-  /** The highest seq in the table. Defaults to the open entry; without one, the table follows. */
+  /**
+   * The highest seq in the table, which defaults to the seq of the open entry. If both are absent, the table
+   * starts at the newest entry and follows the log, except during a search.
+   */
   readonly from?: number | undefined;
-  /** The open entry, given by seq, by id or by time. */
+  /** The seq of the entry whose detail is open. `id` and `time` are other ways to name that entry. */
   readonly seq?: number | undefined;
   readonly id?: string | undefined;
   readonly time?: Date | undefined;
 }
 
+/** Parses the current URL. Returns a `Refusal` if a parameter is invalid or repeated. */
 export function currentAddress(): Address | Refusal {
   const { stream, prefix, type, header, positions, q, from, seq, id, time }: Partial<Record<string, string>> =
     Object.fromEntries([...route.value.query].filter(([, value]) => value !== ''));
@@ -46,7 +54,13 @@ export function selectionOf({ stream, prefix, type, header, positions }: Address
   return { stream, prefix, type, header, positions };
 }
 
-/** Undefined: no filter. A chosen stream shows its positions, because a consumer's has nothing else. */
+/**
+ * Returns the filter for a read, or undefined if a plain read is enough. The stream is a parameter of the
+ * read, and not part of the filter.
+ *
+ * Positions are hidden by default. They are shown if a stream is selected, because a consumer's stream may
+ * hold nothing else.
+ */
 export function filterOf({ stream, prefix, type, header, positions }: Selection): EntryFilter | undefined {
   if ((stream ?? positions) === undefined) return { prefix, type, header, positions: false };
   return (prefix ?? type ?? header) === undefined ? undefined : { prefix, type, header };

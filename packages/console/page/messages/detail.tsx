@@ -13,7 +13,10 @@ import { holdersOf } from './reads/replicas';
 import { Refused } from './refused';
 import { useRead } from './use-read';
 
-/** Laying out more characters blocks the page noticeably, so the user has to ask for them. */
+/**
+ * The number of a message's characters that are shown at first. Laying out more blocks the page noticeably,
+ * so the user has to ask for the rest.
+ */
 const SHOWN_LENGTH = 50_000;
 
 interface DetailProps {
@@ -26,6 +29,7 @@ interface DetailProps {
 export function Detail({ view, node, address, seq }: DetailProps) {
   const { value: entry, refusal } = useRead({
     node,
+    // The entry is read again when it is trimmed, and when it arrives at the node.
     subject: [seq, seq < node.first, seq <= node.applied],
     run: (reader) => readOne(reader, { from: seq }),
   });

@@ -1,10 +1,11 @@
-/** Indents JSON by changing only its whitespace, so numbers, escapes and key order survive. Pure. */
+/** Indents JSON by changing only its whitespace, so that numbers, escapes and key order are preserved. */
 
-/** Indentation grows quadratically with nesting. */
+/** The most characters that indenting may add. Their number grows quadratically with the depth of nesting. */
 const ADDED_LENGTH_MAX = 4_000_000;
+/** Matches a string, an empty object or array, a punctuation mark, or whitespace. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g;
 
-/** Null: the text is not JSON, or is too large to indent. */
+/** Returns the indented text, or null if the text is not JSON or would need too much indentation. */
 export function formatJson(text: string): string | null {
   let [depth, added] = [0, 0];
   const newline = (step: number): string => {

@@ -1,8 +1,11 @@
-/** Reads the `time` of a link to the Messages view. */
+/** Parses the `time` parameter of a link to the Messages view. */
 import { Refusal } from '#console/model/source';
 import { isoTimeOf } from '#process/iso-time';
 
-/** A bare date is in UTC, and a time of day without a zone is local, as they are for a browser's `Date`. */
+/**
+ * Parses an ISO 8601 time. Like a browser's `Date`, it takes a bare date as UTC and a time of day without a
+ * zone as local time.
+ */
 export function linkTimeOf(text: string): Date | Refusal {
   const isYearOrMonth = /^\d{4}(?:-\d\d)?$/.test(text);
   const completed = isYearOrMonth ? `${text}-01-01`.slice(0, 10) : text;

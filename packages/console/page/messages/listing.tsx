@@ -1,4 +1,4 @@
-/** One page of entries or search results, with the controls that follow, page and cancel. */
+/** Shows one page of entries or search results, with buttons to follow, to page and to cancel a search. */
 import { useMemo, useState } from 'preact/hooks';
 import type { ClusterView, NodeView } from '#console/model/view';
 import { count } from '../format';
@@ -23,12 +23,15 @@ export function Listing({ view, node, address }: ListingProps) {
   const selected = JSON.stringify(selection);
   const from = Math.min(address.from ?? node.applied, node.applied);
   const isFollowing = address.from === undefined && text === undefined;
+  // The identity of this array stands for one search. `cancelled` holds the array of the cancelled search, so
+  // the cancellation ends when the address asks for another search.
   const subject = useMemo(() => [selected, text, address.from], [selected, text, address.from]);
   const [cancelled, setCancelled] = useState<unknown>();
   const isCancelled = cancelled === subject;
   const { value: page, refusal } = useRead<Scan>({
     node,
-    // Pausing keeps the rows, and with them the scroll position.
+    // Outside a search, `from` is not part of the subject. Pausing therefore keeps the rows, and with them
+    // the scroll position.
     subject: text === undefined ? [selected] : subject,
     start: address.from,
     revision: text === undefined ? `${node.first} ${from}` : 0,

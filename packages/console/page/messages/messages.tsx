@@ -1,4 +1,7 @@
-/** The Messages view. Its state is its URL: see address.ts. */
+/**
+ * Shows the Messages view, in which the user browses and searches the log. The view keeps its state in the
+ * URL (see address.ts).
+ */
 
 import { readOne } from '#console/model/log-reader';
 import { nodeLabel } from '#console/model/node-label';
@@ -61,7 +64,7 @@ interface LocatedProps {
   readonly address: Address;
 }
 
-/** Resolves an id or a time to a seq, and shows the log there. */
+/** Resolves the id or time of the address to a seq, and shows the table and the open entry at that seq. */
 function Located({ view, node, address: { id, time, ...given } }: LocatedProps) {
   const { value: seq = given.seq, refusal } = useRead({
     node,
@@ -71,6 +74,8 @@ function Located({ view, node, address: { id, time, ...given } }: LocatedProps) 
       if (time === undefined) return undefined;
       const from = await seqOfTime(reader, { from: node.first, to: node.applied }, time.getTime());
       if (given.stream === undefined) return from;
+      // The jump goes to the stream's first entry from that time on, or else to its last entry before that
+      // time.
       const query = { from, stream: given.stream };
       const nearest = (await readOne(reader, query)) ?? (await readOne(reader, { ...query, order: 'desc' }));
       return nearest?.seq ?? from;

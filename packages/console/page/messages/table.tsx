@@ -1,4 +1,4 @@
-/** The table of entries. Each row's seq links to its detail. */
+/** Shows the table of entries in the Messages view. Each row's seq links to the entry's detail. */
 
 import { WRITER_HEADER } from '#console/model/log-reader';
 import { nodeLabel } from '#console/model/node-label';
@@ -70,6 +70,7 @@ export function Table({ view, rows, address }: TableProps) {
 }
 
 function Preview({ text, sought }: { readonly text: string; readonly sought: string | undefined }) {
+  // The pattern has one capturing group, so `split` puts the matches at the odd indexes.
   const parts = sought === undefined ? [text] : text.split(patternOf(sought));
   return <bdi>{parts.map((part, at) => (at % 2 === 0 ? part : <mark key={at}>{part}</mark>))}</bdi>;
 }

@@ -1,7 +1,8 @@
-/** The forms that filter, search and jump. They only change the URL. */
+/** Shows the forms that filter, search and jump in the Messages view. The forms only change the URL. */
 import { useState } from 'preact/hooks';
 import { type Address, go, type Selection, selectionOf } from './address';
 
+/** The attributes of the input field for each kind of jump. */
 const TARGETS = {
   seq: { type: 'text', inputMode: 'numeric', pattern: '#?[1-9][0-9,]{0,14}', title: 'A whole number of 1 or more' },
   id: { type: 'text' },
@@ -10,7 +11,10 @@ const TARGETS = {
 
 type Target = keyof typeof TARGETS;
 
-/** The fields of a submitted form; undefined for an empty one. */
+/**
+ * Prevents the browser's own submission of a form, and returns a function that reads the form's fields. That
+ * function returns undefined for an empty field.
+ */
 export function submitted(event: SubmitEvent): (name: string) => string | undefined {
   event.preventDefault();
   const data = new FormData(event.currentTarget as HTMLFormElement);
@@ -21,10 +25,12 @@ export function Toolbar({ address, head }: { readonly address: Address; readonly
   const filter = (event: SubmitEvent): void => {
     const field = submitted(event);
     const q = field('q');
-    // Naming the start makes a search repeatable by its URL, and lets Apply include new entries.
     const names = { stream: field('stream')?.trim(), prefix: field('prefix')?.trim(), type: field('type') };
-    // The command line writes NAME=VALUE, and people copy `name: value` from an entry.
+    // The filter needs `NAME:VALUE`. Users also type `NAME=VALUE` as on the command line, or copy
+    // `name: value` from an entry.
     const header = field('header')?.replace(/^\s*([^:=\s]*)(?:=|: ?)/, '$1:');
+    // A search names the head as its start. Its URL then repeats the same search, and pressing Apply again
+    // includes the entries that were appended since.
     go({ ...names, header, positions: address.positions, q, from: q === undefined ? undefined : head });
   };
   return (
@@ -55,7 +61,7 @@ interface FilterProps {
   readonly label: string;
   readonly name: string;
   readonly placeholder: string;
-  /** The value in the URL. A change replaces what was typed. */
+  /** The value in the URL. When it changes, it replaces the text that the user has typed. */
   readonly applied: string | undefined;
 }
 

@@ -1,6 +1,9 @@
 /**
- * Keeps the result of a read current, with one read in flight at a time. Following repeats the read
- * of the newest page, so its cost does not depend on the append rate as a tail's would.
+ * Provides `useRead`, the hook through which the Messages and Streams views read from a node. The hook keeps
+ * the result current by repeating the read, with one read in flight at a time.
+ *
+ * The Messages view follows the log by rereading the newest page. Unlike the cost of a tail, the cost of this
+ * polling does not depend on the append rate.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LogReader } from '#console/model/log-reader';
@@ -8,19 +11,27 @@ import { type ClusterSource, Refusal } from '#console/model/source';
 import type { NodeView } from '#console/model/view';
 import { useConsole } from '../state/console-state';
 
+/** The shortest pause between two checks of whether a read must be repeated. */
 const REFRESH_MS = 300;
+/** The pause before a failed read is retried, which is also the longest pause after a slow read. */
 const RETRY_MS = 2_000;
 
 interface Read<Value> {
   readonly node: NodeView;
-  /** What is read. A change discards the result at once, as does a failover. */
+  /**
+   * The values that identify the data to read. A change discards the result at once and starts a new read. So
+   * does a change of the log, the node or its epoch, or a truncation of the node's log.
+   */
   readonly subject: readonly unknown[];
-  /** A change repeats the read, and the result stays until it is replaced. */
+  /** A change of this value repeats the read at the next check. The old result stays until it is replaced. */
   readonly revision?: string | number;
-  /** Like `revision`, but a change restarts the read immediately. */
+  /**
+   * A change of this value aborts and restarts the read at once. The old result stays until it is replaced.
+   */
   readonly start?: number | undefined;
-  /** Cancels the read and keeps its partial result. */
+  /** If true, the read is aborted and its partial result is kept. */
   readonly isCancelled?: boolean;
+  /** Performs the read. It may pass partial results to `report` before it resolves. */
   readonly run: (reader: LogReader, report: (partial: Value) => void) => Promise<Value>;
 }
 
@@ -34,6 +45,10 @@ export function readerOf(source: ClusterSource, node: NodeView, signal: AbortSig
   return source.reader(node.id, signal);
 }
 
+/**
+ * Returns the latest value of the read, and the refusal if the last attempt failed. Both are absent until the
+ * first result for the subject arrives.
+ */
 export function useRead<Value>(read: Read<Value>): Result<Value> {
   const { source, view } = useConsole();
   const { node, subject, start, isCancelled } = read;
@@ -45,6 +60,7 @@ export function useRead<Value>(read: Read<Value>): Result<Value> {
     if (isCancelled) return undefined;
     const stop = new AbortController();
     let timer: ReturnType<typeof setTimeout>;
+    // This is the revision whose read has finished. Null means that a read is due, whatever the revision is.
     let answered: Read<Value>['revision'] | null = null;
     let value: Value | undefined;
     const report = (next: Value): void => {
@@ -60,6 +76,7 @@ export function useRead<Value>(read: Read<Value>): Result<Value> {
       } catch (refusal) {
         if (stop.signal.aborted) return;
         if (!(refusal instanceof Refusal)) throw refusal;
+        // A trimmed range does not come back, so only the other refusals are retried for the same revision.
         answered = refusal.kind === 'trimmed' ? revision : null;
         setResult({ key, value, refusal });
       }

@@ -1,4 +1,4 @@
-/** The table of consumers, which follows the log. */
+/** Shows the table of consumers in the Streams view, and refreshes it periodically. */
 
 import type { ConsumerInfo, ConsumerList } from '#console/model/log-reader';
 import type { NodeView } from '#console/model/view';
@@ -10,7 +10,10 @@ import { useRead } from '../messages/use-read';
 import { useClock } from './use-clock';
 
 const ROWS_MAX = 200;
-/** Several times what a takeover or a failover takes. */
+/**
+ * A consumer is marked as stalled once an entry has waited this long for it. This is several times as long as
+ * a takeover by a standby or a failover takes.
+ */
 const STALLED_MS = 30_000;
 
 export function Consumers({ node }: { readonly node: NodeView }) {
@@ -24,6 +27,7 @@ export function Consumers({ node }: { readonly node: NodeView }) {
   if (refusal !== undefined) return <Refused refusal={refusal} />;
   if (value === undefined) return <p class="empty">Reading…</p>;
   const { consumers, incomplete } = value;
+  // If there are too many consumers, the table shows those in trouble first, and then those that lag most.
   const shown =
     consumers.length > ROWS_MAX
       ? consumers
@@ -86,7 +90,7 @@ function Row({ consumer }: { readonly consumer: ConsumerInfo }) {
   );
 }
 
-/** How long its oldest unhandled entry has waited, and in words what is wrong. */
+/** Shows how long the consumer's oldest unhandled entry has waited, and what is wrong, if anything. */
 export function Waiting({ consumer }: { readonly consumer: ConsumerInfo }) {
   const { waitingMs = null } = consumer;
   const trouble = troubleOf(consumer);

@@ -1,16 +1,24 @@
-/** Fills one page of the table of streams. A node's answers may be short or empty, so it asks until the page is full. */
+/**
+ * Reads one page of the table of streams. A node's answer may be short or empty, so a page can take several
+ * requests.
+ */
 import type { LogReader, StreamsCursor, StreamsPage } from '#console/model/log-reader';
 
 const ROWS_MAX = 50;
-/** A node scans for a second per request. */
+/**
+ * The most requests for one page. This also bounds the time, as a node scans for about a second per request.
+ */
 const REQUESTS_MAX = 10;
 
 export interface FilledPage extends StreamsPage {
-  /** More requests follow. */
+  /** Whether this is a partial result, after which more requests follow. */
   readonly isSearching: boolean;
 }
 
-/** @param start undefined: at the newest commit */
+/**
+ * Requests streams until the page is full, the listing ends, or the requests are used up. `report` is called
+ * with the partial results. Without `start`, the listing begins at the newest commit.
+ */
 export async function fillPage(
   reader: Pick<LogReader, 'streams'>,
   { prefix, start }: { readonly prefix: string | undefined; readonly start: StreamsCursor | undefined },

@@ -1,4 +1,6 @@
-/** One page of streams. It stays as it was read, so that a row does not move away under the pointer. */
+/**
+ * Shows one page of streams. The page does not follow the log, so that rows do not move under the pointer.
+ */
 import { useState } from 'preact/hooks';
 import type { StreamsCursor } from '#console/model/log-reader';
 import type { NodeView } from '#console/model/view';
@@ -12,7 +14,7 @@ import { type FilledPage, fillPage } from './fill-page';
 interface StreamListProps {
   readonly node: NodeView;
   readonly prefix: string | undefined;
-  /** Undefined: the newest streams. */
+  /** The cursor at which the page starts, or undefined for the most recently written streams. */
   readonly start: StreamsCursor | undefined;
 }
 
@@ -37,7 +39,7 @@ export function StreamList({ node, prefix, start }: StreamListProps) {
         <p class="quiet" role="status">
           {refusal === undefined && statusOf(page, start !== undefined)}
         </p>
-        {/* A disabled button would lose the keyboard's focus. */}
+        {/* `disabled` would make the button lose the keyboard focus, so it uses `aria-disabled`. */}
         <button type="button" aria-disabled={next === null} onClick={() => next !== null && show(next)}>
           Older
         </button>

@@ -1,4 +1,7 @@
-/** The Streams view: the log's streams and its consumers. Its state is its URL: `#/streams?prefix=order-`. */
+/**
+ * Shows the Streams view, which lists the log's streams and consumers. The view keeps its state in the URL,
+ * as in `#/streams?prefix=order-`.
+ */
 import { useRef } from 'preact/hooks';
 import { nodeLabel } from '#console/model/node-label';
 import type { ClusterView } from '#console/model/view';

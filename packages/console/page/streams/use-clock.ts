@@ -1,9 +1,12 @@
-/** A lease expires and an entry ages without a new entry, so the clock decides when to read consumers again. */
+/**
+ * Provides a timer for rereading the state of consumers. That state changes even when nothing is appended,
+ * because leases expire and unhandled entries age.
+ */
 import { useEffect, useState } from 'preact/hooks';
 
 const REFRESH_MS = 1_000;
 
-/** A number that changes every second. */
+/** Returns a counter that grows every `REFRESH_MS`, for use in the `revision` of a read. */
 export function useClock(): number {
   const [revision, setRevision] = useState(0);
   useEffect(() => {

@@ -1,4 +1,4 @@
-/** Finds the seq of an id or of a time. */
+/** Finds the seq to which the Messages view jumps for an entry's id or for a time. */
 import { type LogReader, readOne } from '#console/model/log-reader';
 import { Refusal } from '#console/model/source';
 import type { SeqRange } from '#console/model/view';
@@ -10,8 +10,8 @@ export async function seqOfId(reader: LogReader, id: string): Promise<number> {
 }
 
 /**
- * Bisects for the first entry at or after `ms`, or else the last one. The result is approximate:
- * masters' clocks differ, so timestamps can step back at a failover.
+ * Returns the seq of the first entry at or after the time `ms`, or of the last entry if all are older. The
+ * binary search is approximate: masters' clocks differ, so timestamps can step back at a failover.
  */
 export async function seqOfTime(reader: LogReader, retained: SeqRange, ms: number): Promise<number> {
   let { from: low, to: high } = retained;

@@ -1,13 +1,16 @@
-/** Chooses the node to read from, and names the nodes that hold an entry. Pure. */
+/** Chooses the node from which the page reads the log, and finds the nodes that hold an entry. */
 import type { Entry } from '#console/model/log-reader';
 import type { ClusterView, NodeView } from '#console/model/view';
 
-/** Whether the node's positions may be only the last known ones. */
+/** Returns whether the node is out of contact, so that its positions may be only the last known ones. */
 export function isLost({ state }: NodeView): boolean {
   return ['unreachable', 'stopped', 'Unhealthy', 'Unknown'].includes(state);
 }
 
-/** The master, or else the most advanced node that holds this log. */
+/**
+ * Returns the master, or else the most advanced node. Nodes that are out of contact, hold another log or have
+ * diverged are skipped. Returns undefined if no node is left.
+ */
 export function nodeToRead({ nodes, master }: ClusterView): NodeView | undefined {
   const usable = nodes.filter((node) => !isLost(node) && node.foreignLog === null && node.differsAt === null);
   return (
@@ -15,12 +18,14 @@ export function nodeToRead({ nodes, master }: ClusterView): NodeView | undefined
   );
 }
 
-/** A node that stayed in another epoch may hold a different uncommitted entry at this seq. */
+/** Returns the ids of the nodes that are known to hold the entry. */
 export function holdersOf(view: ClusterView, { seq, epoch }: Pick<Entry, 'seq' | 'epoch'>): readonly string[] {
   const holds = (node: NodeView): boolean => {
     if (seq < node.first || seq > node.applied || node.foreignLog !== null) return false;
     if (node.differsAt !== null && seq >= node.differsAt) return false;
-    // Epoch 0: the node has not reported, so `applied` is what it acknowledged to the master.
+    // A node that stayed in another epoch may hold a different uncommitted entry at this seq, so it counts
+    // only if its epoch is the entry's or the cluster's. Epoch 0 means that the node has not reported, and
+    // its `applied` is then the position that it acknowledged to the master.
     return seq <= node.commit || [0, epoch, view.epoch].includes(node.epoch);
   };
   return view.nodes.filter(holds).map(({ id }) => id);

@@ -1,6 +1,9 @@
 /**
- * Fills one page of the table, newest first, with or without a search text. A scan is bounded in
- * rows, entries, size and requests, and it keeps only previews.
+ * Reads one page of the Messages table, newest entry first, with or without a search text.
+ *
+ * Filters are passed to the reader, but the browser searches the text, so a search downloads every entry that
+ * it examines. A scan is therefore bounded in rows, entries, size and requests, and it keeps only a preview
+ * of each message.
  */
 
 import type { Entry, EntryFilter, LogReader, ReadQuery, ScanEnd } from '#console/model/log-reader';
@@ -9,12 +12,14 @@ import { Refusal } from '#console/model/source';
 
 const ROWS_MAX = 50;
 const PREVIEW_LENGTH = 200;
-/** Characters of a preview that precede a match. */
+/** The number of characters that a preview shows before the first match. */
 const PREVIEW_LEAD = 20;
 
 /**
- * Entries per request, and entries, characters and requests per scan. Large messages make a page
- * shorter. A node scans for a quarter of a second per filtered request.
+ * The bounds for a plain page and for a search. `limit` is the number of entries per request. The other
+ * fields bound the entries, message characters and requests of a whole scan, so large messages make a page
+ * shorter. `requestsMax` also bounds the time of a filtered scan, because a node scans for about a quarter of
+ * a second per filtered request.
  */
 const PAGE = { limit: ROWS_MAX, entriesMax: ROWS_MAX, sizeMax: 8_000_000, requestsMax: 12 };
 const SEARCH = { limit: 2_000, entriesMax: 100_000, sizeMax: 64_000_000, requestsMax: 200 };
@@ -26,7 +31,7 @@ export interface Row extends Omit<Entry, 'message' | 'headers'> {
 }
 
 export interface ScanQuery {
-  /** The highest seq. */
+  /** The seq at which the scan starts to read backwards. */
   readonly from: number;
   readonly stream?: string | undefined;
   readonly text?: string | undefined;
@@ -35,23 +40,29 @@ export interface ScanQuery {
 
 export interface Scan {
   readonly rows: readonly Row[];
+  /** The number of entries that the browser has examined. */
   readonly scanned: number;
-  /** From 0 to 1; exactly 1 once the scan has ended. */
+  /** The progress from 0 to 1. It is exactly 1 once the scan has ended. */
   readonly progress: number;
-  /** The seq at which the next scan starts, or why there is none. */
+  /**
+   * The seq at which the next older page starts. `none` means that there are no older entries, and `trimmed`
+   * that they were trimmed.
+   */
   readonly older: number | 'none' | 'trimmed';
-  /** The scan ran out of requests before the page was full. */
+  /** Set if the scan used up its requests before the page was full. */
   readonly isUnfinished?: true;
 }
 
-/** `report` gets the partial results of a search. */
+/**
+ * Reads one page backwards from `query.from`. During a search, `report` is called with the partial results.
+ */
 export async function scan(reader: LogReader, query: ScanQuery, report: (partial: Scan) => void): Promise<Scan> {
   const { stream, text, filter } = query;
   const { limit, entriesMax, sizeMax, requestsMax } = text === undefined ? PAGE : SEARCH;
   const pattern = patternOf(text ?? '');
   const rows: Row[] = [];
   let [from, scanned, size] = [query.from, 0, 0];
-  /** Older entries of the log or stream, including trimmed ones and those that the filter omits. */
+  /** The number of older entries in the log or stream, including those that are trimmed or filtered out. */
   let left = 0;
   const progress = (): number => Math.max(scanned / Math.min(entriesMax, scanned + left), size / sizeMax);
   const ended = (older: Scan['older']): Scan => ({ rows, scanned, progress: 1, older: left === 0 ? 'none' : older });
@@ -74,13 +85,18 @@ export async function scan(reader: LogReader, query: ScanQuery, report: (partial
       if (text !== undefined && isNews && progress() < 1)
         report({ rows: [...rows], scanned, progress: progress(), older: from });
     }
+    // An unfiltered read returns fewer entries than its limit only if it has reached the oldest retained
+    // entry.
     if (filter === undefined && scanned < full) break;
     if (progress() >= 1) return ended(from);
   }
   return ended('trimmed');
 }
 
-/** A scan that continues into the trimmed range ends there, and keeps its rows. */
+/**
+ * Yields the entries of one backward request. If a later request of a scan (`isContinued`) starts in the
+ * trimmed range, this yields the end of the scan instead of throwing, so that the scan keeps its rows.
+ */
 async function* olderEntries(
   reader: LogReader,
   query: ReadQuery,
@@ -99,7 +115,7 @@ function entriesOf(reader: LogReader, query: ReadQuery, filter?: EntryFilter): A
   return filter === undefined ? reader.read(query) : reader.matches(query, filter);
 }
 
-/** The highest seq of the page that follows `from` without a gap. */
+/** Returns the highest seq of the next newer page, which follows `from` without a gap. */
 export async function newerPage(reader: LogReader, { from, stream, filter }: ScanQuery): Promise<number> {
   let [top, size, limit, hasMore] = [from, 0, ROWS_MAX, true];
   for (let requests = 0; hasMore && limit > 0 && requests < PAGE.requestsMax; requests += 1) {
@@ -118,7 +134,7 @@ export async function newerPage(reader: LogReader, { from, stream, filter }: Sca
   return top;
 }
 
-/** Matches the literal text in any case, as its only group. */
+/** Returns a case-insensitive pattern that matches the text literally, and captures it as the only group. */
 export function patternOf(text: string): RegExp {
   return new RegExp(`(${text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, 'iu');
 }
@@ -130,7 +146,8 @@ function matches({ message, stream = '', type = '', headers = {} }: Entry, patte
 function rowOf({ message, headers, ...fields }: Entry, pattern: RegExp): Row {
   const start = Math.max(0, message.search(pattern) - PREVIEW_LEAD);
   const end = start + PREVIEW_LENGTH;
-  // Copied by character: V8's slices keep the whole string alive.
+  // The preview is copied character by character, because a slice in V8 would keep the whole message in
+  // memory.
   const preview = [start > 0 ? '…' : '', ...message.slice(start, end), end < message.length ? '…' : ''].join('');
   return { ...fields, preview, writer: writerOf({ headers }), ...(isErased({ headers }) && { isErased: true }) };
 }
