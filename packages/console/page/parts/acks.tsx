@@ -7,7 +7,7 @@ interface AcksProps {
 }
 
 export function Acks({ nodes, acks }: AcksProps) {
-  // A node that was removed since may have acknowledged, too.
+  // `acks` may name a node that has since been removed from the cluster.
   const all = [...nodes, ...acks.filter((ack) => !nodes.includes(ack))];
   return (
     <ul class="acks" aria-label={`Held by ${count(acks.length)} of ${count(all.length)} nodes`}>

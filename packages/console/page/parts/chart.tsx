@@ -1,6 +1,8 @@
 /**
- * Draws curves over the last minutes. The legend is text with the newest values, which is all that a
- * screen reader gets; curves differ by dashes, too, not by colour alone.
+ * Draws a line chart of the last minutes with uPlot.
+ *
+ * A screen reader gets only the title and the legend, which states the newest values as text. The curves
+ * differ in their dash patterns as well as in their colours.
  */
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
@@ -15,19 +17,21 @@ export interface Line {
 
 interface ChartProps {
   readonly title: string;
-  /** Seconds; as many as each curve has values. */
+  /** The time of each sample, in seconds. Each curve has one value for each time. */
   readonly times: readonly number[];
   readonly lines: readonly Line[];
-  /** Writes a value, for the legend and the axis. */
+  /** Formats a value for the legend and the y axis. */
   readonly write: (value: number) => string;
-  /** The axis goes up to this value at least. */
+  /** The y axis reaches at least this value. */
   readonly least: number;
 }
 
 const HEIGHT = 120;
 const LINE_COLOURS = ['line-1', 'line-2', 'line-3', 'line-4', 'line-5'] as const;
 const DASHES: readonly (readonly number[])[] = [[], [6, 3], [2, 3], [9, 3, 2, 3], [12, 4]];
-/** At least so many seconds are shown, so that the first samples do not race over the chart. */
+/**
+ * The x axis spans at least this many seconds, so that the first few samples do not race across the chart.
+ */
 const SPAN_S = 60;
 
 export function Chart({ title, times, lines, write, least }: ChartProps) {
@@ -42,7 +46,7 @@ export function Chart({ title, times, lines, write, least }: ChartProps) {
   const newest = useRef(data);
   newest.current = data;
 
-  // Colours are read anew when the theme changes.
+  // The plot is rebuilt when its set of lines changes, and when a new theme changes its colours.
   useEffect(() => {
     const element = host.current;
     if (element === null) return undefined;
@@ -92,7 +96,10 @@ function LineSample({ at }: { readonly at: number }) {
   );
 }
 
-/** Another one when the colours begin again. */
+/**
+ * Returns the dash pattern of the line with index `at`. The patterns shift by one each time the colours
+ * repeat, so that lines of the same colour look different.
+ */
 function dashOf(at: number): readonly number[] {
   return DASHES[(at + Math.floor(at / LINE_COLOURS.length)) % DASHES.length] ?? [];
 }
@@ -136,10 +143,10 @@ function optionsOf(names: readonly string[], { width, least, write }: Look): uPl
   };
 }
 
-/** 1, 2, 5 × 10ⁿ: all that is drawn is written without a fraction. */
+/** The allowed distances between the ticks of the y axis: 1, 2 and 5 × 10ⁿ. No label needs a fraction. */
 const STEPS = Array.from({ length: 10 }, (_, power) => [1, 2, 5].map((factor) => factor * 10 ** power)).flat();
 
-/** `now`, `−30 s`, `−2 min`. */
+/** Formats a tick of the x axis, such as `now`, `−30 s` or `−2 min`. */
 function ago(seconds: number): string {
   if (seconds === 0) return 'now';
   return seconds % 60 === 0 ? `−${-seconds / 60} min` : `−${-seconds} s`;

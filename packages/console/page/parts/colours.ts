@@ -1,10 +1,12 @@
 /**
- * Colours for canvases, which know nothing of CSS variables: those of style/tokens.css, resolved for
- * the theme that is shown.
+ * Stores the user's choice of theme, and resolves the colours of style/tokens.css for the current theme. A
+ * canvas needs resolved colours, because it cannot use CSS variables.
  */
 import { signal } from '@preact/signals';
 
-/** Changes with every change of theme; whoever paints a canvas reads it. */
+/**
+ * A counter that grows with every change of theme. Code that paints a canvas reads it in order to repaint.
+ */
 export const theme = signal(0);
 
 const isDark = matchMedia('(prefers-color-scheme: dark)');
@@ -16,7 +18,7 @@ export type ThemeChoice = 'auto' | 'light' | 'dark';
 
 const KEY = 'rlog-console-theme';
 
-/** What the user chose last; storage may be forbidden. */
+/** Returns the theme that the user chose last, or `auto` if there is none or the browser forbids storage. */
 export function themeChoice(): ThemeChoice {
   try {
     const kept = localStorage.getItem(KEY);
@@ -32,14 +34,17 @@ export function chooseTheme(choice: ThemeChoice): void {
   try {
     localStorage.setItem(KEY, choice);
   } catch {
-    // It holds until the page is closed.
+    // Without storage, the choice lasts only until the page is closed or reloaded.
   }
 }
 
-/** Asking costs a layout of the page, and a dozen canvases ask for the same ones. */
+/**
+ * The cache of the current theme's colours. Resolving a colour forces a layout of the page, and a dozen
+ * canvases need the same colours.
+ */
 let resolved = { theme: -1, colours: new Map<string, string>() };
 
-/** @param names variables without `--` */
+/** Returns the computed colours of CSS variables, whose names are given without the leading `--`. */
 export function colours<Name extends string>(names: readonly Name[]): Readonly<Record<Name, string>> {
   if (resolved.theme !== theme.peek()) resolved = { theme: theme.peek(), colours: new Map() };
   const unknown = names.filter((name) => !resolved.colours.has(name));

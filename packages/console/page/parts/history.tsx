@@ -33,12 +33,15 @@ function stepsOf({ storedMs, publishedMs, confirmedMs, acks, committedMs }: Biog
   return steps.flatMap(({ name, ms }) => (ms === null ? [] : [{ name, ms }])).sort((a, b) => a.ms - b.ms);
 }
 
-/** A pointer that only passes asks nothing: it has to rest for so long, in ms. */
+/** The delay before the first request, so that a pointer that only passes over an entry causes no request. */
 const REST_MS = 120;
-/** An entry that some node does not hold yet has more to tell later. */
+/** The pause before the history is fetched again, while the entry is uncommitted or lacks a node's ack. */
 const AGAIN_MS = 700;
 
-/** Undefined: not known yet; null: not kept; a string: why it cannot be read. */
+/**
+ * Fetches an entry's history until it is complete. Returns undefined before the first answer, null if the
+ * master no longer keeps the history, and the reason as a string if it cannot be read.
+ */
 function useHistory(seq: number, nodes: number): Biography | string | null | undefined {
   const { source } = useConsole();
   const [found, setFound] = useState<{ readonly seq: number; readonly history: Biography | string | null }>();
@@ -62,6 +65,7 @@ function useHistory(seq: number, nodes: number): Biography | string | null | und
 }
 
 function isComplete({ acks, committedMs }: Biography, nodes: number): boolean {
+  // The master is one of the `nodes`, but sends no ack.
   return committedMs !== null && acks.length >= nodes - 1;
 }
 

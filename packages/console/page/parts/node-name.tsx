@@ -1,4 +1,4 @@
-/** The name of a node, which links to the page that it serves itself. */
+/** Shows a node's name, as a link to that node's own console if its URL is known. */
 import type { NodeView } from '#console/model/view';
 
 export function NodeName({ node }: { readonly node: NodeView }) {
@@ -7,7 +7,10 @@ export function NodeName({ node }: { readonly node: NodeView }) {
   return url === null ? name : <a href={url}>{name}</a>;
 }
 
-/** Null: none is known. A node says its own address, which may be any text. */
+/**
+ * Returns the URL of the node's console, or null if none is known. A node may report any text as its URL, so
+ * only HTTP and HTTPS URLs are accepted.
+ */
 export function pageOf({ httpUrl = null }: NodeView): string | null {
   return httpUrl !== null && /^https?:\/\//.test(httpUrl) ? httpUrl : null;
 }

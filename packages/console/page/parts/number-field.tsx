@@ -1,6 +1,8 @@
 /**
- * A number that belongs to the source: it shows the source's value, and while somebody types, what
- * is typed. It is given to the source on Enter or when the field is left; Escape drops it.
+ * Shows an input field for a number that the cluster source owns, such as the rate of an injected fault.
+ *
+ * The field shows the source's value, except while the user is editing a draft. Pressing Enter or leaving the
+ * field submits the draft to the source, and Escape discards it.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
 
@@ -10,15 +12,21 @@ interface NumberFieldProps {
   readonly value: number;
   readonly max: number;
   readonly disabled: boolean;
-  /** Resolves with whether the source took it. */
+  /** Submits a new value, and resolves with whether the source accepted it. */
   readonly onChange: (value: number) => Promise<boolean>;
 }
 
-/** After a change was taken, the source's next state may still have the old value for so long. */
+/**
+ * The source's state may still have the old value after a change was accepted. The field keeps showing the
+ * submitted value for at most this time.
+ */
 const SETTLES_MS = 1000;
 
 export function NumberField({ label, unit, value, max, disabled, onChange }: NumberFieldProps) {
-  /** What is typed, or was given to the source and does not show in its state yet. */
+  /**
+   * The text that the user is typing, or a submitted text that the source does not report yet. Null means
+   * that the field shows `value`.
+   */
   const [draft, setDraft] = useState<string | null>(null);
   const given = useRef<number>(undefined);
   const settling = useRef<ReturnType<typeof setTimeout>>(undefined);
@@ -28,7 +36,7 @@ export function NumberField({ label, unit, value, max, disabled, onChange }: Num
     given.current = undefined;
     setDraft(null);
   };
-  // The source's value has changed: it is the newest word, unless somebody types.
+  // A new value from the source replaces a submitted draft, but not a draft that the user is still typing.
   useEffect(() => {
     if (given.current !== undefined) settle();
   }, [value]);

@@ -1,12 +1,14 @@
-/** A part of the page with a heading: a landmark that a screen reader can jump to. */
+/**
+ * Shows a section of the page with a heading. The section is a landmark to which a screen reader can jump.
+ */
 import type { ComponentChildren } from 'preact';
 import { useId } from 'preact/hooks';
 
 interface PanelProps {
   readonly title: string;
-  /** Its place in the page's grid: a class. */
+  /** The CSS class that places the panel in the page's grid. */
   readonly area: string;
-  /** At the right end of the heading's line. */
+  /** The content at the right end of the heading's line. */
   readonly aside?: ComponentChildren;
   readonly children: ComponentChildren;
 }

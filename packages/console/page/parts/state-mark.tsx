@@ -1,4 +1,6 @@
-/** Shows a state by shape and colour; the word stands beside it. */
+/**
+ * Shows a state as a coloured shape. Screen readers skip the shape, so the caller must also name the state.
+ */
 import type { JSX } from 'preact';
 import type { Tone } from '../state/node-states';
 

@@ -1,6 +1,6 @@
 /**
- * Says in words what changed between two states of the log, for screen readers: nodes, master and
- * refusals; numbers change too often. Pure.
+ * Describes for screen readers what changed between two states of the cluster: the master, the acceptance of
+ * appends, and the nodes' states. Numbers are left out, because they change too often.
  */
 
 import { capitalLabel } from '#console/model/node-label';

@@ -1,9 +1,9 @@
 /**
- * What the page knows and does, between the source and the views. Views read signals and call
- * methods; they know neither the source's kind nor each other.
+ * Holds the state that the page's components share, and passes the user's actions to the cluster source (a
+ * live cluster or the lab). Components read its signals and call its methods.
  *
- * States arrive as often as the source likes and are taken over once a frame, so a view is drawn at
- * most as often as the screen is.
+ * The source may deliver cluster states at any rate. Only the newest state is applied, once per animation
+ * frame, so these states cause at most one render per frame.
  */
 import { type ReadonlySignal, signal } from '@preact/signals';
 import { createContext } from 'preact';
@@ -16,7 +16,7 @@ import { addSample, type Sample } from './samples';
 import { savedSamples, saveSamples } from './saved-samples';
 import type { SentAppend } from './sent-append';
 
-/** Appends that are listed; those in flight always are. */
+/** The number of recent appends that `sent` keeps. Older appends are also kept while they are in flight. */
 const SENT_MAX = 50;
 const NOTICES_MAX = 3;
 
@@ -33,20 +33,24 @@ export class ConsoleState {
   private readonly sentAppends = signal<readonly SentAppend[]>([]);
   private readonly cancels = new Map<SentAppend['request'], AbortController>();
 
-  /** Refusals of what the user did, newest last. */
+  /** The messages with which the user's actions were refused, newest last. */
   readonly notices = signal<readonly string[]>([]);
-  /** Why a token is asked for; null: it is not. */
+  /** The reason that the token dialog shows, or null while the dialog is closed. */
   readonly tokenQuestion = signal<string | null>(null);
-  /** The append form's write concern; null: the user has not chosen one. */
+  /** The write concern that the user chose in the append form, or null if the user has not chosen one. */
   readonly chosenW = signal<string | null>(null);
-  /** The entry that is looked at. */
+  /** The entry that is selected in the lanes, or null if none is. */
   readonly cell = signal<Cell | null>(null);
-  /** Entries that the lanes are to show; each new object moves them. */
+  /**
+   * A request to bring these entries into view in the lanes. The lanes reset it to null once they have moved.
+   */
   readonly shown = signal<SeqRange | null>(null);
 
   constructor(readonly source: ClusterSource) {}
 
-  /** The last state that came; it stays while there is no connection. Null: none came yet. */
+  /**
+   * The latest state of the cluster, or null before the first one. It is kept while there is no connection.
+   */
   get view(): ReadonlySignal<ClusterView | null> {
     return this.latestView;
   }
@@ -55,22 +59,22 @@ export class ConsoleState {
     return this.latestSamples;
   }
 
-  /** Why there is no connection, where that is known. */
+  /** The state of the connection to the source. A `Refusal` says why there is no connection. */
   get link(): ReadonlySignal<Refusal | 'connected' | 'connecting'> {
     return this.connection;
   }
 
-  /** The view is that of a former time: nothing new comes. */
+  /** Whether the source is disconnected, so that `view` may be stale. */
   get isOutdated(): boolean {
     return this.connection.value !== 'connected';
   }
 
-  /** Newest first. */
+  /** The appends that this page has sent, newest first. */
   get sent(): ReadonlySignal<readonly SentAppend[]> {
     return this.sentAppends;
   }
 
-  /** Begins to follow the source. Returns what ends it. */
+  /** Subscribes to the source, and returns the function that unsubscribes. */
   follow(): () => void {
     let next: { readonly view: ClusterView | null; readonly refusal: Refusal | null } | null = null;
     let frame = 0;
@@ -98,7 +102,8 @@ export class ConsoleState {
   private take(view: ClusterView | null, refusal: Refusal | null): void {
     const before = this.connection.value;
     this.connection.value = view !== null ? 'connected' : (refusal ?? 'connecting');
-    // Asked once: a source that tries again gives a refusal each time.
+    // The source reports a refusal for each of its retries. Only the first one opens the token dialog, which
+    // would otherwise reopen after the user has closed it.
     const wasAsked = before instanceof Refusal && before.kind === 'token';
     if (refusal?.kind === 'token' && !wasAsked) this.tokenQuestion.value = refusal.message;
     if (view === null) return;
@@ -113,7 +118,7 @@ export class ConsoleState {
     this.source.useToken(token);
   }
 
-  /** Resolves once the append has its outcome, which is then in `sent`. */
+  /** Sends an append and lists it in `sent`. Resolves once the append's outcome is recorded there. */
   async append(request: AppendRequest): Promise<void> {
     const sent: SentAppend = {
       request: { ...request, id: request.id ?? randomId() },
@@ -131,14 +136,14 @@ export class ConsoleState {
     this.learn(sent, { outcome });
   }
 
-  /** Adds to what is known of an append. */
+  /** Updates the fields of an append in `sent`. */
   private learn({ request }: SentAppend, known: Partial<SentAppend>): void {
     this.sentAppends.value = this.sentAppends.value.map((each) =>
       each.request === request ? { ...each, ...known } : each,
     );
   }
 
-  /** Sends an append again that has its outcome, with the same id, and lists the new attempt instead. */
+  /** Retries a finished append with the same id. The new attempt replaces the old one in `sent`. */
   repeat(sent: SentAppend): Promise<void> {
     this.sentAppends.value = this.sentAppends.value.filter((each) => each !== sent);
     return this.append(sent.request);
@@ -163,12 +168,15 @@ export class ConsoleState {
     }
   }
 
-  /** Ends the wait for the outcome of an append in flight. */
+  /** Stops waiting for an append in flight, whose outcome becomes `unknown`. */
   stopWaiting({ request }: SentAppend): void {
     this.cancels.get(request)?.abort();
   }
 
-  /** Resolves with whether it was done; a refusal is shown to the user. */
+  /**
+   * Runs an action of the user, and resolves with whether it succeeded. A refusal is shown as a notice, or
+   * opens the token dialog if the node wants a token.
+   */
   async act(action: (source: ClusterSource) => Promise<void>): Promise<boolean> {
     try {
       await action(this.source);
@@ -193,7 +201,7 @@ export class ConsoleState {
 
 const STOPPED_WAITING = 'You stopped waiting. If the master accepted the entry, it stays in the log.';
 
-/** @throws what is no refusal: a fault of the page */
+/** Returns the error if it is a `Refusal`. Any other error is a bug in the page, and is rethrown. */
 function asRefusal(error: unknown): Refusal {
   if (error instanceof Refusal) return error;
   throw error;
@@ -201,7 +209,7 @@ function asRefusal(error: unknown): Refusal {
 
 export const ConsoleContext = createContext<ConsoleState | null>(null);
 
-/** The state of the page that a component is in. */
+/** Returns the state of the console that contains the calling component. */
 export function useConsole(): ConsoleState {
   const state = useContext(ConsoleContext);
   if (state === null) throw new Error('this component is not in a console');

@@ -1,6 +1,9 @@
 /**
- * Whether a node serves the page, so that links to its routes lead somewhere. The lab's file says in its
- * markup that none does, and the server of `rlog lab` in the one response header that a page can read.
+ * Returns whether a node serves the page, so that links to a node's routes work.
+ *
+ * The lab is also served without a node. Its standalone file says so with an attribute in its markup. The
+ * server of `rlog lab` says so in the response header `Server-Timing`, because a page can read that header of
+ * its own document.
  */
 export function hasNode(): boolean {
   if (document.documentElement.hasAttribute('data-lab-only')) return false;

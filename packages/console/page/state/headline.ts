@@ -1,4 +1,4 @@
-/** Says whether appends are accepted, and in one sentence why, or what is wrong. Pure. */
+/** Builds the headline of the summary: whether appends are accepted, and a short reason or what is wrong. */
 
 import { capitalLabel, nodeLabel } from '#console/model/node-label';
 import type { ClusterView, NodeState } from '#console/model/view';
@@ -11,7 +11,9 @@ interface Headline {
   readonly reason: string;
 }
 
-/** What follows a node's name; null: nothing is wrong with it. */
+/**
+ * The words that follow a node's name in the reason. Null means that the headline does not mention the state.
+ */
 const PREDICATES: Readonly<Record<NodeState, string | null>> = {
   ok: null,
   Healthy: null,
@@ -35,10 +37,12 @@ const ABSENT: readonly NodeState[] = ['Suspected', 'Unhealthy', 'unreachable', '
 export function headline({ closed, nodes, master, quorum }: ClusterView): Headline {
   if (closed !== null) {
     const { reason, missing, detail } = closed;
+    // The quorum also fails if enough nodes are up, but too few of them have a vote.
     const lacksVoters = quorum?.ok === false && quorum.alive >= quorum.required;
     const isShort = reason === 'no-quorum' && missing.length > 0 && !lacksVoters;
     const trouble = nodes.find(({ id }) => id === master)?.trouble ?? null;
-    // A master without the broker hears no node, and they may all be up.
+    // A master without a broker connection hears from no node, although all nodes may be up. The master's own
+    // trouble is then the better explanation.
     if (isShort && trouble !== null) return { tone: 'bad', text: 'No appends accepted', reason: trouble };
     const why = isShort ? `Too few nodes are up without ${list(missing.map(nodeLabel))}. Reads still work.` : detail;
     return { tone: 'bad', text: 'No appends accepted', reason: why };

@@ -1,13 +1,14 @@
-/** Computes percentiles from cumulative histograms, as Prometheus's `histogram_quantile` does. Pure. */
+/** Computes latency percentiles from cumulative histograms, as Prometheus's `histogram_quantile` does. */
 import { LATENCY_BOUNDS_MS } from '#console/model/view';
 
 /**
- * The latency in ms that `share` of the appends stayed within that were answered between two
- * readings. Interpolated within a bucket; beyond the last bound it is that bound.
+ * Returns a latency percentile, in milliseconds, of the appends that were answered between two readings of a
+ * histogram. Returns null if no append was answered. The result is interpolated within its bucket, and is
+ * capped at the last bound.
  *
- * @param before `within` of `AnsweredAppends`; empty, or larger than `after` (another process counts
- * now): everything in `after` is new
- * @returns null: none was answered
+ * @param before the earlier reading of `AnsweredAppends.within`. If it is empty, or its total exceeds that of
+ * `after` because another process has begun to count, then all appends in `after` are new.
+ * @param share the percentile as a fraction, such as 0.99
  */
 export function percentile(before: readonly number[], after: readonly number[], share: number): number | null {
   const wasReset = (before.at(-1) ?? 0) > (after.at(-1) ?? 0);

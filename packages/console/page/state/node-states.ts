@@ -1,7 +1,10 @@
-/** How a node's state is shown: a word, and a tone that has a colour and a shape of its own. Pure. */
+/** Derives what the panels show about a node: the word and tone for its state, its positions and its lag. */
 import type { ClusterView, NodeState, NodeView } from '#console/model/view';
 
-/** `good` a disc, `warning` a triangle, `bad` a square, `busy` a half disc, `idle` a ring, `odd` a diamond. */
+/**
+ * The class of a state, which decides its colour and the shape of its mark: a disc for `good`, a triangle for
+ * `warning`, a square for `bad`, a half disc for `busy`, a ring for `idle` and a diamond for `odd`.
+ */
 export type Tone = 'good' | 'warning' | 'bad' | 'busy' | 'idle' | 'odd';
 
 export const STATES: Readonly<Record<NodeState, { readonly word: string; readonly tone: Tone }>> = {
@@ -21,41 +24,57 @@ export const STATES: Readonly<Record<NodeState, { readonly word: string; readonl
   stopped: { word: 'Stopped', tone: 'idle' },
 };
 
-/** The word and tone of a node in every panel. An injected fault is shown until the master has detected it. */
+/**
+ * Returns the word and tone with which the panels show a node. A fault that the lab has injected replaces the
+ * node's state, until the master marks the node as Suspected or Unhealthy.
+ */
 export function appearanceOf({ state, injected = null }: NodeView): (typeof STATES)[NodeState] {
   if (injected === null || state === 'Suspected' || state === 'Unhealthy') return STATES[state];
   return { word: injected.word, tone: injected.isOutage ? 'bad' : 'warning' };
 }
 
-/** Null: it is a secondary or a standby, or it is not known whether it has won its election. */
+/**
+ * Returns whether the node is an elected master or a candidate. Returns null for a secondary or a standby,
+ * and for a recovering master if `isElected` is unknown.
+ */
 export function leadershipOf({ role, state, isElected }: NodeView): 'master' | 'candidate' | null {
   if (role !== 'master' || state === 'standby') return null;
   if (isElected === undefined) return state === 'recovering' ? null : 'master';
   return isElected ? 'master' : 'candidate';
 }
 
-/** Whether the node's positions are its own word, and not the last that others heard. */
+/**
+ * Returns false for a node that the page shows as silent, with a faded lane and a dashed card. Such a node is
+ * unreachable, stopped or removed, or the master has never heard from it. An Unhealthy node that the master
+ * has heard before is not shown as silent, although its positions may be only the last known ones.
+ */
 export function isHeard({ state, lastSeenMs }: Pick<NodeView, 'state' | 'lastSeenMs'>): boolean {
   if (state === 'Unhealthy') return lastSeenMs !== null;
   return state !== 'unreachable' && state !== 'stopped' && state !== 'removed' && state !== 'Unknown';
 }
 
-/** By name, with numbers in them as numbers: one order everywhere, whoever leads. */
+/** Sorts nodes by name, comparing digits as numbers. The panels thus use one order, whichever node leads. */
 export function inOrder(nodes: readonly NodeView[]): readonly NodeView[] {
   return [...nodes].sort((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
 }
 
-/** The node's positions for display; null: unknown. */
+/**
+ * Returns the node's positions for display, with null for an unknown value. For a node that has never
+ * reported, only its last ack at the master can be known.
+ */
 export function positionsOf(node: NodeView): Readonly<Record<'applied' | 'commit' | 'epoch', number | null>> {
   const { applied, commit, epoch, acked = null } = node;
   return node.hasReported === false ? { applied: acked, commit: null, epoch: null } : { applied, commit, epoch };
 }
 
-/** Entries that a node is missing, by its last known position; null: that or the head is unknown. */
+/**
+ * Returns the number of entries that the node lacks, judged by its last known position. Returns null if that
+ * position is unknown, if there is no master, or if the node holds another log.
+ */
 export function lagOf(node: NodeView, { master, head }: Pick<ClusterView, 'master' | 'head'>): number | null {
   if (master === null || positionsOf(node).applied === null) return null;
   const wasNeverSeen = node.lastSeenMs === null && node.epoch === 0 && node.applied === 0;
-  // Under load, a node's own report is older than the master's, and would overstate the lag.
+  // Under load, a node's own report is older than the master's report, and alone it would overstate the lag.
   const position = node.state === 'Healthy' ? Math.max(node.applied, node.acked ?? 0) : node.applied;
   return node.foreignLog !== null || (wasNeverSeen && head > 0) ? null : Math.max(0, head - position);
 }

@@ -1,7 +1,7 @@
 /**
- * Maps the URL's fragment to a view: `#/`, `#/messages?seq=5`, `#/streams` or `#/cluster`. A fragment
- * needs no route on the server and works below a sub-path. `#lab…` belongs to the lab and is the
- * overview here.
+ * Maps the URL's fragment to a view: `#/`, `#/messages?seq=5`, `#/streams` or `#/cluster`. A fragment needs
+ * no route on the server, and works when the console is served below a sub-path. A fragment that begins with
+ * `#lab` belongs to the lab, and this module treats it as the overview.
  */
 import { type ReadonlySignal, signal } from '@preact/signals';
 
@@ -12,10 +12,10 @@ export interface Route {
   readonly query: URLSearchParams;
 }
 
-/** Empty, null and undefined values are omitted. */
+/** The query parameters of a link. Empty, null and undefined values are omitted from the link. */
 type Query = Readonly<Record<string, string | number | null | undefined>>;
 
-/** An unknown fragment is the overview. */
+/** Parses a fragment. An unknown fragment selects the overview. */
 export function routeOf(hash: string): Route {
   const [, name = 'overview', query] = /^#\/(messages|streams|cluster)\/?(?:\?(.*))?$/.exec(hash) ?? [];
   return { name: name as ViewName, query: new URLSearchParams(query) };
@@ -29,7 +29,7 @@ export function hrefOf(name: ViewName, query: Query = {}): string {
 
 const current = signal(routeOf(''));
 
-/** Change it with a link, or with `location.replace(hrefOf(…))` to add no history entry. */
+/** The current route. To change it, use a link, or `location.replace(hrefOf(…))` to avoid a history entry. */
 export const route: ReadonlySignal<Route> = current;
 
 /** Keeps `route` in step with the address bar. */

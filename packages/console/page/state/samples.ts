@@ -1,34 +1,38 @@
 /**
- * Keeps one sample a second of the last minutes, and makes the curves of the page from them: entries
- * a second, latencies, lag. Pure; times are those of the source's clock, which in the lab stands
- * still, runs faster, or goes back.
+ * Samples the cluster's state once a second, and computes the charts' curves from the samples of the last
+ * minutes: throughput, latency and lag.
+ *
+ * Times come from the source's clock. In the lab, that clock can stand still, run faster or go back.
  */
 import type { AnsweredAppends, ClusterView } from '#console/model/view';
 import { percentile } from './latency';
 import { lagOf } from './node-states';
 
 export const SAMPLE_MS = 1000;
-/** Five minutes. */
+/** The number of samples that are kept, which covers about five minutes. */
 export const SAMPLES_MAX = 300;
-/** Latencies are those of the appends that were answered in the last so many samples. */
+/** A latency percentile covers the appends that were answered during this many samples. */
 const LATENCY_SAMPLES = 10;
-/** Rates are taken over so many samples. */
+/** A rate is averaged over this many intervals between samples. */
 const RATE_SAMPLES = 2;
 
 export interface Sample {
   readonly atMs: number;
   readonly head: number;
-  /** By node, for those whose state can be read. */
+  /** The applied seq of each node whose state is neither `unreachable` nor `stopped`. */
   readonly applied: ReadonlyMap<string, number>;
-  /** By node, stopped ones included; null: unknown. */
+  /** The lag of each node, including the stopped ones. Null means that the lag is unknown. */
   readonly lags: ReadonlyMap<string, number | null>;
   readonly answered: readonly AnsweredAppends[];
 }
 
-/** A value for each sample; null: not known then. */
+/** One value for each sample. Null means that the value was unknown at that time. */
 export type Curve = readonly (number | null)[];
 
-/** Returns `samples` itself if `view` came too soon after the last one. */
+/**
+ * Returns the samples with a new sample of `view`, or `samples` itself if the last sample is too recent. If
+ * the clock has gone back, the earlier samples are dropped.
+ */
 export function addSample(samples: readonly Sample[], view: ClusterView): readonly Sample[] {
   const last = samples.at(-1);
   const sample = sampleOf(view);
@@ -43,17 +47,17 @@ function sampleOf({ atMs, master, head, nodes, answered }: ClusterView): Sample 
   return { atMs, head, lags, applied: new Map(known.map(({ id, applied }) => [id, applied])), answered };
 }
 
-/** Seconds of the source's clock. */
+/** Returns the time of each sample, in seconds of the source's clock. */
 export function times(samples: readonly Sample[]): readonly number[] {
   return samples.map(({ atMs }) => atMs / 1000);
 }
 
-/** Entries a second that the log grew by. */
+/** Returns the growth of the log at each sample, in entries per second. */
 export function throughput(samples: readonly Sample[]): Curve {
   return samples.map((sample, at) => growth(samples[at - RATE_SAMPLES] ?? samples[0], sample, ({ head }) => head));
 }
 
-/** Entries a second that a node stored of late; null: not known. */
+/** Returns how many entries per second the node has recently stored, or null if that is unknown. */
 export function rateOf(samples: readonly Sample[], node: string): number | null {
   const last = samples.at(-1);
   return last === undefined
@@ -67,23 +71,28 @@ function growth(from: Sample | undefined, to: Sample, position: (sample: Sample)
   return before === null || after === null ? null : (Math.max(0, after - before) * 1000) / (to.atMs - from.atMs);
 }
 
-/** Entries that a node is behind the master. */
+/** Returns the number of entries by which the node was behind the master at each sample. */
 export function lag(samples: readonly Sample[], node: string): Curve {
   return samples.map(({ lags }) => lags.get(node) ?? null);
 }
 
-/** The nodes in any sample, in the order of their names. */
+/** Returns the nodes that occur in any sample, sorted by name. */
 export function nodesOf(samples: readonly Sample[]): readonly string[] {
   const nodes = new Set(samples.flatMap(({ lags }) => [...lags.keys()]));
   return [...nodes].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }
 
-/** The write concerns of which appends were answered, in the order of their first one. */
+/**
+ * Returns the write concerns of the answered appends, in the order in which they first occur in the samples.
+ */
 export function concerns(samples: readonly Sample[]): readonly string[] {
   return [...new Set(samples.flatMap(({ answered }) => answered.map(({ w }) => w)))];
 }
 
-/** The latency in ms that `share` of the appends with this write concern stayed within. */
+/**
+ * Returns a latency percentile of the appends with write concern `w` at each sample, in milliseconds. `share`
+ * is the percentile as a fraction, such as 0.99.
+ */
 export function latency(samples: readonly Sample[], w: string, share: number): Curve {
   const within = samples.map(({ answered }) => answered.find((each) => each.w === w)?.within ?? []);
   return within.map((after, at) => percentile(within[at - LATENCY_SAMPLES] ?? within[0] ?? [], after, share));

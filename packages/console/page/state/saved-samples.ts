@@ -1,4 +1,6 @@
-/** Keeps the plots' samples in the browser, so that a reload or a new tab continues them. */
+/**
+ * Saves the charts' samples in `localStorage`, so that the charts continue after a reload or in a new tab.
+ */
 import type { ClusterView } from '#console/model/view';
 import { SAMPLE_MS, SAMPLES_MAX, type Sample } from './samples';
 
@@ -19,11 +21,14 @@ export function saveSamples({ log }: ClusterView, all: readonly Sample[]): void 
   try {
     localStorage.setItem(KEY, JSON.stringify({ log, samples } satisfies Saved));
   } catch {
-    // Storage is disabled or full: the next visit starts with empty plots.
+    // The storage is disabled or full, so the next visit cannot continue from these samples.
   }
 }
 
-/** The recent samples of this log. The last one has no lags, which leaves a gap for the unobserved time. */
+/**
+ * Returns the saved samples that are recent and belong to the view's log. The lags of the last sample are
+ * removed, so that the lag chart shows a gap for the time that no page observed.
+ */
 export function savedSamples({ log, atMs }: ClusterView): readonly Sample[] {
   try {
     const saved = JSON.parse(localStorage.getItem(KEY) ?? 'null') as Saved | null;

@@ -1,32 +1,32 @@
-/**
- * An append that this page sent, from the click to its outcome, and what is known of it meanwhile.
- * Pure.
- */
+/** Describes an append that this page has sent, and works out its progress from the click to the outcome. */
 
 import { nodeLabel } from '#console/model/node-label';
 import type { AppendOutcome, AppendRequest, Receipt } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
 
 export interface SentAppend {
-  /** Its id is never null: by it the append is found among those that wait. */
+  /** The request. It always has an id, by which `progressOf` finds it among the master's waiting appends. */
   readonly request: AppendRequest & { readonly id: string };
-  /** Monotonic, in ms. */
+  /** The time of sending, in milliseconds of the monotonic clock. */
   readonly sentAt: number;
-  /** What the source told of it last while it was in flight; null: nothing. */
+  /** The source's latest report on the append while it was in flight, or null if there was none. */
   readonly receipt: Receipt | null;
-  /** Null: in flight. */
+  /** The outcome, or null while the append is in flight. */
   readonly outcome: AppendOutcome | null;
 }
 
 export interface Progress {
-  /** Null: it has none, or none that is known yet. */
+  /** The entry's seq, or null if the append has no seq or its seq is not known yet. */
   readonly seq: number | null;
   readonly acks: readonly string[];
-  /** Number of nodes that have to hold it; null: not known yet. */
+  /** The number of nodes that must hold the entry, or null if that is unknown. */
   readonly required: number | null;
 }
 
-/** @param view null: no state is known */
+/**
+ * Returns how far an append has got, judged by its outcome, by the master's list of waiting appends, or by
+ * its receipt. `view` is null if no state of the cluster is known.
+ */
 export function progressOf({ request, receipt, outcome }: SentAppend, view: ClusterView | null): Progress {
   if (outcome?.status === 'acknowledged') return { seq: outcome.seq, acks: outcome.acks, required: outcome.w };
   const waiting = view?.waiting.find(({ id }) => id === request.id);
@@ -35,7 +35,11 @@ export function progressOf({ request, receipt, outcome }: SentAppend, view: Clus
   return { seq: outcome?.seq ?? null, acks: [], required: null };
 }
 
-/** `1 more of secondary-1, secondary-2`; null: for none, or not known. */
+/**
+ * Describes the acks that an append still needs: `secondary-2` if it needs every missing node, and otherwise
+ * a text like `1 of secondary-1, secondary-2`. Returns null if it needs no more acks, or if the required
+ * number is unknown.
+ */
 export function waitsFor({ acks, required }: Omit<Progress, 'seq'>, nodes: readonly string[]): string | null {
   const missing = nodes.filter((node) => !acks.includes(node)).map(nodeLabel);
   const more = (required ?? 0) - acks.length;
