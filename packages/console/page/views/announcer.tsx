@@ -1,4 +1,4 @@
-/** Tells a screen reader what changed: nodes, master, refusals. */
+/** Tells screen readers when the master, a node's state or the acceptance of appends changes. */
 import { useSignalEffect } from '@preact/signals';
 import { useRef, useState } from 'preact/hooks';
 import type { ClusterView } from '#console/model/view';

@@ -1,4 +1,4 @@
-/** The form for one append. After sending, it clears only the message. */
+/** Shows the form that sends one append. After sending, the form clears only the message. */
 import { useRef, useState } from 'preact/hooks';
 import type { AppendRequest } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
@@ -69,7 +69,10 @@ export function AppendForm({ view, nodes }: FormProps) {
   );
 }
 
-/** Follows the master's default until the user chooses. The empty value sends no `w`. */
+/**
+ * Shows the choice of write concern, which follows the master's default until the user chooses. If that
+ * default is unknown (null), the value is empty and the request has no `w`.
+ */
 function WriteConcernField({ view: { defaultW = 'all' }, nodes }: FormProps) {
   const { chosenW } = useConsole();
   const value = chosenW.value ?? `${defaultW ?? ''}`;

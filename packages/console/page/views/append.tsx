@@ -1,4 +1,6 @@
-/** Sends an append, shows who holds it while it is in flight, and lists how appends ended. */
+/**
+ * Shows the panel "Append": the form, and the appends that this page has sent, with their acks and outcomes.
+ */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { AppendOutcome } from '#console/model/source';
@@ -98,7 +100,10 @@ function Flight({ append, wait }: { readonly append: SentAppend; readonly wait: 
   );
 }
 
-/** The id is there for those who have to go on at another node. */
+/**
+ * Offers to retry an append whose outcome is unknown. It also shows the id, which the user needs in order to
+ * retry at another node.
+ */
 function Repetition({ append }: { readonly append: SentAppend }) {
   const state = useConsole();
   return (
@@ -113,7 +118,7 @@ function Repetition({ append }: { readonly append: SentAppend }) {
   );
 }
 
-/** Between two looks at the clock while an append is in flight, in ms. */
+/** The interval at which the elapsed time of an append in flight is updated. */
 const TICK_MS = 100;
 
 function Elapsed({ append: { sentAt, outcome } }: { readonly append: SentAppend }) {

@@ -1,11 +1,13 @@
-/** Gives nodes faults, pauses, stops and starts them, and heals all of it. */
+/**
+ * Shows the panel in which the user injects faults, pauses, stops and starts nodes, and undoes all of that.
+ */
 import type { ClusterView, Faults, NodeView } from '#console/model/view';
 import { NumberField } from '../parts/number-field';
 import { Panel } from '../parts/panel';
 import { useConsole } from '../state/console-state';
 import { inOrder } from '../state/node-states';
 
-/** Of the fields that take a rate: percent in the page, 0…1 in the source. */
+/** The faults that are rates. The page shows them in percent, and the source takes a fraction from 0 to 1. */
 const RATES = [
   { name: 'failRate', label: 'Fail' },
   { name: 'dropRate', label: 'Drop' },

@@ -1,4 +1,4 @@
-/** How many entries a loss of disks could take at this moment, and which ones. */
+/** Shows the panel "Exposure": the entries that could be lost if disks failed at this moment. */
 import type { ClusterView, SeqRange } from '#console/model/view';
 import { count, duration, range } from '../format';
 import { Panel } from '../parts/panel';
@@ -36,7 +36,7 @@ export function Exposure({ view: { exposure, head } }: { readonly view: ClusterV
 function Exposed({ name, entries }: { readonly name: string; readonly entries: SeqRange | null }) {
   const { shown, source } = useConsole();
   const show = () => {
-    // A new object: a second click goes there again.
+    // The range is copied, so that a second click also changes the signal and moves the lanes again.
     if (entries !== null) shown.value = { ...entries };
     if (source.kind === 'live') location.hash = hrefOf('overview');
   };

@@ -1,4 +1,7 @@
-/** Names the log, says whether the page is connected, and switches the theme and the source. */
+/**
+ * Shows the page's header: the log's name, the tabs, the state of the connection, the link between the
+ * console and the lab, and the choice of theme.
+ */
 import { useSignal } from '@preact/signals';
 import { Refusal } from '#console/model/source';
 import { chooseTheme, type ThemeChoice, themeChoice } from '../parts/colours';

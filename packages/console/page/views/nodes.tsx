@@ -1,4 +1,4 @@
-/** A card for each node: what it is, how it is, and how far it has the log. */
+/** Shows a card for each node, with its role, its state and its positions in the log. */
 import type { ClusterView, NodeView } from '#console/model/view';
 import { count, dayAndTime, duration, rate } from '../format';
 import { NodeName } from '../parts/node-name';
@@ -79,7 +79,9 @@ function hasFaults({ faults }: NodeView): boolean {
   return faults !== null && Object.values(faults).some((value) => value === true || value > 0);
 }
 
-/** The most important sentence about the node. There always is one, so that cards keep their height. */
+/**
+ * Returns the most important sentence about the node. Every node gets one, so that cards keep their height.
+ */
 function noteOf(node: NodeView, { head, master }: ClusterView): string {
   if (node.trouble !== null) return node.trouble;
   if (node.foreignLog !== null) return `It holds the log ${node.foreignLog}.`;

@@ -1,4 +1,7 @@
-/** Refusals of what the user did, until they are dismissed. They lie over the page and move nothing. */
+/**
+ * Shows why the user's latest actions were refused, until the user dismisses the notices. The notices float
+ * above the page, so they do not move its content.
+ */
 import { useConsole } from '../state/console-state';
 
 export function Notices() {

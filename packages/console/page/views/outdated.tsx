@@ -1,6 +1,8 @@
 /**
- * Stands in the summary's place while nothing new comes from the node that serves the page: since when,
- * and at which other nodes the page can be opened. It cannot ask them itself, as they are other origins.
+ * Shows the banner that replaces the summary while the page has no connection to the node that serves it.
+ *
+ * The banner gives the time of the last state, and links to the consoles of the other nodes. The page cannot
+ * query those nodes itself, because they are other origins.
  */
 
 import { nodeLabel } from '#console/model/node-label';
@@ -12,7 +14,10 @@ import { StateMark } from '../parts/state-mark';
 import { useConsole } from '../state/console-state';
 import { inOrder } from '../state/node-states';
 
-/** Nodes that were down. One that was `unreachable` from a node may be reached from here. */
+/**
+ * The states of nodes that get no link. `unreachable` is not among them, because the browser may reach a node
+ * that the serving node could not.
+ */
 const DOWN: readonly NodeState[] = ['Unhealthy', 'stopped', 'removed'];
 
 export function Outdated({ view }: { readonly view: ClusterView }) {

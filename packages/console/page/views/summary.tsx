@@ -1,4 +1,7 @@
-/** The state of the log at a glance: are appends accepted and why, how long is it, what could be lost. */
+/**
+ * Shows the state of the log at a glance: whether appends are accepted and why, and figures such as the head
+ * and the number of uncommitted entries.
+ */
 import type { ClusterView } from '#console/model/view';
 import { count, rate } from '../format';
 import { StateMark } from '../parts/state-mark';
@@ -48,7 +51,7 @@ export function Summary({ view }: { readonly view: ClusterView }) {
 
 interface FigureProps {
   readonly name: string;
-  /** Shown while the pointer rests on it. */
+  /** The explanation that is shown as a tooltip. */
   readonly means: string;
   readonly value: string;
 }

@@ -1,4 +1,7 @@
-/** The last minutes: entries a second, latencies by write concern, and how far each node is behind. */
+/**
+ * Shows the panel "Last minutes": charts of the throughput, the latency by write concern, and each node's
+ * lag.
+ */
 import { useMemo, useState } from 'preact/hooks';
 import type { ClusterView } from '#console/model/view';
 import { count, duration, rate } from '../format';
@@ -10,7 +13,8 @@ import { concerns, lag, latency, nodesOf, type Sample, throughput, times } from 
 export function Time({ view: { master } }: { readonly view: ClusterView }) {
   const samples = useConsole().samples.value;
   const [percent, setPercent] = useState(50);
-  // Samples come once a second, states more often.
+  // The charts are memoized, because this component renders for every new state, and samples change less
+  // often.
   const charts = useMemo(
     () => <Charts samples={samples} master={master} percent={percent} />,
     [samples, master, percent],

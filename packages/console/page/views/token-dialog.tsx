@@ -1,4 +1,4 @@
-/** Asks for the token that the node wants, with the node's own words. */
+/** Shows the dialog that asks for an access token, with the reason that the node gave for its refusal. */
 import { useEffect, useId, useRef } from 'preact/hooks';
 import { pastedToken } from '#console/model/pasted-token';
 import { useConsole } from '../state/console-state';

@@ -1,4 +1,7 @@
-/** Why appends are refused, if they are, and which ones wait for what. Absent while all is well. */
+/**
+ * Shows the panel "Blocked and refused": why appends are refused, and which appends wait for which nodes. The
+ * panel is absent while appends are accepted and none is blocked.
+ */
 
 import { nodeLabel } from '#console/model/node-label';
 import type { ClusterView, WaitingAppend } from '#console/model/view';
@@ -10,7 +13,7 @@ import { hasNode } from '../state/has-node';
 import { inOrder } from '../state/node-states';
 import { waitsFor } from '../state/sent-append';
 
-/** An append that has waited for less, in ms, is on its usual way. */
+/** An append counts as blocked once it has waited this long. A shorter wait is normal, and is not listed. */
 const BLOCKED_MS = 200;
 
 export function Waiting({ view }: { readonly view: ClusterView }) {
@@ -72,7 +75,9 @@ function Row({ append: { seq, id, w, acks, sinceMs }, nodes, atMs }: RowProps) {
   );
 }
 
-/** Whether appends are accepted, and if not, by which rule and what would end it. */
+/**
+ * Shows whether appends are accepted. If they are refused, it names the rule and what would end the refusal.
+ */
 function Availability({ view: { closed, quorum } }: { readonly view: ClusterView }) {
   if (useConsole().isOutdated)
     return (

@@ -1,4 +1,7 @@
-/** Asks what would be left of the log if the ticked nodes were lost, disks included. */
+/**
+ * Shows the panel "What if", which asks the source what would remain of the log if the ticked nodes were lost
+ * together with their disks.
+ */
 import { useEffect, useState } from 'preact/hooks';
 import { type WhatIf as Answer, Refusal } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
@@ -8,7 +11,7 @@ import { StateMark } from '../parts/state-mark';
 import { useConsole } from '../state/console-state';
 import { inOrder } from '../state/node-states';
 
-/** The answer changes with the log; it is asked for again after so long, in ms. */
+/** The pause before the question is asked again, because the answer changes with the log. */
 const AGAIN_MS = 2000;
 
 export function WhatIf({ view }: { readonly view: ClusterView }) {
@@ -70,7 +73,10 @@ function Verdict({ holds, yes, no }: { readonly holds: boolean; readonly yes: st
   );
 }
 
-/** Null: nothing is asked; a string: why there is no answer. */
+/**
+ * Polls the source for the consequences of losing these nodes. Returns null if no node is ticked or the first
+ * answer has not arrived, and the reason as a string if the source refuses to answer.
+ */
 function useAnswer(lost: readonly string[]): Answer | string | null {
   const { source } = useConsole();
   const [answer, setAnswer] = useState<Answer | string | null>(null);
