@@ -7,7 +7,8 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g;
 
 /** Returns the indented text, or null if the text is not JSON or would need too much indentation. */
 export function formatJson(text: string): string | null {
-  let [depth, added] = [0, 0];
+  let depth = 0;
+  let added = 0;
   const newline = (step: number): string => {
     depth += step;
     added += 1 + 2 * depth;

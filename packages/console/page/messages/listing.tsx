@@ -42,6 +42,7 @@ export function Listing({ view, node, address }: ListingProps) {
   const older = page?.older;
   const top = rows[0]?.seq ?? from;
   const isSearching = text !== undefined && page?.progress !== 1 && !isCancelled && refusal === undefined;
+  const followStatus = isFollowing ? 'Following the log' : 'Paused';
   const showNewer = (): Promise<boolean> =>
     state.act(async (source) => {
       const reader = readerOf(source, node, new AbortController().signal);
@@ -56,7 +57,7 @@ export function Listing({ view, node, address }: ListingProps) {
         </button>
         <p class="quiet" role="status">
           {isCancelled && 'Cancelled. '}
-          {text !== undefined ? searchStatus(page) : isFollowing ? 'Following the log' : 'Paused'}
+          {text !== undefined ? searchStatus(page) : followStatus}
         </p>
         {isSearching && <progress aria-label="Search progress" value={page?.progress ?? 0} />}
         {text === undefined && (

@@ -61,7 +61,7 @@ export function useRead<Value>(read: Read<Value>): Result<Value> {
     const stop = new AbortController();
     let timer: ReturnType<typeof setTimeout>;
     // This is the revision whose read has finished. Null means that a read is due, whatever the revision is.
-    let answered: Read<Value>['revision'] | null = null;
+    let finishedRevision: Read<Value>['revision'] | null = null;
     let value: Value | undefined;
     const report = (next: Value): void => {
       value = next;
@@ -71,17 +71,18 @@ export function useRead<Value>(read: Read<Value>): Result<Value> {
       const { node, revision, run } = latest.current;
       const startedMs = performance.now();
       try {
-        if (answered !== revision) report(await run(readerOf(source, node, stop.signal), report));
-        answered = revision;
+        if (finishedRevision !== revision) report(await run(readerOf(source, node, stop.signal), report));
+        finishedRevision = revision;
       } catch (refusal) {
         if (stop.signal.aborted) return;
         if (!(refusal instanceof Refusal)) throw refusal;
         // A trimmed range does not come back, so only the other refusals are retried for the same revision.
-        answered = refusal.kind === 'trimmed' ? revision : null;
+        finishedRevision = refusal.kind === 'trimmed' ? revision : null;
         setResult({ key, value, refusal });
       }
       // Slow reads are repeated less often.
-      const pauseMs = answered === null ? RETRY_MS : Math.min(RETRY_MS, REFRESH_MS + performance.now() - startedMs);
+      const pauseMs =
+        finishedRevision === null ? RETRY_MS : Math.min(RETRY_MS, REFRESH_MS + performance.now() - startedMs);
       if (!stop.signal.aborted) timer = setTimeout(() => void refresh(), pauseMs);
     };
     void refresh();

@@ -21,9 +21,9 @@ interface ChartProps {
   readonly times: readonly number[];
   readonly lines: readonly Line[];
   /** Formats a value for the legend and the y axis. */
-  readonly write: (value: number) => string;
+  readonly format: (value: number) => string;
   /** The y axis reaches at least this value. */
-  readonly least: number;
+  readonly minTop: number;
 }
 
 const HEIGHT = 120;
@@ -34,11 +34,11 @@ const DASHES: readonly (readonly number[])[] = [[], [6, 3], [2, 3], [9, 3, 2, 3]
  */
 const SPAN_S = 60;
 
-export function Chart({ title, times, lines, write, least }: ChartProps) {
+export function Chart({ title, times, lines, format, minTop }: ChartProps) {
   const host = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(undefined);
-  const writer = useRef(write);
-  writer.current = write;
+  const formatter = useRef(format);
+  formatter.current = format;
   const names = JSON.stringify(lines.map(({ name }) => name));
   const shownTheme = theme.value;
   const last = times.at(-1) ?? 0;
@@ -50,17 +50,17 @@ export function Chart({ title, times, lines, write, least }: ChartProps) {
   useEffect(() => {
     const element = host.current;
     if (element === null) return undefined;
-    const made = new uPlot(
-      optionsOf(JSON.parse(names), { width: element.clientWidth, least, write: (value) => writer.current(value) }),
+    const chartPlot = new uPlot(
+      optionsOf(JSON.parse(names), { width: element.clientWidth, minTop, format: (value) => formatter.current(value) }),
       newest.current,
       element,
     );
-    plot.current = made;
-    const observer = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: HEIGHT }));
+    plot.current = chartPlot;
+    const observer = new ResizeObserver(() => chartPlot.setSize({ width: element.clientWidth, height: HEIGHT }));
     observer.observe(element);
     return () => {
       observer.disconnect();
-      made.destroy();
+      chartPlot.destroy();
     };
   }, [names, shownTheme]);
 
@@ -75,7 +75,7 @@ export function Chart({ title, times, lines, write, least }: ChartProps) {
         {lines.map(({ name, curve }, at) => (
           <li key={name}>
             <LineSample at={at} />
-            <bdi>{name}</bdi> <b>{written(curve.at(-1), write)}</b>
+            <bdi>{name}</bdi> <b>{formatted(curve.at(-1), format)}</b>
           </li>
         ))}
       </ul>
@@ -84,8 +84,8 @@ export function Chart({ title, times, lines, write, least }: ChartProps) {
   );
 }
 
-function written(value: number | null | undefined, write: (value: number) => string): string {
-  return value === null || value === undefined ? '–' : write(value);
+function formatted(value: number | null | undefined, format: (value: number) => string): string {
+  return value === null || value === undefined ? '–' : format(value);
 }
 
 function LineSample({ at }: { readonly at: number }) {
@@ -104,11 +104,11 @@ function dashOf(at: number): readonly number[] {
   return DASHES[(at + Math.floor(at / LINE_COLOURS.length)) % DASHES.length] ?? [];
 }
 
-interface Look extends Pick<ChartProps, 'write' | 'least'> {
+interface PlotSettings extends Pick<ChartProps, 'format' | 'minTop'> {
   readonly width: number;
 }
 
-function optionsOf(names: readonly string[], { width, least, write }: Look): uPlot.Options {
+function optionsOf(names: readonly string[], { width, minTop, format }: PlotSettings): uPlot.Options {
   const colour = colours([...LINE_COLOURS, 'quiet', 'line']);
   const axis: uPlot.Axis = {
     stroke: colour.quiet,
@@ -124,11 +124,11 @@ function optionsOf(names: readonly string[], { width, least, write }: Look): uPl
     padding: [6, 14, 0, 0],
     scales: {
       x: { time: false, range: (_, min) => [Math.min(min ?? 0, -SPAN_S), 0] },
-      y: { range: (_, _min, max) => [0, Math.max(least, (max ?? 0) * 1.1)] },
+      y: { range: (_, _min, max) => [0, Math.max(minTop, (max ?? 0) * 1.1)] },
     },
     axes: [
       { ...axis, size: 22, incrs: [10, 30, 60, 120], values: (_, ticks) => ticks.map(ago) },
-      { ...axis, size: 64, incrs: STEPS, values: (_, ticks) => ticks.map(write) },
+      { ...axis, size: 64, incrs: Y_TICK_STEPS, values: (_, ticks) => ticks.map(format) },
     ],
     series: [
       {},
@@ -144,7 +144,7 @@ function optionsOf(names: readonly string[], { width, least, write }: Look): uPl
 }
 
 /** The allowed distances between the ticks of the y axis: 1, 2 and 5 × 10ⁿ. No label needs a fraction. */
-const STEPS = Array.from({ length: 10 }, (_, power) => [1, 2, 5].map((factor) => factor * 10 ** power)).flat();
+const Y_TICK_STEPS = Array.from({ length: 10 }, (_, power) => [1, 2, 5].map((factor) => factor * 10 ** power)).flat();
 
 /** Formats a tick of the x axis, such as `now`, `−30 s` or `−2 min`. */
 function ago(seconds: number): string {

@@ -47,14 +47,14 @@ let resolved = { theme: -1, colours: new Map<string, string>() };
 /** Returns the computed colours of CSS variables, whose names are given without the leading `--`. */
 export function colours<Name extends string>(names: readonly Name[]): Readonly<Record<Name, string>> {
   if (resolved.theme !== theme.peek()) resolved = { theme: theme.peek(), colours: new Map() };
-  const unknown = names.filter((name) => !resolved.colours.has(name));
-  const probes = unknown.map((name) => {
+  const uncached = names.filter((name) => !resolved.colours.has(name));
+  const probes = uncached.map((name) => {
     const probe = document.createElement('i');
     probe.style.color = `var(--${name})`;
     return probe;
   });
   document.body.append(...probes);
-  for (const [at, probe] of probes.entries()) resolved.colours.set(unknown[at] ?? '', getComputedStyle(probe).color);
+  for (const [at, probe] of probes.entries()) resolved.colours.set(uncached[at] ?? '', getComputedStyle(probe).color);
   for (const probe of probes) probe.remove();
   return Object.fromEntries(names.map((name) => [name, resolved.colours.get(name)])) as Record<Name, string>;
 }

@@ -34,9 +34,9 @@ function stepsOf({ storedMs, publishedMs, confirmedMs, acks, committedMs }: Biog
 }
 
 /** The delay before the first request, so that a pointer that only passes over an entry causes no request. */
-const REST_MS = 120;
+const HOVER_DELAY_MS = 120;
 /** The pause before the history is fetched again, while the entry is uncommitted or lacks a node's ack. */
-const AGAIN_MS = 700;
+const POLL_MS = 700;
 
 /**
  * Fetches an entry's history until it is complete. Returns undefined before the first answer, null if the
@@ -46,18 +46,18 @@ function useHistory(seq: number, nodes: number): Biography | string | null | und
   const { source } = useConsole();
   const [found, setFound] = useState<{ readonly seq: number; readonly history: Biography | string | null }>();
   useEffect(() => {
-    let isOver = false;
+    let isCancelled = false;
     let timer: ReturnType<typeof setTimeout>;
     const ask = async () => {
       const history = await source.history(seq).catch(reasonOf);
-      if (isOver) return;
+      if (isCancelled) return;
       setFound({ seq, history });
-      const isWhole = history === null || typeof history === 'string' || isComplete(history, nodes);
-      if (!isWhole) timer = setTimeout(() => void ask(), AGAIN_MS);
+      const isFinal = history === null || typeof history === 'string' || isComplete(history, nodes);
+      if (!isFinal) timer = setTimeout(() => void ask(), POLL_MS);
     };
-    timer = setTimeout(() => void ask(), REST_MS);
+    timer = setTimeout(() => void ask(), HOVER_DELAY_MS);
     return () => {
-      isOver = true;
+      isCancelled = true;
       clearTimeout(timer);
     };
   }, [source, seq, nodes]);

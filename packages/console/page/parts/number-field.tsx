@@ -20,7 +20,7 @@ interface NumberFieldProps {
  * The source's state may still have the old value after a change was accepted. The field keeps showing the
  * submitted value for at most this time.
  */
-const SETTLES_MS = 1000;
+const KEEP_SUBMITTED_MS = 1000;
 
 export function NumberField({ label, unit, value, max, disabled, onChange }: NumberFieldProps) {
   /**
@@ -28,31 +28,31 @@ export function NumberField({ label, unit, value, max, disabled, onChange }: Num
    * that the field shows `value`.
    */
   const [draft, setDraft] = useState<string | null>(null);
-  const given = useRef<number>(undefined);
-  const settling = useRef<ReturnType<typeof setTimeout>>(undefined);
+  const submitted = useRef<number>(undefined);
+  const dropTimer = useRef<ReturnType<typeof setTimeout>>(undefined);
 
-  const settle = () => {
-    clearTimeout(settling.current);
-    given.current = undefined;
+  const dropDraft = () => {
+    clearTimeout(dropTimer.current);
+    submitted.current = undefined;
     setDraft(null);
   };
   // A new value from the source replaces a submitted draft, but not a draft that the user is still typing.
   useEffect(() => {
-    if (given.current !== undefined) settle();
+    if (submitted.current !== undefined) dropDraft();
   }, [value]);
-  useEffect(() => () => clearTimeout(settling.current), []);
+  useEffect(() => () => clearTimeout(dropTimer.current), []);
 
-  const give = async (field: HTMLInputElement) => {
+  const submit = async (field: HTMLInputElement) => {
     const wanted = field.valueAsNumber;
-    if (draft === null || wanted === given.current) return;
-    if (!field.checkValidity() || Number.isNaN(wanted) || wanted === value) return settle();
-    given.current = wanted;
-    if (await onChange(wanted)) settling.current = setTimeout(settle, SETTLES_MS);
-    else settle();
+    if (draft === null || wanted === submitted.current) return;
+    if (!field.checkValidity() || Number.isNaN(wanted) || wanted === value) return dropDraft();
+    submitted.current = wanted;
+    if (await onChange(wanted)) dropTimer.current = setTimeout(dropDraft, KEEP_SUBMITTED_MS);
+    else dropDraft();
   };
-  const type = (text: string) => {
-    clearTimeout(settling.current);
-    given.current = undefined;
+  const editDraft = (text: string) => {
+    clearTimeout(dropTimer.current);
+    submitted.current = undefined;
     setDraft(text);
   };
   return (
@@ -66,11 +66,11 @@ export function NumberField({ label, unit, value, max, disabled, onChange }: Num
         step={1}
         disabled={disabled}
         value={draft ?? String(value)}
-        onInput={(event) => type(event.currentTarget.value)}
-        onBlur={(event) => void give(event.currentTarget)}
+        onInput={(event) => editDraft(event.currentTarget.value)}
+        onBlur={(event) => void submit(event.currentTarget)}
         onKeyDown={(event) => {
-          if (event.key === 'Enter') void give(event.currentTarget);
-          if (event.key === 'Escape') settle();
+          if (event.key === 'Enter') void submit(event.currentTarget);
+          if (event.key === 'Escape') dropDraft();
         }}
       />
       <span class="number-unit" aria-hidden="true">

@@ -78,13 +78,13 @@ export class ConsoleState {
   follow(): () => void {
     let next: { readonly view: ClusterView | null; readonly refusal: Refusal | null } | null = null;
     let frame = 0;
-    const takeOver = () => {
+    const applyLatest = () => {
       const latest = next;
       next = null;
-      if (latest !== null) this.take(latest.view, latest.refusal);
+      if (latest !== null) this.applyState(latest.view, latest.refusal);
     };
-    const end = this.source.subscribe((view, refusal) => {
-      if (next === null) frame = requestAnimationFrame(takeOver);
+    const unsubscribe = this.source.subscribe((view, refusal) => {
+      if (next === null) frame = requestAnimationFrame(applyLatest);
       next = { view, refusal };
     });
     const save = () => {
@@ -95,11 +95,11 @@ export class ConsoleState {
     return () => {
       document.removeEventListener('visibilitychange', save);
       cancelAnimationFrame(frame);
-      end();
+      unsubscribe();
     };
   }
 
-  private take(view: ClusterView | null, refusal: Refusal | null): void {
+  private applyState(view: ClusterView | null, refusal: Refusal | null): void {
     const before = this.connection.value;
     this.connection.value = view !== null ? 'connected' : (refusal ?? 'connecting');
     // The source reports a refusal for each of its retries. Only the first one opens the token dialog, which
@@ -133,11 +133,11 @@ export class ConsoleState {
     );
     const outcome = await this.outcomeOf(sent, controller.signal);
     this.cancels.delete(sent.request);
-    this.learn(sent, { outcome });
+    this.updateSent(sent, { outcome });
   }
 
   /** Updates the fields of an append in `sent`. */
-  private learn({ request }: SentAppend, known: Partial<SentAppend>): void {
+  private updateSent({ request }: SentAppend, known: Partial<SentAppend>): void {
     this.sentAppends.value = this.sentAppends.value.map((each) =>
       each.request === request ? { ...each, ...known } : each,
     );
@@ -152,7 +152,7 @@ export class ConsoleState {
   private async outcomeOf(sent: SentAppend, signal: AbortSignal): Promise<AppendOutcome> {
     const { request, sentAt } = sent;
     try {
-      return await this.source.append(request, signal, (receipt) => this.learn(sent, { receipt }));
+      return await this.source.append(request, signal, (receipt) => this.updateSent(sent, { receipt }));
     } catch (error) {
       const failed = { seq: null, elapsedMs: performance.now() - sentAt };
       if (signal.aborted) return { ...failed, status: 'unknown', detail: STOPPED_WAITING, stored: 'unknown' };

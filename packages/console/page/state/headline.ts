@@ -39,23 +39,23 @@ export function headline({ closed, nodes, master, quorum }: ClusterView): Headli
     const { reason, missing, detail } = closed;
     // The quorum also fails if enough nodes are up, but too few of them have a vote.
     const lacksVoters = quorum?.ok === false && quorum.alive >= quorum.required;
-    const isShort = reason === 'no-quorum' && missing.length > 0 && !lacksVoters;
+    const lacksNodes = reason === 'no-quorum' && missing.length > 0 && !lacksVoters;
     const trouble = nodes.find(({ id }) => id === master)?.trouble ?? null;
     // A master without a broker connection hears from no node, although all nodes may be up. The master's own
     // trouble is then the better explanation.
-    if (isShort && trouble !== null) return { tone: 'bad', text: 'No appends accepted', reason: trouble };
-    const why = isShort ? `Too few nodes are up without ${list(missing.map(nodeLabel))}. Reads still work.` : detail;
+    if (lacksNodes && trouble !== null) return { tone: 'bad', text: 'No appends accepted', reason: trouble };
+    const why = lacksNodes ? `Too few nodes are up without ${list(missing.map(nodeLabel))}. Reads still work.` : detail;
     return { tone: 'bad', text: 'No appends accepted', reason: why };
   }
   if (master === null) return { tone: 'busy', text: 'No master', reason: 'No node leads the log at the moment.' };
-  const ailing = nodes.filter(({ state }) => PREDICATES[state] !== null);
-  const [first] = ailing;
+  const troubled = nodes.filter(({ state }) => PREDICATES[state] !== null);
+  const [first] = troubled;
   if (first === undefined) {
     const up = nodes.filter(({ state }) => state !== 'removed').length;
     return { tone: 'good', text: 'Accepts appends', reason: up === 1 ? 'One node.' : `All ${count(up)} nodes are up.` };
   }
   const wrong = list(
-    ailing.map(({ id, state }, at) => `${at === 0 ? capitalLabel(id) : nodeLabel(id)} ${PREDICATES[state]}`),
+    troubled.map(({ id, state }, at) => `${at === 0 ? capitalLabel(id) : nodeLabel(id)} ${PREDICATES[state]}`),
   );
   const effect = ABSENT.includes(first.state) ? ' Appends that need every node wait.' : '';
   return { tone: 'warning', text: 'Accepts appends, degraded', reason: `${wrong}.${effect}` };

@@ -18,7 +18,9 @@ export function percentile(before: readonly number[], after: readonly number[], 
   const rank = share * total;
   const bucket = LATENCY_BOUNDS_MS.findIndex((_, at) => (within[at] ?? 0) >= rank);
   if (bucket < 0) return LATENCY_BOUNDS_MS.at(-1) ?? null;
-  const [low, high] = [LATENCY_BOUNDS_MS[bucket - 1] ?? 0, LATENCY_BOUNDS_MS[bucket] ?? 0];
-  const [below, upTo] = [within[bucket - 1] ?? 0, within[bucket] ?? 0];
+  const low = LATENCY_BOUNDS_MS[bucket - 1] ?? 0;
+  const high = LATENCY_BOUNDS_MS[bucket] ?? 0;
+  const below = within[bucket - 1] ?? 0;
+  const upTo = within[bucket] ?? 0;
   return upTo === below ? high : low + ((high - low) * (rank - below)) / (upTo - below);
 }

@@ -67,7 +67,8 @@ export function rateOf(samples: readonly Sample[], node: string): number | null 
 
 function growth(from: Sample | undefined, to: Sample, position: (sample: Sample) => number | null): number | null {
   if (from === undefined || from.atMs >= to.atMs) return null;
-  const [before, after] = [position(from), position(to)];
+  const before = position(from);
+  const after = position(to);
   return before === null || after === null ? null : (Math.max(0, after - before) * 1000) / (to.atMs - from.atMs);
 }
 

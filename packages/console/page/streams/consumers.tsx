@@ -82,7 +82,7 @@ function Row({ consumer }: { readonly consumer: ConsumerInfo }) {
       </th>
       <td>{count(position)}</td>
       <td>{trimmed ? 'trimmed' : `${lagExact ? '' : '≤ '}${count(lag)}`}</td>
-      <td>{active === null ? 'unknown' : active ? 'yes' : 'no'}</td>
+      <td>{activeText(active)}</td>
       <td>
         <Waiting consumer={consumer} />
       </td>
@@ -94,13 +94,23 @@ function Row({ consumer }: { readonly consumer: ConsumerInfo }) {
 export function Waiting({ consumer }: { readonly consumer: ConsumerInfo }) {
   const { waitingMs = null } = consumer;
   const trouble = troubleOf(consumer);
-  const age = waitingMs === null ? 'unknown' : waitingMs === 0 ? 'none' : duration(waitingMs);
+  const age = ageText(waitingMs);
   return trouble === null ? <span>{age}</span> : <strong class="stalled">{`${age}, ${trouble}`}</strong>;
 }
 
 function troubleOf({ trimmed, waitingMs }: ConsumerInfo): string | null {
   if (trimmed) return 'may have lost input';
   return (waitingMs ?? 0) >= STALLED_MS ? 'stalled' : null;
+}
+
+function activeText(active: boolean | null): string {
+  if (active === null) return 'unknown';
+  return active ? 'yes' : 'no';
+}
+
+function ageText(waitingMs: number | null): string {
+  if (waitingMs === null) return 'unknown';
+  return waitingMs === 0 ? 'none' : duration(waitingMs);
 }
 
 function inputText(input: ConsumerInfo['input']): string {

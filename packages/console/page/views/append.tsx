@@ -45,7 +45,8 @@ interface SentProps {
 function Sent({ append, view, nodes }: SentProps) {
   const { request, outcome } = append;
   const { seq, acks, required } = progressOf(append, view);
-  const { tone, word } = outcome === null ? { tone: 'busy' as const, word: 'In flight' } : ENDS[outcome.status];
+  const { tone, word } =
+    outcome === null ? { tone: 'busy' as const, word: 'In flight' } : OUTCOME_LABELS[outcome.status];
   const wait = outcome === null ? waitsFor({ acks, required }, nodes) : null;
   return (
     <li class="sent-append">
@@ -70,12 +71,12 @@ function Sent({ append, view, nodes }: SentProps) {
           {sentence(outcome.detail)} {STORED[String(outcome.stored) as keyof typeof STORED]}
         </p>
       )}
-      {outcome?.status === 'unknown' && <Repetition append={append} />}
+      {outcome?.status === 'unknown' && <Retry append={append} />}
     </li>
   );
 }
 
-const ENDS: Readonly<Record<AppendOutcome['status'], { readonly tone: Tone; readonly word: string }>> = {
+const OUTCOME_LABELS: Readonly<Record<AppendOutcome['status'], { readonly tone: Tone; readonly word: string }>> = {
   acknowledged: { tone: 'good', word: 'Acknowledged' },
   refused: { tone: 'bad', word: 'Refused' },
   timeout: { tone: 'warning', word: 'Timed out' },
@@ -104,7 +105,7 @@ function Flight({ append, wait }: { readonly append: SentAppend; readonly wait: 
  * Offers to retry an append whose outcome is unknown. It also shows the id, which the user needs in order to
  * retry at another node.
  */
-function Repetition({ append }: { readonly append: SentAppend }) {
+function Retry({ append }: { readonly append: SentAppend }) {
   const state = useConsole();
   return (
     <p class="flight quiet">

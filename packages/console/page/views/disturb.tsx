@@ -30,7 +30,8 @@ export function Disturb({ view }: { readonly view: ClusterView }) {
   const state = useConsole();
   const nodes = inOrder(view.nodes.filter(({ faults, canStop }) => faults !== null || canStop));
   const servedBy = nodes.some(({ canStop }) => canStop) ? view.servedBy : undefined;
-  const heal = () => Promise.all(nodes.filter(isDisturbed).map((node) => state.act((source) => healed(source, node))));
+  const heal = () =>
+    Promise.all(nodes.filter(isDisturbed).map((node) => state.act((source) => healNode(source, node))));
   if (nodes.length === 0)
     return (
       <p class="quiet disturb-off">
@@ -49,7 +50,7 @@ export function Disturb({ view }: { readonly view: ClusterView }) {
     >
       <div class="disturb scrolls">
         {nodes.map((node) => (
-          <Disturbed key={node.id} node={node} />
+          <NodeControls key={node.id} node={node} />
         ))}
         {servedBy !== undefined && (
           <p class="quiet">
@@ -68,13 +69,13 @@ function isDisturbed({ state, isPaused, faults }: NodeView): boolean {
 
 type Source = ReturnType<typeof useConsole>['source'];
 
-async function healed(source: Source, { id, state, isPaused, faults }: NodeView): Promise<void> {
+async function healNode(source: Source, { id, state, isPaused, faults }: NodeView): Promise<void> {
   if (isPaused === true) await source.setPaused(id, false);
   if (state === 'stopped') await source.start(id);
   else if (faults !== null) await source.setFaults(id, NO_FAULTS);
 }
 
-function Disturbed({ node }: { readonly node: NodeView }) {
+function NodeControls({ node }: { readonly node: NodeView }) {
   const { id, faults, canStop, isPaused = false } = node;
   const state = useConsole();
   const isStopped = node.state === 'stopped';

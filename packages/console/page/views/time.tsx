@@ -61,17 +61,17 @@ function Charts({ samples, master, percent }: ChartsProps) {
         title="Entries per second"
         times={seconds}
         lines={[{ name: 'appended', curve: throughput(samples) }]}
-        write={rate}
-        least={5}
+        format={rate}
+        minTop={5}
       />
       <Chart
         title={`Latency p${percent} by requested write concern`}
         times={seconds}
         lines={latencies}
-        write={duration}
-        least={5}
+        format={duration}
+        minTop={5}
       />
-      <Chart title="Entries behind the master" times={seconds} lines={lags} write={count} least={5} />
+      <Chart title="Entries behind the master" times={seconds} lines={lags} format={count} minTop={5} />
     </div>
   );
 }

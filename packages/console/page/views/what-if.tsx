@@ -12,7 +12,7 @@ import { useConsole } from '../state/console-state';
 import { inOrder } from '../state/node-states';
 
 /** The pause before the question is asked again, because the answer changes with the log. */
-const AGAIN_MS = 2000;
+const POLL_MS = 2000;
 
 export function WhatIf({ view }: { readonly view: ClusterView }) {
   const [lost, setLost] = useState<readonly string[]>([]);
@@ -40,13 +40,13 @@ export function WhatIf({ view }: { readonly view: ClusterView }) {
           <p class="empty">Tick nodes to see what would be left if they were lost, disks included.</p>
         )}
         {typeof answer === 'string' && <p>{answer}</p>}
-        {answer !== null && typeof answer !== 'string' && <Left answer={answer} />}
+        {answer !== null && typeof answer !== 'string' && <Consequences answer={answer} />}
       </output>
     </Panel>
   );
 }
 
-function Left({ answer: { canElect, canCommit, writable, atRisk, why } }: { readonly answer: Answer }) {
+function Consequences({ answer: { canElect, canCommit, writable, atRisk, why } }: { readonly answer: Answer }) {
   return (
     <>
       <ul class="verdicts">
@@ -84,17 +84,17 @@ function useAnswer(lost: readonly string[]): Answer | string | null {
   useEffect(() => {
     const asked = JSON.parse(question) as readonly string[];
     if (asked.length === 0) return setAnswer(null);
-    let isOver = false;
+    let isCancelled = false;
     let timer: ReturnType<typeof setTimeout> | undefined;
     const ask = async () => {
       const found = await source.whatIf(asked).catch(reasonOf);
-      if (isOver) return;
+      if (isCancelled) return;
       setAnswer(found);
-      timer = setTimeout(() => void ask(), AGAIN_MS);
+      timer = setTimeout(() => void ask(), POLL_MS);
     };
     void ask();
     return () => {
-      isOver = true;
+      isCancelled = true;
       clearTimeout(timer);
     };
   }, [source, question]);

@@ -61,33 +61,41 @@ export async function scan(reader: LogReader, query: ScanQuery, report: (partial
   const { limit, entriesMax, sizeMax, requestsMax } = text === undefined ? PAGE : SEARCH;
   const pattern = patternOf(text ?? '');
   const rows: Row[] = [];
-  let [from, scanned, size] = [query.from, 0, 0];
+  let from = query.from;
+  let scanned = 0;
+  let size = 0;
   /** The number of older entries in the log or stream, including those that are trimmed or filtered out. */
-  let left = 0;
-  const progress = (): number => Math.max(scanned / Math.min(entriesMax, scanned + left), size / sizeMax);
-  const ended = (older: Scan['older']): Scan => ({ rows, scanned, progress: 1, older: left === 0 ? 'none' : older });
+  let olderCount = 0;
+  const progress = (): number => Math.max(scanned / Math.min(entriesMax, scanned + olderCount), size / sizeMax);
+  const ended = (older: Scan['older']): Scan => ({
+    rows,
+    scanned,
+    progress: 1,
+    older: olderCount === 0 ? 'none' : older,
+  });
   for (let requests = 0; from > 0; requests += 1) {
     if (requests === requestsMax) return { ...ended(from), isUnfinished: true };
-    const full = scanned + limit;
+    const scannedIfFull = scanned + limit;
     for await (const entry of olderEntries(reader, { from, limit, stream }, filter, requests > 0)) {
       if ('next' in entry) {
         if (typeof entry.next === 'string') return { ...ended(from), older: entry.next };
-        [from, left] = [entry.next, entry.next];
+        from = entry.next;
+        olderCount = entry.next;
         continue;
       }
       if (rows.length === ROWS_MAX || size >= sizeMax) return ended(from);
       if (matches(entry, pattern)) rows.push(rowOf(entry, pattern));
       from = entry.seq - 1;
-      left = stream === undefined ? from : (entry.version ?? 1) - 1;
+      olderCount = stream === undefined ? from : (entry.version ?? 1) - 1;
       scanned += 1;
       size += entry.message.length;
-      const isNews = scanned === full || entry.message.length > sizeMax / limit;
-      if (text !== undefined && isNews && progress() < 1)
+      const isWorthReporting = scanned === scannedIfFull || entry.message.length > sizeMax / limit;
+      if (text !== undefined && isWorthReporting && progress() < 1)
         report({ rows: [...rows], scanned, progress: progress(), older: from });
     }
     // An unfiltered read returns fewer entries than its limit only if it has reached the oldest retained
     // entry.
-    if (filter === undefined && scanned < full) break;
+    if (filter === undefined && scanned < scannedIfFull) break;
     if (progress() >= 1) return ended(from);
   }
   return ended('trimmed');
@@ -117,12 +125,18 @@ function entriesOf(reader: LogReader, query: ReadQuery, filter?: EntryFilter): A
 
 /** Returns the highest seq of the next newer page, which follows `from` without a gap. */
 export async function newerPage(reader: LogReader, { from, stream, filter }: ScanQuery): Promise<number> {
-  let [top, size, limit, hasMore] = [from, 0, ROWS_MAX, true];
+  let top = from;
+  let size = 0;
+  let limit = ROWS_MAX;
+  let hasMore = true;
   for (let requests = 0; hasMore && limit > 0 && requests < PAGE.requestsMax; requests += 1) {
     hasMore = false;
     for await (const entry of entriesOf(reader, { from: top + 1, limit, stream }, filter)) {
       if ('next' in entry) {
-        if (typeof entry.next === 'number') [top, hasMore] = [entry.next - 1, true];
+        if (typeof entry.next === 'number') {
+          top = entry.next - 1;
+          hasMore = true;
+        }
         continue;
       }
       size += entry.message.length;
