@@ -51,7 +51,7 @@ const PROGRAM = defineProgram({
     ),
     '--slow': flag('each run on disks that converges ends with slow disks and links'),
     '--twice': flag('run each seed again and compare the traces'),
-    '--trace': flag('print every step'),
+    '--trace': flag('print every step of a run that fails'),
   },
   notes: 'Exit codes: 0 no run failed; 1 some did; 2 wrong use.',
 });
