@@ -26,9 +26,9 @@ const REQUEST_TIMEOUT_MS = 30_000;
 /** A request that takes this long is reported as slow. A healthy broker answers much sooner. */
 const SLOW_REQUEST_MS = 2_000;
 /**
- * Acks are batched. A batch is sent when it has `ACKED_TOGETHER` deliveries, or after `ACK_DELAY_MS`. A batch
- * is never larger than the prefetch count divided by `ACKED_SHARE`, so that a consumer with a small count
- * does not run dry.
+ * Acks are batched. A batch is sent when it has `ACKED_TOGETHER` deliveries, or after `ACK_DELAY_MS`. With a
+ * small prefetch count, the batch shrinks to that count divided by `ACKED_SHARE`, so that the consumer does
+ * not run dry.
  */
 export const ACKED_TOGETHER = 16;
 const ACKED_SHARE = 4;
