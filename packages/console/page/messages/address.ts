@@ -58,8 +58,8 @@ export function selectionOf({ stream, prefix, type, header, positions }: Address
  * Returns the filter for a read, or undefined if a plain read is enough. The stream is a parameter of the
  * read, and not part of the filter.
  *
- * Positions are hidden by default. They are shown if a stream is selected, because a consumer's stream may
- * hold nothing else.
+ * The entries in which consumers store their positions are hidden by default. They are shown if a stream is
+ * selected, because a consumer's stream may hold nothing else.
  */
 export function filterOf({ stream, prefix, type, header, positions }: Selection): EntryFilter | undefined {
   if ((stream ?? positions) === undefined) return { prefix, type, header, positions: false };

@@ -14,8 +14,8 @@ import { Refused } from './refused';
 import { useRead } from './use-read';
 
 /**
- * The number of a message's characters that are shown at first. Laying out more blocks the page noticeably,
- * so the user has to ask for the rest.
+ * The number of a message's characters that are shown at first. The layout of a longer text freezes the page
+ * noticeably, so the user has to ask for the rest.
  */
 const SHOWN_LENGTH = 50_000;
 

@@ -23,15 +23,15 @@ export function Listing({ view, node, address }: ListingProps) {
   const selected = JSON.stringify(selection);
   const from = Math.min(address.from ?? node.applied, node.applied);
   const isFollowing = address.from === undefined && text === undefined;
-  // The identity of this array stands for one search. `cancelled` holds the array of the cancelled search, so
-  // the cancellation ends when the address asks for another search.
+  // Each new search gets a new `subject` array. Cancel stores the current array in `cancelled`, so a
+  // cancellation applies to that search only.
   const subject = useMemo(() => [selected, text, address.from], [selected, text, address.from]);
   const [cancelled, setCancelled] = useState<unknown>();
   const isCancelled = cancelled === subject;
   const { value: page, refusal } = useRead<Scan>({
     node,
-    // Outside a search, `from` is not part of the subject. Pausing therefore keeps the rows, and with them
-    // the scroll position.
+    // `useRead` discards its result when the subject changes. Pause only sets `address.from`, which is
+    // therefore left out except in a search. Pausing thus keeps the rows and the scroll position.
     subject: text === undefined ? [selected] : subject,
     start: address.from,
     revision: text === undefined ? `${node.first} ${from}` : 0,

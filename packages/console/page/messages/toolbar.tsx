@@ -29,8 +29,8 @@ export function Toolbar({ address, head }: { readonly address: Address; readonly
     // The filter needs `NAME:VALUE`. Users also type `NAME=VALUE` as on the command line, or copy
     // `name: value` from an entry.
     const header = field('header')?.replace(/^\s*([^:=\s]*)(?:=|: ?)/, '$1:');
-    // A search names the head as its start. Its URL then repeats the same search, and pressing Apply again
-    // includes the entries that were appended since.
+    // A search puts the current head into the URL as `from`. Opening that URL later repeats the same search,
+    // whereas pressing Apply again includes the entries that were appended since.
     go({ ...names, header, positions: address.positions, q, from: q === undefined ? undefined : head });
   };
   return (

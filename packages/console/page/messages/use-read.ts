@@ -2,8 +2,8 @@
  * Provides `useRead`, the hook through which the Messages and Streams views read from a node. The hook keeps
  * the result current by repeating the read, with one read in flight at a time.
  *
- * The Messages view follows the log by rereading the newest page. Unlike the cost of a tail, the cost of this
- * polling does not depend on the append rate.
+ * The Messages view follows the log by rereading the newest page. Tailing the log would download every new
+ * entry, whereas the cost of polling does not depend on the append rate.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LogReader } from '#console/model/log-reader';

@@ -39,8 +39,8 @@ const HOVER_DELAY_MS = 120;
 const POLL_MS = 700;
 
 /**
- * Fetches an entry's history until it is complete. Returns undefined before the first answer, null if the
- * master no longer keeps the history, and the reason as a string if it cannot be read.
+ * Fetches an entry's history (a `Biography`) until it is complete. Returns undefined before the first answer,
+ * null if the master has no record of the entry's history, and the reason as a string if it cannot be read.
  */
 function useHistory(seq: number, nodes: number): Biography | string | null | undefined {
   const { source } = useConsole();

@@ -1,5 +1,6 @@
 /**
- * Shows an input field for a number that the cluster source owns, such as the rate of an injected fault.
+ * Shows an input field for a numeric setting, such as the rate of an injected fault. The setting is stored in
+ * the *source*, which is the live or simulated cluster.
  *
  * The field shows the source's value, except while the user is editing a draft. Pressing Enter or leaving the
  * field submits the draft to the source, and Escape discards it.

@@ -20,7 +20,7 @@ import type { SentAppend } from './sent-append';
 const SENT_MAX = 50;
 const NOTICES_MAX = 3;
 
-/** An entry on one node's lane. */
+/** An entry on one node's *lane*, the row that shows the node's log in the panel "Entries". */
 export interface Cell {
   readonly node: string;
   readonly seq: number;

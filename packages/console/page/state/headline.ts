@@ -1,4 +1,4 @@
-/** Builds the headline of the summary: whether appends are accepted, and a short reason or what is wrong. */
+/** Builds the summary's headline, which says whether appends are accepted and gives a short explanation. */
 
 import { capitalLabel, nodeLabel } from '#console/model/node-label';
 import type { ClusterView, NodeState } from '#console/model/view';

@@ -44,9 +44,10 @@ export function leadershipOf({ role, state, isElected }: NodeView): 'master' | '
 }
 
 /**
- * Returns false for a node that the page shows as silent, with a faded lane and a dashed card. Such a node is
- * unreachable, stopped or removed, or the master has never heard from it. An Unhealthy node that the master
- * has heard before is not shown as silent, although its positions may be only the last known ones.
+ * Returns false for a node that the page shows as silent, with a faded lane and a dashed card.
+ *
+ * An Unhealthy node is silent only if the master has never heard from it. So the positions of a node that
+ * counts as heard may still be out of date.
  */
 export function isHeard({ state, lastSeenMs }: Pick<NodeView, 'state' | 'lastSeenMs'>): boolean {
   if (state === 'Unhealthy') return lastSeenMs !== null;
@@ -74,7 +75,8 @@ export function positionsOf(node: NodeView): Readonly<Record<'applied' | 'commit
 export function lagOf(node: NodeView, { master, head }: Pick<ClusterView, 'master' | 'head'>): number | null {
   if (master === null || positionsOf(node).applied === null) return null;
   const wasNeverSeen = node.lastSeenMs === null && node.epoch === 0 && node.applied === 0;
-  // Under load, a node's own report is older than the master's report, and alone it would overstate the lag.
+  // Under load, the node's own report (`applied`) is older than the master's, which supplies `head` and
+  // `acked`. Using `applied` alone would overstate the lag.
   const position = node.state === 'Healthy' ? Math.max(node.applied, node.acked ?? 0) : node.applied;
   return node.foreignLog !== null || (wasNeverSeen && head > 0) ? null : Math.max(0, head - position);
 }

@@ -11,8 +11,8 @@ import { useClock } from './use-clock';
 
 const ROWS_MAX = 200;
 /**
- * A consumer is marked as stalled once an entry has waited this long for it. This is several times as long as
- * a takeover by a standby or a failover takes.
+ * A consumer is marked as stalled once an entry has waited this long for it. A standby's takeover or a
+ * master's failover takes only a fraction of this time.
  */
 const STALLED_MS = 30_000;
 

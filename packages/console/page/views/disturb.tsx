@@ -1,5 +1,6 @@
 /**
- * Shows the panel in which the user injects faults, pauses, stops and starts nodes, and undoes all of that.
+ * Shows the panel in which the user can inject faults, and can pause, stop or start nodes. "Heal all" clears
+ * the faults, and resumes or starts the nodes.
  */
 import type { ClusterView, Faults, NodeView } from '#console/model/view';
 import { NumberField } from '../parts/number-field';

@@ -36,7 +36,6 @@ export function Exposure({ view: { exposure, head } }: { readonly view: ClusterV
 function Exposed({ name, entries }: { readonly name: string; readonly entries: SeqRange | null }) {
   const { shown, source } = useConsole();
   const show = () => {
-    // The range is copied, so that a second click also changes the signal and moves the lanes again.
     if (entries !== null) shown.value = { ...entries };
     if (source.kind === 'live') location.hash = hrefOf('overview');
   };

@@ -77,6 +77,7 @@ export async function scan(reader: LogReader, query: ScanQuery, report: (partial
     if (requests === requestsMax) return { ...ended(from), isUnfinished: true };
     const scannedIfFull = scanned + limit;
     for await (const entry of olderEntries(reader, { from, limit, stream }, filter, requests > 0)) {
+      // A filtered request ends with a `ScanEnd`, which says where the next request starts.
       if ('next' in entry) {
         if (typeof entry.next === 'string') return { ...ended(from), older: entry.next };
         from = entry.next;
@@ -89,6 +90,7 @@ export async function scan(reader: LogReader, query: ScanQuery, report: (partial
       olderCount = stream === undefined ? from : (entry.version ?? 1) - 1;
       scanned += 1;
       size += entry.message.length;
+      // A search reports after each full response, and after each unusually large message.
       const isWorthReporting = scanned === scannedIfFull || entry.message.length > sizeMax / limit;
       if (text !== undefined && isWorthReporting && progress() < 1)
         report({ rows: [...rows], scanned, progress: progress(), older: from });
@@ -140,6 +142,7 @@ export async function newerPage(reader: LogReader, { from, stream, filter }: Sca
         continue;
       }
       size += entry.message.length;
+      // `limit` counts down from `ROWS_MAX`, so the page gets at least one entry, however large.
       if (size >= PAGE.sizeMax && limit < ROWS_MAX) return top;
       top = entry.seq;
       limit -= 1;
