@@ -62,7 +62,8 @@ export function selectionOf({ stream, prefix, type, header, positions }: Address
  * selected, because a consumer's stream may hold nothing else.
  */
 export function filterOf({ stream, prefix, type, header, positions }: Selection): EntryFilter | undefined {
-  if ((stream ?? positions) === undefined) return { prefix, type, header, positions: false };
+  const hidesPositions = stream === undefined && positions === undefined;
+  if (hidesPositions) return { prefix, type, header, positions: false };
   return (prefix ?? type ?? header) === undefined ? undefined : { prefix, type, header };
 }
 

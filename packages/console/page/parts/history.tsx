@@ -42,7 +42,7 @@ const POLL_MS = 700;
  * Fetches an entry's history (a `Biography`) until it is complete. Returns undefined before the first answer,
  * null if the master has no record of the entry's history, and the reason as a string if it cannot be read.
  */
-function useHistory(seq: number, nodes: number): Biography | string | null | undefined {
+function useHistory(seq: number, nodeCount: number): Biography | string | null | undefined {
   const { source } = useConsole();
   const [found, setFound] = useState<{ readonly seq: number; readonly history: Biography | string | null }>();
   useEffect(() => {
@@ -52,7 +52,7 @@ function useHistory(seq: number, nodes: number): Biography | string | null | und
       const history = await source.history(seq).catch(reasonOf);
       if (isCancelled) return;
       setFound({ seq, history });
-      const isFinal = history === null || typeof history === 'string' || isComplete(history, nodes);
+      const isFinal = history === null || typeof history === 'string' || isComplete(history, nodeCount);
       if (!isFinal) timer = setTimeout(() => void ask(), POLL_MS);
     };
     timer = setTimeout(() => void ask(), HOVER_DELAY_MS);
@@ -60,13 +60,13 @@ function useHistory(seq: number, nodes: number): Biography | string | null | und
       isCancelled = true;
       clearTimeout(timer);
     };
-  }, [source, seq, nodes]);
+  }, [source, seq, nodeCount]);
   return found?.seq === seq ? found.history : undefined;
 }
 
-function isComplete({ acks, committedMs }: Biography, nodes: number): boolean {
-  // The master is one of the `nodes`, but sends no ack.
-  return committedMs !== null && acks.length >= nodes - 1;
+function isComplete({ acks, committedMs }: Biography, nodeCount: number): boolean {
+  // The master is counted in `nodeCount`, but sends no ack.
+  return committedMs !== null && acks.length >= nodeCount - 1;
 }
 
 function reasonOf(error: unknown): string {

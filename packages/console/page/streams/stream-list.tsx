@@ -73,11 +73,11 @@ export function StreamList({ node, prefix, start }: StreamListProps) {
   );
 }
 
-function statusOf(page: FilledPage | undefined, isLater: boolean): string {
+function statusOf(page: FilledPage | undefined, isOlderPage: boolean): string {
   if (page === undefined) return 'Reading…';
   const { streams, next, isSearching } = page;
   const found = streams.length === 1 ? '1 stream' : `${count(streams.length)} streams`;
   if (next !== null) return `${isSearching ? 'Searching… ' : ''}${found}, back to seq ${count(next.from + 1)}`;
-  if (streams.length === 0) return isLater ? 'No older streams' : 'No streams found';
-  return isLater ? `The oldest ${found}` : found;
+  if (streams.length === 0) return isOlderPage ? 'No older streams' : 'No streams found';
+  return isOlderPage ? `The oldest ${found}` : found;
 }

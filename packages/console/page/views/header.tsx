@@ -33,7 +33,7 @@ export function Header() {
         </span>
       )}
       {!isLab && <Tabs />}
-      <Link state={state} />
+      <ConnectionStatus state={state} />
       <nav class="top-links" aria-label="Elsewhere">
         {!isLab && <a href="docs">HTTP API</a>}
         {hasNode() && <a href={isLab ? '#' : '#lab'}>{isLab ? 'Live cluster' : 'Lab'}</a>}
@@ -62,9 +62,9 @@ function Tabs() {
   );
 }
 
-function Link({ state }: { readonly state: ConsoleState }) {
+function ConnectionStatus({ state }: { readonly state: ConsoleState }) {
   const link = state.link.value;
-  const { tone, text } = linkOf(link, state.source.kind);
+  const { tone, text } = connectionLabel(link, state.source.kind);
   const needsToken = link instanceof Refusal && link.kind === 'token';
   return (
     <span class={`link tone-${tone}`} title={link instanceof Refusal ? link.message : undefined}>
@@ -85,7 +85,7 @@ function Link({ state }: { readonly state: ConsoleState }) {
   );
 }
 
-function linkOf(link: ConsoleState['link']['value'], kind: 'live' | 'lab'): { tone: Tone; text: string } {
+function connectionLabel(link: ConsoleState['link']['value'], kind: 'live' | 'lab'): { tone: Tone; text: string } {
   if (link === 'connected') return { tone: 'good', text: kind === 'lab' ? 'Simulation' : 'Live' };
   if (link === 'connecting') return { tone: 'busy', text: 'Connecting' };
   return link.kind === 'token' ? { tone: 'bad', text: 'No access' } : { tone: 'bad', text: 'No connection' };
