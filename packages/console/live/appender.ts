@@ -69,7 +69,8 @@ export class Appender {
     { elapsedMs, signal, taken }: Waiting & { readonly elapsedMs: () => number },
   ): Promise<HttpResponse> {
     const { seq, id } = answer.body as Problem;
-    // A failover between two polls can give the seq to another entry, whose acks must not count.
+    // A failover between two polls can give the seq to another entry, whose acks must not count. The
+    // parameter `holds` therefore names the entry, as `SEQ:EPOCH:ID` without the epoch.
     const holds = id === undefined ? '' : `&holds=${encodeURIComponent(`${seq}::${id}`)}`;
     const concern = w === null ? '' : `w=${w}&`;
     let last = answer;
@@ -84,7 +85,10 @@ export class Appender {
   }
 }
 
-/** Returns whether the master has stored the entry, and still lacks acks. A proxy's 504 says neither. */
+/**
+ * Returns whether the write concern has timed out for an entry that the master has stored. The status alone
+ * does not show that, because a proxy can also answer 504.
+ */
 function isConcernTimeout({ status, body }: HttpResponse): boolean {
   return status === 504 && (body as Problem | null)?.stored === true;
 }

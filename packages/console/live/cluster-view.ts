@@ -48,8 +48,8 @@ export function clusterView(known: KnownState, nowMs: number): ClusterView {
     closed: (leading ?? masters[0])?.report.closed ?? (leading === null ? NO_MASTER : null),
     exposure: master === null ? null : exposureOf(master, ageOf),
     waiting: waiting.map((wait) => ({ ...wait, sinceMs: localTime(wait.sinceMs, leading) })),
-    // Older releases report only the number of requests. The copies among the listed requests are then
-    // subtracted.
+    // Older releases lack `waitingEntries`, and count requests instead of entries. Their count is reduced by
+    // the duplicates that `appendsAmong` has found among the listed requests.
     waitingCount:
       master === null ? 0 : (master.waitingEntries ?? master.waitingCount - master.waiting.length + waiting.length),
     answered: master?.answered ?? [],
@@ -76,8 +76,8 @@ function localTime(ms: number, node: Live | null): number {
 }
 
 /**
- * Returns the leader that a readable node of the highest epoch names. Returns null if no node names a leader,
- * or if that leader is known to be unreadable.
+ * Returns the leader that the readable nodes name; if they disagree, the node with the highest epoch decides.
+ * Returns null if no node names a leader, or if that leader is known to be unreadable.
  */
 function heardMaster(live: readonly Live[], { nodes }: KnownState): string | null {
   const followed = live.filter(({ report }) => report.leader !== null).sort((a, b) => b.report.epoch - a.report.epoch);
@@ -116,7 +116,8 @@ function nodeView(id: string, { known, leading, ageOf }: NodeContext): NodeView 
   const node = known.nodes[id] ?? null;
   const master = leading?.report ?? null;
   const member = leading?.id === id ? null : (master?.members.find((each) => each.id === id) ?? null);
-  // If a new master has never heard from the node, its data about the node is only a guess.
+  // A new master can only guess about a member that it has never heard from, so `heard` is null for such a
+  // member.
   const heard = member?.heardMs === null ? null : member;
   const report = node?.report ?? null;
   const own = node?.isLost === false ? report : null;
@@ -127,7 +128,7 @@ function nodeView(id: string, { known, leading, ageOf }: NodeContext): NodeView 
   const keptFaults = isPaused && report?.role === 'secondary' ? report.faults : null;
   return {
     id,
-    // A lost master's last report is outdated once another node leads.
+    // While a master leads, an unreadable node is shown as a secondary, even if it last reported as a master.
     role: (master === null ? report : own)?.role ?? 'secondary',
     state: own === null && launched?.state === 'stopped' ? 'stopped' : stateOf(own, member),
     holdsLock: own?.role === 'master' && own.holdsLock,

@@ -46,6 +46,7 @@ export class HttpReader implements LogReader {
       if (!response.ok || next === null) return yield* this.matchesWithoutNode(query, filter, response);
       yield* entriesOf(response);
       const isTrimmed = query.stream === undefined && Number(response.headers.get('Rlog-First')) > 1;
+      // `Rlog-Next` is 0 if the scan has no next page.
       yield { next: Number(next) || (isTrimmed ? 'trimmed' : 'none') };
     } catch (error) {
       throw this.refusalOf(error);
@@ -98,8 +99,8 @@ export class HttpReader implements LogReader {
    * cases:
    *
    * - The read reaches the trimmed part of a stream (410).
-   * - The node runs an earlier release without partial scans. The page then only hides consumers' positions,
-   *   and refuses the other filters.
+   * - The node runs an earlier release without partial scans. It rejects the parameter `partial`, or answers
+   *   without `Rlog-Next`. The page then applies only the filter `positions`, and refuses the others.
    *
    * Any other error response is thrown as a `Refusal`.
    */
@@ -112,8 +113,8 @@ export class HttpReader implements LogReader {
     const answer = response.ok ? null : answerOf(response, await response.text());
     const faults = (answer?.body as { readonly errors?: readonly Record<'path' | 'message', string>[] } | null)?.errors;
     const isOld = answer === null || faults?.some(({ path }) => path === 'partial') === true;
-    // A message that begins with "must" rejects the filter's value. Any other means that the parameter is
-    // unknown.
+    // A node that knows the parameter `header` rejects a bad value with "must …". Any other error about
+    // `header` means that the node does not know the parameter.
     const isHeaderUnknown = faults?.some(({ path, message }) => path === 'header' && !message.startsWith('must '));
     if (filter.header !== undefined && (isOld || isHeaderUnknown))
       throw new Refusal(

@@ -45,7 +45,9 @@ export interface LiveSourceOptions {
 /** The key of the token in the tab's storage. */
 const TOKEN = 'rlog.token';
 
-/** Answers the what-if question for the loss of no node, which needs no request to the master. */
+/**
+ * Returns the `WhatIf` for an empty list of lost nodes. It follows from the view, so no request is needed.
+ */
 function whatIfNothingIsLost(view: ClusterView | null): WhatIf {
   const isWell = view !== null && view.closed === null;
   const why = view?.closed?.detail ?? 'No node is lost.';

@@ -113,7 +113,7 @@ function unanswered(signal: AbortSignal | undefined): (error: unknown) => never 
  * node.
  */
 export function answerOf(response: Response, text: string): HttpResponse {
-  // The node redirects to another node as the master. The page cannot follow, because that is another origin.
+  // A redirect means that another node is the master. The page cannot follow it to another origin.
   if (response.type === 'opaqueredirect') return REDIRECTED;
   const answer = { status: response.status, isOk: response.ok, body: parsed(text) };
   // A successful response that is not JSON may be the login page of a proxy, for example.

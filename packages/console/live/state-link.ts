@@ -64,7 +64,8 @@ export class StateLink {
 }
 
 /**
- * The events at which a tab becomes visible or hidden. After `pagehide`, the browser may restore the page.
+ * The events at which a tab becomes visible or hidden. The browser may restore a page after `pagehide`, so
+ * `pageshow` subscribes again.
  */
 const VISIBILITY_EVENTS = [
   [() => document, 'visibilitychange'],

@@ -23,8 +23,8 @@ export async function* matchesByReading(
     }
     scanned += 1;
     size += entry.message.length;
-    // This many entries of the log or stream precede this entry. If a descending read ends before them, they
-    // were trimmed.
+    // `older` counts the entries of the log or stream before this entry. If a descending read ends while
+    // `older` is above 0, those entries were trimmed.
     older = (query.stream === undefined ? entry.seq : (entry.version ?? 1)) - 1;
     if (step < 0 && older === 0) break;
     if (found < query.limit && scanned < ENTRIES_MAX && size < SIZE_MAX) continue;

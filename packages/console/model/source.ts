@@ -71,6 +71,7 @@ export interface WhatIf {
   readonly canElect: boolean;
   readonly canCommit: boolean;
   readonly writable: boolean;
+  /** The range of seqs that may be lost, or null if no entry is at risk. */
   readonly atRisk: { readonly from: number; readonly to: number; readonly count: number } | null;
   readonly why: string;
 }
@@ -84,8 +85,8 @@ export class Refusal extends Error {
     /** The kind `token` means that the node requires a token, or a token with more rights. */
     readonly kind: 'token' | 'unreachable' | 'trimmed' | 'refused' = 'refused',
     /**
-     * The details of the kind `trimmed`. `first` is the first retained seq, and `lastInput` is the last
-     * trimmed seq that may have been a consumer's input.
+     * The details of the kind `trimmed`. `first` is the first retained seq. Only positions and fences were
+     * trimmed above `lastInput`, so a consumer that has processed `lastInput` has missed nothing.
      */
     readonly trim: { readonly first: number; readonly lastInput: number } | null = null,
   ) {

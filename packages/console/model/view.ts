@@ -13,9 +13,10 @@ export interface SeqRange {
 }
 
 /**
- * The state of a node. The first five values are a master's status, and the capitalized values are the health
- * of a member as the master sees it. `unreachable` means that the node's own state cannot be read, so the
- * view shows its last report and what the master knows of it.
+ * The state of a node. The first five values are a master's status, but `recovering` is also used for a
+ * secondary. The capitalized values are the health of a member as the master sees it. `unreachable` means
+ * that the node's own state cannot be read, so the view shows its last report and what the master knows of
+ * it.
  */
 export type NodeState =
   | 'ok'
@@ -45,7 +46,7 @@ export interface Faults {
 
 interface StorageView {
   readonly logBytes: number;
-  /** The free space on the node's disk, or null if the log is in memory. */
+  /** The free space on the node's disk and its setting `DISK_FREE_MIN`, or null if the log is in memory. */
   readonly disk: { readonly freeBytes: number | null; readonly freeBytesMin: number } | null;
 }
 
@@ -56,7 +57,8 @@ export interface NodeView {
   /** Whether a master has won its election or is still a candidate. Only the lab sets this field. */
   readonly isElected?: boolean;
   /**
-   * The fault that the lab has injected, whether or not any node has noticed it. Absent or null means none.
+   * The fault that the lab has injected, whether or not any node has noticed it. `word` is the label to show,
+   * such as "Frozen". Absent or null means that there is no such fault.
    */
   readonly injected?: { readonly word: string; readonly isOutage: boolean } | null;
   /** Whether the node holds the log's lock at the broker. Only one of several masters can hold it. */
@@ -72,7 +74,10 @@ export interface NodeView {
    * `acked` or 0.
    */
   readonly hasReported?: boolean;
-  /** The node's last ack, from the same report of the master as the head. It is absent if unknown. */
+  /**
+   * The seq of the node's last ack at the master, or absent if unknown. Unlike `applied`, it always comes
+   * from the same report as `ClusterView.head`.
+   */
   readonly acked?: number | undefined;
   /** The seq up to which the node knows entries to be committed. */
   readonly commit: number;
@@ -196,7 +201,9 @@ export interface ClusterView {
   readonly closed: Closed | null;
   /** The numbers of entries that a loss of disks could destroy now, or null if no master leads. */
   readonly exposure: {
+    /** The number of entries that only the master is known to hold. */
     readonly masterOnly: number;
+    /** The number of uncommitted entries. */
     readonly belowMajority: number;
     /**
      * The age of the oldest uncommitted entry. It is 0 if there is no such entry, and null if the age is
@@ -214,7 +221,7 @@ export interface ClusterView {
    * The node that serves the page, and therefore cannot be stopped from the page. It is absent in the lab.
    */
   readonly servedBy?: string;
-  /** The master's `DEFAULT_W`, or null if it is unknown. An absent value means `all`. */
+  /** The master's `DEFAULT_W`, or null if it is unknown. If the field is absent, the page assumes `all`. */
   readonly defaultW?: WriteConcern | null;
   /**
    * The master's retention limits. Null means that there are none, and an absent value that they are unknown.

@@ -24,7 +24,8 @@ export interface Leg {
 }
 
 /**
- * The centres of the columns. A `…Bus` column holds a vertical wire. The widths of the boxes are in flow.css.
+ * The centres of the columns. A `…Bus` column holds a vertical wire. `shared` holds the boxes `control` and
+ * `replies`, and the wire that fans out to the queues. The widths of the boxes are in flow.css.
  */
 const X = {
   master: 10,
@@ -78,7 +79,7 @@ export class FlowLayout {
     return [X.queue, this.nodePoint(id)[1]];
   }
 
-  /** Returns the corners of a leg, in the direction of travel. */
+  /** Returns the points of the line that a message follows on a leg, in the direction of travel. */
   route({ node, via, isToBroker, hasWaited = false }: Leg): readonly Point[] {
     if (via === 'entries' && isToBroker) return [this.nodePoint(node), this.exchange];
     if (via === 'entries' && hasWaited) return [this.queuePoint(node), this.nodePoint(node)];

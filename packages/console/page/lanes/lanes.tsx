@@ -29,8 +29,8 @@ export function Lanes({ view }: { readonly view: ClusterView }) {
   const { stage } = lanes;
   const nodes = inOrder(view.nodes.filter((node) => node.state !== 'removed'));
   const perSecond = throughput(state.samples.value).at(-1) ?? 0;
-  // A layout effect runs before the browser paints, so the names and the canvas have the same height in every
-  // frame.
+  // `show` resizes the canvas if the number of nodes has changed. A layout effect does that before the
+  // browser paints, so the canvas is always as tall as the list of names beside it.
   useLayoutEffect(() => lanes.show(nodes, view, perSecond), [lanes, view]);
   // Another panel, possibly in another view, may have asked to show a range. This effect must follow the one
   // above, which gives the stage its entries. It clears the request, so that the range is shown only once.
@@ -76,6 +76,7 @@ function LaneCanvas({ stage }: { readonly stage: Stage }) {
       () => observer.disconnect(),
       listen(element, stage, state),
       effect(() => {
+        // Reading the signal subscribes to it, so the colours are read again when the theme changes.
         theme.value;
         stage.setPalette(colours(COLOUR_NAMES));
       }),

@@ -9,7 +9,10 @@ export type Positions = ReadonlyMap<string, number>;
 
 /** The usual interval between two states, in milliseconds. It is only the initial value of `lengthMs`. */
 const USUAL_MS = 100;
-/** A movement lasts as long as the interval before its state arrived, up to this limit. */
+/**
+ * The longest duration of a movement. Below this limit, a movement lasts as long as the interval between the
+ * last two states.
+ */
 const SPREAD_MS_MAX = 250;
 
 export class Motion {

@@ -76,7 +76,10 @@ interface Box {
   readonly width: number;
 }
 
-/** Repaints the whole canvas. The caller has scaled the context to the lanes' own pixels (see stage.ts). */
+/**
+ * Repaints the whole canvas. The caller has scaled the context for the screen's density and the page's font
+ * size (see stage.ts).
+ */
 export function paint(brush: Brush, scene: Scene, palette: Palette): void {
   const { rows, window, width, cell } = scene;
   brush.clearRect(0, 0, width, rows.length * ROW_HEIGHT + AXIS_HEIGHT);
@@ -249,6 +252,7 @@ function paintAxis(brush: Brush, { rows, head, window, width, last }: Scene, pal
   const first = Math.max(1, Math.floor(window.left / step) * step);
   brush.fillStyle = palette.quiet;
   brush.textAlign = 'center';
+  // The labels are the multiples of `step`, with 1 in place of 0.
   for (let seq = first; seq <= Math.min(last, seqAt(window, width)); seq += seq === 1 && step > 1 ? step - 1 : step) {
     const x = xOf(window, seq + 0.5);
     const text = count(seq);

@@ -7,8 +7,8 @@
  * - Free: The user has scrolled away. The window stays in place until `follow()` is called, or until the user
  *   scrolls to the end again.
  *
- * Lengths are in the lanes' own pixels, which equal CSS pixels at a root font size of 16. The lanes therefore
- * grow with the page's text. Only `resize`, `scrollBy`, `zoomBy` and `cellAt` take CSS pixels.
+ * The lanes grow with the page's text, so one pixel of the lanes is 1/16 rem. All lengths are in these
+ * pixels, except that `resize`, `scrollBy`, `zoomBy` and `cellAt` take CSS pixels.
  *
  * The stage paints in animation frames, and requests a further frame only while something moves.
  */
@@ -60,6 +60,7 @@ export class Stage {
   private window: Window = { left: 1, scale: SCALE_MAX };
   /** The width of an entry that the user has chosen, or null if the width adapts to the append rate. */
   private chosenScale: number | null = null;
+  /** The width of an entry that suits the append rate. It is used while `chosenScale` is null. */
   private followedScale = SCALE_MAX;
   private width = 0;
   /** The number of CSS pixels per pixel of the lanes. */
@@ -214,7 +215,7 @@ export class Stage {
   private move(window: Window): void {
     this.window = window;
     const end = newest(window.scale, this.extent);
-    // A user cannot scroll to the exact end, so half an entry before the end counts as the end.
+    // Scrolling by pointer is imprecise, so a window within half an entry of the end counts as following.
     this.isFollowing.value = window.left >= end.left - 0.5;
     this.updatePosition();
     this.repaint();

@@ -29,7 +29,7 @@ const SCALE_READABLE = 48;
 const READABLE_LAST_MAX = 100;
 /** While the window follows a growing log, it spans the entries of at least this many seconds. */
 const FOLLOWED_S = 5;
-/** Entries become wider again only if they would stay so at this multiple of the append rate. */
+/** Entries are widened again only if the new width would also suit the append rate times this factor. */
 const HYSTERESIS = 1.3;
 
 export function xOf(window: Window, seq: number): number {
@@ -47,8 +47,8 @@ export function shownRange(window: Window, { width, last }: Extent): SeqRange {
 
 /**
  * Returns the nearest valid window. A valid window does not start before seq 1, and extends past the last seq
- * only if the log does not fill the width. Zooming out stops at the step at which the whole log fits, or at
- * `SCALE_USUAL` for a short log.
+ * only if the log does not fill the width. Zooming out stops once the whole log fits, or at `SCALE_USUAL` for
+ * a short log.
  */
 export function clamp({ left, scale }: Window, extent: Extent): Window {
   const width = Math.max(1, extent.width);
