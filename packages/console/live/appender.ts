@@ -16,13 +16,13 @@ const HELD_MAX = 2;
 /** The timeout of any further append, and also the pause between its polls. */
 const SHORT_MS = 1_000;
 
-interface Waiting {
+interface WaitOptions {
   readonly signal: AbortSignal;
   /**
    * Reports the progress of a polled append before each pause. The master does not list such an append as
    * waiting, because no request for it is open.
    */
-  readonly taken: (receipt: Receipt) => void;
+  readonly onProgress: (receipt: Receipt) => void;
 }
 
 export class Appender {
@@ -35,7 +35,7 @@ export class Appender {
   ) {}
 
   /** Resolves with the outcome, even if the append failed. Rejects only if the node refuses the token. */
-  async append(request: AppendRequest, { signal, taken }: Waiting): Promise<AppendOutcome> {
+  async append(request: AppendRequest, { signal, onProgress }: WaitOptions): Promise<AppendOutcome> {
     const startedAt = performance.now();
     const elapsedMs = () => Math.round(performance.now() - startedAt);
     const isHeld = this.held < HELD_MAX;
@@ -50,7 +50,7 @@ export class Appender {
         signal,
       });
       const isFinal = isHeld || timeoutMs === request.timeoutMs || !isConcernTimeout(answer);
-      const last = isFinal ? answer : await this.pollReplication(answer, request, { elapsedMs, signal, taken });
+      const last = isFinal ? answer : await this.pollReplication(answer, request, { elapsedMs, signal, onProgress });
       return outcomeOf(request, last, elapsedMs());
     } catch (error) {
       return unanswered(error, signal, elapsedMs());
@@ -66,7 +66,7 @@ export class Appender {
   private async pollReplication(
     answer: HttpResponse,
     { w, timeoutMs }: AppendRequest,
-    { elapsedMs, signal, taken }: Waiting & { readonly elapsedMs: () => number },
+    { elapsedMs, signal, onProgress }: WaitOptions & { readonly elapsedMs: () => number },
   ): Promise<HttpResponse> {
     const { seq, id } = answer.body as Problem;
     // A failover between two polls can give the seq to another entry, whose acks must not count. The
@@ -75,7 +75,7 @@ export class Appender {
     const concern = w === null ? '' : `w=${w}&`;
     let last = answer;
     while (isConcernTimeout(last) && (timeoutMs === null || elapsedMs() < timeoutMs)) {
-      taken(last.body as Receipt);
+      onProgress(last.body as Receipt);
       await pause(SHORT_MS, signal);
       signal.throwIfAborted();
       const path = `/messages/${seq}/replication?${concern}timeoutMs=0${holds}`;
@@ -113,11 +113,11 @@ function outcomeOf(request: AppendRequest, answer: HttpResponse, elapsedMs: numb
     return { status: 'acknowledged', seq, version, w, acks, elapsedMs };
   }
   const { type, version = 0, seq = null, stored = 'unknown' } = (answer.body ?? {}) as Problem;
-  const refused = stored === false ? 'refused' : 'unknown';
+  const failure = stored === false ? 'refused' : 'unknown';
   // The seq in this problem belongs to the stream's last entry, so it must not be shown as this append's seq.
   if (type?.endsWith('/wrong-expected-version') === true)
-    return { status: refused, seq: null, detail: versionConflict(request, version), stored, elapsedMs };
-  const status = isConcernTimeout(answer) ? 'timeout' : refused;
+    return { status: failure, seq: null, detail: versionConflict(request, version), stored, elapsedMs };
+  const status = isConcernTimeout(answer) ? 'timeout' : failure;
   return { status, seq, detail: detailOf(answer), stored, elapsedMs };
 }
 

@@ -111,20 +111,20 @@ export class HttpReader implements LogReader {
   ): AsyncIterable<Entry | ScanEnd> {
     if (response.ok) await response.body?.cancel();
     const answer = response.ok ? null : answerOf(response, await response.text());
-    const faults = (answer?.body as { readonly errors?: readonly Record<'path' | 'message', string>[] } | null)?.errors;
-    const isOld = answer === null || faults?.some(({ path }) => path === 'partial') === true;
+    const errors = (answer?.body as { readonly errors?: readonly Record<'path' | 'message', string>[] } | null)?.errors;
+    const isOldRelease = answer === null || errors?.some(({ path }) => path === 'partial') === true;
     // A node that knows the parameter `header` rejects a bad value with "must …". Any other error about
     // `header` means that the node does not know the parameter.
-    const isHeaderUnknown = faults?.some(({ path, message }) => path === 'header' && !message.startsWith('must '));
-    if (filter.header !== undefined && (isOld || isHeaderUnknown))
+    const isHeaderUnknown = errors?.some(({ path, message }) => path === 'header' && !message.startsWith('must '));
+    if (filter.header !== undefined && (isOldRelease || isHeaderUnknown))
       throw new Refusal(
         `${capitalLabel(this.node)} runs an earlier release, which cannot filter by header. Upgrade it.`,
       );
-    if (isOld && (filter.prefix ?? filter.type) !== undefined)
+    if (isOldRelease && (filter.prefix ?? filter.type) !== undefined)
       throw new Refusal(
         `${capitalLabel(this.node)} runs an earlier release, which cannot filter by prefix or type. Upgrade it.`,
       );
-    if (!isOld && answer.status !== 410)
+    if (!isOldRelease && answer.status !== 410)
       throw new Refusal(`Cannot read from ${nodeLabel(this.node)}: ${detailOf(answer)}`);
     yield* matchesByReading(this, query, filter);
   }

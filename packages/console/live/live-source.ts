@@ -23,7 +23,7 @@ import type { KnownState } from './known-state';
 import { detailOf, NodeRequests } from './node-requests';
 import { LiveOperator } from './operator';
 import { StateLink } from './state-link';
-import type { Told } from './state-stream';
+import type { StateUpdate } from './state-stream';
 
 /** The view is rebuilt at this interval, so that the ages in it grow even while no event arrives. */
 const AGING_MS = 1_000;
@@ -76,10 +76,10 @@ export class LiveSource implements ClusterSource {
     this.requests.token = tokens.getItem(TOKEN);
     this.appender = new Appender(this.requests, () => this.view?.master ?? null);
     this.operator = new LiveOperator(this.requests, () => this.view?.master ?? null);
-    const rest = () => {
+    const onHidden = () => {
       this.state = null;
     };
-    this.link = new StateLink({ baseUrl, connect, tell: (told) => this.take(told), rest });
+    this.link = new StateLink({ baseUrl, connect, onUpdate: (update) => this.take(update), onHidden });
   }
 
   subscribe(listener: Listener): () => void {
@@ -102,8 +102,8 @@ export class LiveSource implements ClusterSource {
     if (this.listeners.size > 0) this.link.open(token);
   }
 
-  append(request: AppendRequest, signal: AbortSignal, taken: (receipt: Receipt) => void): Promise<AppendOutcome> {
-    return this.appender.append(request, { signal, taken });
+  append(request: AppendRequest, signal: AbortSignal, onProgress: (receipt: Receipt) => void): Promise<AppendOutcome> {
+    return this.appender.append(request, { signal, onProgress });
   }
 
   async entries(node: string, from: number, limit: number): Promise<readonly Entry[]> {
@@ -166,19 +166,19 @@ export class LiveSource implements ClusterSource {
     return master;
   }
 
-  private take({ state, refusal }: Told): void {
+  private take({ state, refusal }: StateUpdate): void {
     this.state = state;
     this.requests.self = state?.from ?? this.requests.self;
     this.refusal = refusal === null ? null : new Refusal(refusal.message, refusal.kind);
-    if (state === null) this.tell(null);
+    if (state === null) this.notify(null);
     else this.show();
   }
 
   private show(): void {
-    if (this.state !== null) this.tell(clusterView(this.state, Date.now()));
+    if (this.state !== null) this.notify(clusterView(this.state, Date.now()));
   }
 
-  private tell(view: ClusterView | null): void {
+  private notify(view: ClusterView | null): void {
     this.view = view;
     for (const listener of this.listeners) listener(view, this.refusal);
   }

@@ -6,15 +6,15 @@
  * A tab subscribes while it is visible, and unsubscribes when it is hidden or closed (state-link.ts). A
  * stream ends when its last tab unsubscribes.
  */
-import { StateStream, type Told } from './state-stream';
+import { StateStream, type StateUpdate } from './state-stream';
 
 /** A tab's message to the hub: the stream to which it subscribes, or null to unsubscribe. */
-export type Asked = { readonly baseUrl: string; readonly token: string | null } | null;
+export type Subscription = { readonly baseUrl: string; readonly token: string | null } | null;
 
 /** The part of a `MessagePort` that the hub uses. */
 export interface Port {
-  postMessage(told: Told): void;
-  onmessage: ((event: { readonly data: Asked }) => void) | null;
+  postMessage(update: StateUpdate): void;
+  onmessage: ((event: { readonly data: Subscription }) => void) | null;
 }
 
 interface Shared {
@@ -24,7 +24,7 @@ interface Shared {
    * The stream's latest update, which a tab receives at once when it joins. It is null before the first
    * update.
    */
-  last: Told | null;
+  last: StateUpdate | null;
 }
 
 export class StateHub {
@@ -38,7 +38,7 @@ export class StateHub {
     };
   }
 
-  private join(port: Port, { baseUrl, token }: NonNullable<Asked>): void {
+  private join(port: Port, { baseUrl, token }: NonNullable<Subscription>): void {
     const key = JSON.stringify([baseUrl, token]);
     const known = this.shared.get(key);
     if (known !== undefined) {
@@ -47,13 +47,13 @@ export class StateHub {
       return;
     }
     const ports = new Set([port]);
-    const tell = (told: Told) => {
-      shared.last = told;
-      for (const each of ports) each.postMessage(told);
+    const onUpdate = (update: StateUpdate) => {
+      shared.last = update;
+      for (const each of ports) each.postMessage(update);
       // A stream ends when its token is refused, so the next subscriber must start a new stream.
-      if (told.refusal?.kind === 'token') this.shared.delete(key);
+      if (update.refusal?.kind === 'token') this.shared.delete(key);
     };
-    const shared: Shared = { ports, last: null, stream: new StateStream({ baseUrl, token, tell }) };
+    const shared: Shared = { ports, last: null, stream: new StateStream({ baseUrl, token, onUpdate }) };
     this.shared.set(key, shared);
   }
 

@@ -3,7 +3,7 @@
  * browser's SharedWorker. If there is no such worker, the tab runs a hub of its own.
  */
 import { type Port, StateHub } from './state-hub';
-import type { Told } from './state-stream';
+import type { StateUpdate } from './state-stream';
 
 interface LinkOptions {
   readonly baseUrl: string;
@@ -12,12 +12,12 @@ interface LinkOptions {
    * start.
    */
   readonly connect: (failed: () => void) => MessagePort | null;
-  readonly tell: (told: Told) => void;
+  readonly onUpdate: (update: StateUpdate) => void;
   /**
    * Called when the tab is hidden. No updates arrive until it is visible again, so the last state becomes
    * stale.
    */
-  readonly rest: () => void;
+  readonly onHidden: () => void;
 }
 
 export class StateLink {
@@ -33,33 +33,34 @@ export class StateLink {
   /** Subscribes with this token from now on, whenever the tab is visible. */
   open(token: string | null): void {
     this.token = token;
-    if (!this.isOpen) for (const [target, type] of VISIBILITY_EVENTS) target().addEventListener(type, this.ask);
+    if (!this.isOpen)
+      for (const [target, type] of VISIBILITY_EVENTS) target().addEventListener(type, this.syncSubscription);
     this.isOpen = true;
-    this.ask();
+    this.syncSubscription();
   }
 
   close(): void {
-    for (const [target, type] of VISIBILITY_EVENTS) target().removeEventListener(type, this.ask);
+    for (const [target, type] of VISIBILITY_EVENTS) target().removeEventListener(type, this.syncSubscription);
     this.isOpen = false;
     this.port.postMessage(null);
   }
 
   /** Subscribes or unsubscribes, according to the tab's visibility. */
-  private readonly ask = (event?: Event): void => {
+  private readonly syncSubscription = (event?: Event): void => {
     const { baseUrl } = this.options;
     const isVisible = document.visibilityState === 'visible' && event?.type !== 'pagehide';
     this.port.postMessage(isVisible ? { baseUrl, token: this.token } : null);
-    if (!isVisible) this.options.rest();
+    if (!isVisible) this.options.onHidden();
   };
 
   private listen(): void {
-    this.port.onmessage = ({ data }: MessageEvent<Told>) => this.options.tell(data);
+    this.port.onmessage = ({ data }: MessageEvent<StateUpdate>) => this.options.onUpdate(data);
   }
 
   private replacePort(): void {
     this.port = ownPort();
     this.listen();
-    if (this.isOpen) this.ask();
+    if (this.isOpen) this.syncSubscription();
   }
 }
 

@@ -12,7 +12,7 @@ import type { StateEvent } from '#node/state/report';
 import { type KnownState, withEvent } from './known-state';
 
 /** An update from the stream. It is plain data, because it is posted from a worker to a page. */
-export interface Told {
+export interface StateUpdate {
   /** The state of the cluster, or null if there is no connection. `refusal` then says why. */
   readonly state: KnownState | null;
   readonly refusal: { readonly kind: 'token' | 'unreachable'; readonly message: string } | null;
@@ -23,7 +23,7 @@ interface StreamOptions {
   readonly baseUrl: string;
   /** The access token, or null if the user has given none. */
   readonly token: string | null;
-  readonly tell: (told: Told) => void;
+  readonly onUpdate: (update: StateUpdate) => void;
 }
 
 /**
@@ -54,7 +54,7 @@ export class StateStream {
       if (signal.aborted) return;
       if (ended.refusal === null) continue;
       this.state = null;
-      this.options.tell({ state: null, refusal: ended.refusal });
+      this.options.onUpdate({ state: null, refusal: ended.refusal });
       if (ended.refusal.kind === 'token') return;
       await pause(this.retryMs, signal);
       this.retryMs = Math.min(2 * this.retryMs, RETRY_MS.max);
@@ -66,7 +66,7 @@ export class StateStream {
    * one event. A node does that when it changes its role, so the caller reconnects at once without reporting
    * a failure.
    */
-  private async follow(): Promise<Pick<Told, 'refusal'>> {
+  private async follow(): Promise<Pick<StateUpdate, 'refusal'>> {
     const { baseUrl, token } = this.options;
     const silence = new AbortController();
     let timer: ReturnType<typeof setTimeout>;
@@ -99,7 +99,7 @@ export class StateStream {
   private take(event: StateEvent): void {
     this.retryMs = RETRY_MS.first;
     this.state = withEvent(this.state, event, Date.now());
-    this.options.tell({ state: this.state, refusal: null });
+    this.options.onUpdate({ state: this.state, refusal: null });
   }
 }
 
@@ -120,13 +120,13 @@ async function* eventsOf(body: ReadableStream<Uint8Array>): AsyncGenerator<State
   }
 }
 
-async function refusalOf(response: Response): Promise<Told['refusal']> {
+async function refusalOf(response: Response): Promise<StateUpdate['refusal']> {
   const problem = (await response.json().catch(() => ({}))) as { readonly detail?: string };
   const message = problem.detail ?? `The node answered ${response.status}.`;
   const kind = response.status === 401 || response.status === 403 ? 'token' : 'unreachable';
   return { kind, message };
 }
 
-function unreachable(why: string): NonNullable<Told['refusal']> {
+function unreachable(why: string): NonNullable<StateUpdate['refusal']> {
   return { kind: 'unreachable', message: `This node does not answer. ${why}` };
 }

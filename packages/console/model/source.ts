@@ -112,9 +112,12 @@ export interface ClusterSource {
    */
   useToken(token: string): void;
   /**
-   * @param taken called, possibly many times, for a waiting append that the view's `waiting` does not list
+   * Appends an entry, and waits for its write concern.
+   *
+   * @param onProgress called repeatedly while the append waits, but only if `ClusterView.waiting` does not
+   *   list the append
    */
-  append(request: AppendRequest, signal: AbortSignal, taken: (receipt: Receipt) => void): Promise<AppendOutcome>;
+  append(request: AppendRequest, signal: AbortSignal, onProgress: (receipt: Receipt) => void): Promise<AppendOutcome>;
   /** Returns a node's entries among the `limit` seqs that begin at `from`. */
   entries(node: string, from: number, limit: number): Promise<readonly Entry[]>;
   /**

@@ -85,6 +85,7 @@ function Wires({ layout, disconnected }: { readonly layout: FlowLayout; readonly
           />
         )),
       )}
+      {/* The wire from the exchange to each queue is drawn as working, even if the queue's node is down. */}
       {layout.others.map(({ id }) => (
         <polyline
           key={id}
@@ -105,8 +106,9 @@ function NodeBox({ node, at }: NodeBoxProps) {
   const { duplicates = 0 } = node;
   const { word, tone } = appearanceOf(node);
   const leadership = leadershipOf(node);
+  const isInMasterColumn = at[0] < 50;
   return (
-    <div class={`flow-box flow-node ${at[0] < 50 ? 'flow-master' : ''}`} style={placed(at)} title={node.id}>
+    <div class={`flow-box flow-node ${isInMasterColumn ? 'flow-master' : ''}`} style={placed(at)} title={node.id}>
       <span>
         <StateMark tone={tone} /> <bdi>{node.id}</bdi>
       </span>

@@ -13,7 +13,7 @@ const USUAL_MS = 100;
  * The longest duration of a movement. Below this limit, a movement lasts as long as the interval between the
  * last two states.
  */
-const SPREAD_MS_MAX = 250;
+const LENGTH_MS_MAX = 250;
 
 export class Motion {
   private from: Positions = new Map();
@@ -28,11 +28,11 @@ export class Motion {
   move(to: Positions, now: number): void {
     const shown = this.at(now);
     const sinceLast = now - this.startedAt;
-    const wasIdle = sinceLast > SPREAD_MS_MAX * 4;
+    const wasIdle = sinceLast > LENGTH_MS_MAX * 4;
     const jumps = !this.isSmooth() || wasIdle || hasDecrease(shown, to);
     this.from = jumps ? to : new Map([...to].map(([name, position]) => [name, shown.get(name) ?? position]));
     this.to = to;
-    this.lengthMs = Math.min(SPREAD_MS_MAX, Math.max(16, sinceLast));
+    this.lengthMs = Math.min(LENGTH_MS_MAX, Math.max(16, sinceLast));
     this.startedAt = now;
   }
 

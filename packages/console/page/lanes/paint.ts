@@ -87,11 +87,12 @@ export function paint(brush: Brush, scene: Scene, palette: Palette): void {
   brush.textBaseline = 'middle';
   if (cell !== null) paintColumn(brush, scene, cell.seq, palette);
   const shown = shownRange(window, scene);
-  for (const [at, row] of rows.entries()) {
+  for (const [rowIndex, row] of rows.entries()) {
     brush.globalAlpha = row.isSilent ? 0.45 : 1;
-    for (const segment of segmentsOf(row, scene.head, shown)) paintSegment(brush, scene, { at, segment }, palette);
-    paintTruncationMark(brush, scene, { at, row }, palette);
-    paintEmptyEpoch(brush, scene, { at, row }, palette);
+    for (const segment of segmentsOf(row, scene.head, shown))
+      paintSegment(brush, scene, { rowIndex, segment }, palette);
+    paintTruncationMark(brush, scene, { rowIndex, row }, palette);
+    paintEmptyEpoch(brush, scene, { rowIndex, row }, palette);
     brush.globalAlpha = 1;
   }
   paintAxis(brush, scene, palette);
@@ -101,10 +102,10 @@ export function paint(brush: Brush, scene: Scene, palette: Palette): void {
 function paintSegment(
   brush: Brush,
   { window, width, entryOf }: Scene,
-  { at, segment }: { readonly at: number; readonly segment: Segment },
+  { rowIndex, segment }: { readonly rowIndex: number; readonly segment: Segment },
   palette: Palette,
 ): void {
-  const y = at * ROW_HEIGHT + CELL_TOP;
+  const y = rowIndex * ROW_HEIGHT + CELL_TOP;
   const { from, to, state } = segment;
   const { scale } = window;
   if (scale < CELL_WIDTH_MIN) {
@@ -117,7 +118,7 @@ function paintSegment(
   for (let seq = from; seq <= to; seq += 1) {
     const box = { x: xOf(window, seq), y, width: scale - gap };
     paintCell(brush, box, state, palette);
-    const entry = scale >= EPOCH_WIDTH_MIN ? entryOf(at, seq) : null;
+    const entry = scale >= EPOCH_WIDTH_MIN ? entryOf(rowIndex, seq) : null;
     if (entry === null) continue;
     // The cells of a silent node are faded, but their text is not.
     const { globalAlpha } = brush;
@@ -146,17 +147,17 @@ function paintEntry(brush: Brush, { x, y, width }: Box, { epoch, message }: Entr
 function paintEmptyEpoch(
   brush: Brush,
   { window }: Scene,
-  { at, row }: { readonly at: number; readonly row: Row },
+  { rowIndex, row }: { readonly rowIndex: number; readonly row: Row },
   palette: Palette,
 ): void {
   const { emptyEpoch = null, applied, truncated } = row;
   if (emptyEpoch === null || emptyEpoch === 1) return;
   const x = xOf(window, applied + 1);
   brush.fillStyle = palette['odd-mark'];
-  brush.fillRect(x, at * ROW_HEIGHT + CELL_TOP, 3, CELL_HEIGHT);
+  brush.fillRect(x, rowIndex * ROW_HEIGHT + CELL_TOP, 3, CELL_HEIGHT);
   // The label is placed after any truncated cells, so that it does not overlap them.
   const textX = xOf(window, Math.max(applied, truncated?.to ?? 0) + 1) + 7;
-  brush.fillText(`e${emptyEpoch} starts`, textX, (at + 0.5) * ROW_HEIGHT + 0.5);
+  brush.fillText(`e${emptyEpoch} starts`, textX, (rowIndex + 0.5) * ROW_HEIGHT + 0.5);
 }
 
 /** Returns as much of a message as fits in `width`, with a dot in place of each unprintable character. */
@@ -234,14 +235,14 @@ function paintBar(brush: Brush, { x, y, width }: Box, state: CellState, palette:
 function paintTruncationMark(
   brush: Brush,
   { window }: Scene,
-  { at, row }: { readonly at: number; readonly row: Row },
+  { rowIndex, row }: { readonly rowIndex: number; readonly row: Row },
   palette: Palette,
 ): void {
   if (row.truncated === null || row.truncated.from > row.applied) return;
   const x = xOf(window, row.truncated.from);
   const end = xOf(window, Math.min(row.truncated.to, row.applied) + 1);
   brush.fillStyle = palette['bad-mark'];
-  brush.fillRect(x, (at + 1) * ROW_HEIGHT - CELL_TOP + 1.5, Math.max(2, end - x - 2), 2);
+  brush.fillRect(x, (rowIndex + 1) * ROW_HEIGHT - CELL_TOP + 1.5, Math.max(2, end - x - 2), 2);
 }
 
 function paintAxis(brush: Brush, { rows, head, window, width, last }: Scene, palette: Palette): void {

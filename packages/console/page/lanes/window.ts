@@ -89,9 +89,10 @@ export function reveal(window: Window, seq: number, extent: Extent): Window {
  * @param perSecond the current append rate, in entries per second
  */
 export function followedScale(scale: number, perSecond: number, { width, last }: Extent): number {
-  const usual = Math.min(last, width / (last <= READABLE_LAST_MAX ? SCALE_READABLE : SCALE_USUAL));
+  const usualCount = Math.min(last, width / (last <= READABLE_LAST_MAX ? SCALE_READABLE : SCALE_USUAL));
   const scaleAt = (rateFactor: number) =>
-    stepBelow(width / Math.max(1, usual, Math.min(last, perSecond * FOLLOWED_S * rateFactor)));
+    stepBelow(width / Math.max(1, usualCount, Math.min(last, perSecond * FOLLOWED_S * rateFactor)));
+  // Entries become narrower at once, but wider only with a margin.
   return scaleAt(1) < scale ? scaleAt(1) : Math.max(scale, scaleAt(HYSTERESIS));
 }
 

@@ -1,5 +1,5 @@
 import { LiveSource } from '#console/live/live-source';
-import type { Told } from '#console/live/state-stream';
+import type { StateUpdate } from '#console/live/state-stream';
 import { type AppendRequest, Refusal } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
 import { knownState } from './reports';
@@ -19,7 +19,7 @@ class Page {
   readonly source: LiveSource;
   answers: (path: string) => Answered | Promise<Answered> = () => [404, { detail: 'nothing' }];
   readonly port = {
-    onmessage: null as ((event: { data: Told }) => void) | null,
+    onmessage: null as ((event: { data: StateUpdate }) => void) | null,
     postMessage: (asked: unknown) => this.posted.push(asked),
   };
 
@@ -45,7 +45,7 @@ class Page {
     });
   }
 
-  tell(told: Partial<Told>): void {
+  tell(told: Partial<StateUpdate>): void {
     this.port.onmessage?.({ data: { state: null, refusal: null, ...told } });
   }
 }

@@ -1,5 +1,5 @@
-import { type Asked, type Port, StateHub } from '#console/live/state-hub';
-import type { Told } from '#console/live/state-stream';
+import { type Port, StateHub, type Subscription } from '#console/live/state-hub';
+import type { StateUpdate } from '#console/live/state-stream';
 import { eventually } from '#tests/support/eventually';
 import { secondaryReport } from './reports';
 
@@ -7,12 +7,12 @@ const BASE_URL = 'http://node/';
 
 /** A tab of the browser. */
 class Tab implements Port {
-  readonly told: Told[] = [];
+  readonly told: StateUpdate[] = [];
   onmessage: Port['onmessage'] = null;
-  postMessage(told: Told): void {
+  postMessage(told: StateUpdate): void {
     this.told.push(told);
   }
-  ask(asked: Asked): void {
+  ask(asked: Subscription): void {
     this.onmessage?.({ data: asked });
   }
 }
