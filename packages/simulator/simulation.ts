@@ -2,14 +2,16 @@
  * Runs one simulation of a cluster, and reports the first rule that is broken (checks/README.md lists the
  * rules). A run has these stages:
  *
- * 1. The seed draws a *profile*: the cluster's shape and settings, and the faults of the run.
+ * 1. The seed draws a *profile*: the cluster's shape and settings, and the faults of the run. A *wild*
+ *    profile adds late starts, swapped or foreign disks, and forces (nemesis/profile.ts).
  * 2. The nodes start, and clients and readers use them while the *nemesis* injects faults.
  * 3. All faults are healed, and the cluster must converge.
  * 4. Depending on the profile, the cluster must then survive the fault of a host, full disks, slow disks and
  *    links, and a pause of a busy master. Finally, the logs are checked against what the clients were told.
  *
- * The nemesis may do more damage than the log is guaranteed to survive (checks/guarantee-ledger.ts). The run
- * then ends after the healing, and requires only that every client whose timeout expires gets an answer.
+ * The nemesis may do more damage than the log is guaranteed to survive. Such a run has *lost its guarantee*,
+ * and is checked against fewer rules (checks/guarantee-ledger.ts). It need not converge and skips stage 4,
+ * but every client whose timeout expires must still get an answer.
  *
  * A seed always gives the same trace, in Node and in a browser, and however the caller divides the run into
  * steps.
@@ -76,16 +78,19 @@ export interface RunResult {
   /** The number of steps of all state machines. */
   readonly steps: number;
   readonly simulatedMs: number;
+  /** The numbers of append attempts that were acknowledged, were refused, or have an unknown outcome. */
   readonly acknowledged: number;
   readonly refused: number;
   readonly unknown: number;
+  /** The number of entries that were truncated from a disk. */
   readonly truncations: number;
+  /** The number of leaderships that took appends. */
   readonly leaderships: number;
   /** The number of trims that took effect. */
   readonly trims: number;
   /** The number of times that the nemesis performed each kind of act. */
   readonly acts: Readonly<Record<string, number>>;
-  /** The status of the run's guarantee at its end. */
+  /** Whether the log's guarantees still applied at the end of the run. */
   readonly guarantee: GuaranteeStatus;
   readonly failure: Failure | null;
 }
@@ -103,9 +108,9 @@ const SUPERVISOR_MS = 1_000;
 const CALM_MS = 5_000;
 /** The pause of a busy master. It exceeds the longest event loop turns in docs/performance.md. */
 const BUSY_PAUSE_MS = 600;
-/** The share of the converged runs on disks that go on to fill the disks. */
+/** The probability that a converged run goes on to fill the disks. Runs with in-memory stores never do. */
 const FULL_DISKS_SHARE = 0.25;
-/** The share of the converged runs that go on with slow disks and links, if they allow large appends. */
+/** The probability that a converged run goes on with slow disks and links, if its profile allows that. */
 const SLOW_SHARE = 0.2;
 /** The bytes by which one request and some control records may exceed the master's in-flight limit. */
 const IN_FLIGHT_SLACK = 20_000;
@@ -181,6 +186,7 @@ export class Simulation {
     const readiness = new ReadinessChecker(this.world);
     this.checker = new LogChecker(
       this.ledger,
+      // The checker counts the records in a reorder buffer, so its byte limit is converted at 60 bytes each.
       { inFlightBytes: inFlightBytesMax + IN_FLIGHT_SLACK, bufferedRecords: bufferBytesMax / 60 },
       {
         appeared: (record, format) => this.appeared(record, format),
@@ -281,6 +287,7 @@ export class Simulation {
     if (profile.name === 'amnesia') nemesis.plan(profile.troubleMs - 1_000, () => this.forgetAll());
     yield profile.troubleMs;
     nemesis.heal();
+    // Wipe the nodes whose disks hold a foreign log, as an operator would.
     if (ledger.isGuaranteed) nemesis.emptyStrange();
     clients.stop();
     this.streamClients.stop();
@@ -290,6 +297,7 @@ export class Simulation {
       if (profile.isPromotable && profile.hosts > 1) yield* this.loseHost();
       if (!profile.inMemory) yield* this.fillDisks();
       if (!profile.inMemory && takesLargeAppends(profile)) yield* this.slowDown();
+      // A profile has `timers` only in the runs that test short election timeouts.
       if (profile.isPromotable && profile.timers !== undefined) yield* this.pauseBusyMaster();
       this.judge();
     } else yield* this.expireWaitingClients();
@@ -365,8 +373,8 @@ export class Simulation {
     const random = nemesis.random.split('slowness');
     const holder = this.holder();
     if (holder === null || !(this.options.slow ?? random.chance(SLOW_SHARE))) return;
-    // Wait until the queues of a lost broker have stopped stalling. During the stall, each member needs its
-    // own copy of the records through the master's link.
+    // The queues of a lost broker may still be stalled. Each member would then need its own copy of the
+    // records through the master's link, so the check waits until every batch is confirmed.
     yield* this.until('L1: the broker confirms every batch', () => holder.machine.view.inFlightBytes === 0);
     const kill = (node: string): void => nemesis.kill(node);
     yield* new Slowness({ world, clients, random, kill, leaderships: () => checker.leaderships }).check(holder);
@@ -401,9 +409,9 @@ export class Simulation {
   }
 
   /**
-   * Returns whether more than `acknowledged` appends have been acknowledged. If not, it sends an append
-   * unless one is open. Several attempts may be needed, because a master that has just lost the lock can
-   * still refuse the append or be deposed during it.
+   * Returns whether the count of acknowledged appends has risen above `acknowledged`. If it has not, and no
+   * append is waiting for its answer, this sends a new append. Several may be needed, because a master that
+   * has just lost the lock can refuse the append or be deposed during it.
    */
   private hasAcknowledgedMore(acknowledged: number): boolean {
     const holder = this.holder();
@@ -414,8 +422,7 @@ export class Simulation {
 
   /**
    * Polls `condition` until it holds, and throws if that takes longer than `CONVERGENCE_MS`.
-   * @param what a rule of two characters, a colon, a space and the expectation, as in "L1: the logs are
-   * equal"
+   * @param what the rule's two-character name and the expectation, as in "L1: the logs are equal"
    */
   private *until(what: string, condition: () => boolean): Course {
     const { timeline } = this.world;
@@ -434,6 +441,7 @@ export class Simulation {
    */
   private readmitRemoved(): void {
     const holder = this.holder();
+    // Wait until a master leads and accepts requests.
     if (holder?.machine.view.refusal(this.world.now) !== null) return;
     for (const node of this.members) if (holder.machine.view.removed.includes(node)) this.nemesis.admit(holder, node);
   }
@@ -496,8 +504,9 @@ export class Simulation {
   }
 
   /**
-   * Checks that a node hides only trimmed entries. The trim is normally a record in the final log. It may
-   * lack a committed record if it was requested as unrecorded, or if a disk has been full.
+   * Checks that a node hides only trimmed entries from its readers. A trim normally has a record in the final
+   * log. That record may be missing if the trim was requested with `isUnrecorded`, or if a disk has been
+   * full.
    */
   private checkHidden(node: string, { shown: { outline } }: MasterProcess): void {
     const wasFull = this.hasFilledDisks || 'fill disk' in this.nemesis.counts;
@@ -517,6 +526,7 @@ export class Simulation {
       throw new Violation('L1', `${node} differs at index ${at + 1}`);
   }
 
+  /** Checks a record when the first node stores it, and reports its entry to the history. */
   private appeared(record: LogRecord, format: LogFormat): void {
     if (record.index - record.seq > CONTROL_RECORDS_MAX) throw new Violation('bounds', 'control records without end');
     if (record.control !== null) return;

@@ -55,6 +55,7 @@ export class RunTrace {
     this.mix(this.codeOf(what.split(' ')[0] ?? ''));
     const kept = { at, node: '---', event: { type: what }, effects: [], state: null };
     if (this.isFull || this.kept.length < STEPS_KEPT) this.kept.push(kept);
+    // With the offset, the note does not overwrite the latest step.
     else this.kept[(this.steps + 7) % STEPS_KEPT] = kept;
   }
 

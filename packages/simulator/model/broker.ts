@@ -48,7 +48,8 @@ export class BrokerModel {
    */
   hasForgotten = false;
   /**
-   * The carrier for connections that are opened from now on. If it is null, they use the timeline directly.
+   * Lets the console's lab intercept the messages of connections that are opened from now on (connection.ts).
+   * If it is null, messages are scheduled directly on the timeline.
    */
   carrier: Carrier | null = null;
   readonly exclusive: ExclusiveQueues;
@@ -130,7 +131,10 @@ export class BrokerModel {
     this.queues.set(node, queue);
   }
 
-  /** Makes a host's broker silent. Until `restoreHost`, it accepts no connection and releases none. */
+  /**
+   * Makes a host's broker silent. Until `restoreHost`, it accepts no new connection, and does not free the
+   * exclusive queues of a connection that has ended.
+   */
   silenceHost(host: number): void {
     this.silentHost = host;
   }
@@ -146,6 +150,7 @@ export class BrokerModel {
       this.release(connection);
     }
     this.exclusive.resume();
+    // This routes the held publishes, unless an alarm still blocks them.
     this.setBlocked(this.isBlocked);
     for (const queue of this.queues.values()) queue.pump(this.faults.prefetch);
   }
@@ -183,6 +188,7 @@ export class BrokerModel {
     queue?.pump(this.faults.prefetch);
   }
 
+  /** Requeues an unsettled delivery. */
   giveBack(node: string, tag: number): void {
     const queue = this.queues.get(node);
     queue?.giveBack(tag, this.random.chance(this.faults.requeueToBackRate));

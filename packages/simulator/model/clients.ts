@@ -1,15 +1,16 @@
 /**
  * Simulates the clients that append during a run, and reports their requests and answers to the `History` for
- * checking. An *operation* is one append as the client sees it, and each try of it is an *attempt*.
+ * checking. An *operation* is one append as the client sees it, and each try of it is an *attempt*. A `Line`
+ * holds the stream fields of one entry.
  *
  * - Clients append with every write concern, with and without ids. They send single entries, atomic bulk
- *   appends, or several separate appends in one event of the master.
+ *   appends, or several separate appends that reach the master's state machine in one `append` event.
  * - They time out, disconnect, and retry at any master that is running. A client without a timeout waits
  *   indefinitely, and must be answered in the end.
  * - Occasionally they send the same append twice at once, reuse an id for another text, or use an id that the
  *   master is about to generate.
  * - In some runs, appends expect a head (`expectedSeq`), and two of them may race for the same head.
- * - In some runs, clients ask any master for a linearizable read, including one that does not know that it
+ * - In some runs, clients ask any master for a linearizable read, even a master that does not know that it
  *   has been replaced.
  */
 import { isUnmetCondition } from '#master/core/append';
@@ -246,8 +247,8 @@ export class Clients {
   }
 
   /**
-   * Sends the attempts as separate appends in one event, like the lines of one request. If the core takes
-   * only the first few, the others follow in another event.
+   * Sends the attempts as separate appends in one `append` event. If the master takes only the first few, the
+   * others count as refused, and are sent again at once in another event.
    */
   private attemptAll(attempts: readonly Attempt[], timeoutMs: number | null): void {
     const [first] = attempts as readonly [Attempt];
@@ -258,6 +259,7 @@ export class Clients {
       this.history.try(attempt.operation);
       this.open.add(attempt);
     }
+    // If the master takes only some attempts, `process.append` shortens this list before it returns.
     const taken = [...attempts];
     const check = this.rejectionCheck(first);
     const onOutcome = (answer: AppendAnswer): void => {
@@ -285,6 +287,7 @@ export class Clients {
     const floor = this.history.beginRead();
     return (answer) => {
       if (!isUnmetCondition(answer)) return;
+      // A truncation may have removed the records on which the rejection was based.
       if (view.truncations === truncations) checkRejection(operation, answer, process, { commit, isUpgraded });
       if (!this.options.isForced && this.world.options.quorumAppend) this.history.endRead(floor, view.lastSeq);
     };

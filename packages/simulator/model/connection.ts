@@ -16,9 +16,11 @@ import { type Faults, msFor } from './faults';
 interface Cargo {
   readonly envelope: Envelope;
   readonly via: 'entries' | 'replies' | 'control';
-  /** Keeps AMQP's accounting intact if a carrier drops the message. */
+  /**
+   * Is called if a `Carrier` drops the message. It settles the delivery, or reports the publish as failed.
+   */
   readonly onDropped?: () => void;
-  /** Sends a copy of the message. It is set if a carrier cannot duplicate it by calling `arrive` twice. */
+  /** Makes the queue deliver a copy under a new tag. Without it, a `Carrier` just calls `arrive` twice. */
   readonly duplicate?: () => void;
 }
 
@@ -32,8 +34,8 @@ export interface Hop {
 }
 
 /**
- * Takes over the scheduling of hops, so that the lab can show, drop, delay or duplicate them. A run is
- * unchanged if the carrier schedules each hop at its `arrivesAtMs`.
+ * Takes over the scheduling of hops, so that the console's lab can show, drop, delay or duplicate them. A run
+ * is unchanged if the carrier schedules each hop at its `arrivesAtMs`.
  */
 export type Carrier = (hop: Hop) => void;
 
@@ -52,7 +54,10 @@ export class Connection {
   nodeOpen = true;
   /** The time at which the last published batch reaches each queue. A later batch must not arrive earlier. */
   readonly queueAt = new Map<string, number>();
-  /** The number of messages sent to unreachable queues, and the time at which the broker refuses them. */
+  /**
+   * The state of RabbitMQ's credit flow (exclusive-queues.ts). `spent` counts the messages that were sent to
+   * unreachable queues. At the time `renewedAt`, the broker refuses them and the count starts again.
+   */
   credit = { spent: 0, renewedAt: 0 };
   /** The arrival time of the last message to the broker. `downAt` is that of the last message to the node. */
   private upAt = 0;

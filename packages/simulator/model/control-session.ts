@@ -13,7 +13,7 @@ import type { Envelope } from './envelope';
 import { REPLIES } from './exclusive-queues';
 import type { Faults } from './faults';
 
-/** The backoff before a node reconnects after it has withdrawn from its node id. */
+/** The backoff before a node reconnects after `withdraw`. */
 const WITHDRAWN: RetryPolicy = { delayMsMin: 1_000, delayMsMax: 15_000 };
 
 /** The part of the world (world.ts) that a session uses. */
@@ -89,8 +89,8 @@ export class ControlSession {
   }
 
   /**
-   * Asks the broker whether the lock is free of a living holder. `done` is not called if the session is down
-   * or ends first.
+   * Asks the broker whether the lock is free. A lock whose holder's broker is down counts as free. `done` is
+   * not called if the session is down or ends first.
    */
   lookAtLock(done: (isFree: boolean) => void): void {
     if (this.up === null) return;
@@ -114,8 +114,9 @@ export class ControlSession {
   }
 
   /**
-   * Disconnects for a while, so that another process can take the node id. The connection is closed after a
-   * short delay, which gives the messages that were just sent a chance to arrive.
+   * Disconnects for a while, so that another process can take the node id. A secondary does this when it
+   * meets a master of another log. The connection is closed after a short delay, which gives the messages
+   * that were just sent a chance to arrive.
    */
   withdraw(): void {
     const { connection, world } = this;

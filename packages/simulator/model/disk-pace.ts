@@ -25,8 +25,8 @@ export class DiskPace {
   }
 
   /**
-   * Returns the time after which a hard state that is saved now is durable. Hard states that wait are saved
-   * together.
+   * Schedules a save of the hard state, and returns the delay until it is durable. Saves run one at a time.
+   * All saves that wait for the running one are merged into a single write.
    */
   hardStateMs(now: number): number {
     const startsAt = Math.max(now, this.saving.endsAt);

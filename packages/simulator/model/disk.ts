@@ -26,7 +26,7 @@ import { crc32 } from './crc32';
 import { DiskPace } from './disk-pace';
 import type { Faults } from './faults';
 
-/** The longest time for which a backup delays a drop by keeping the files, in milliseconds. */
+/** The longest time for which a running backup delays a `drop`, in milliseconds. */
 const BACKUP_MS = 5_000;
 
 type WriteEnd = { readonly checksum: number } | { readonly fatal: boolean; readonly what: string };
@@ -63,9 +63,11 @@ export class DiskModel {
   /** If true, no write finds free space. */
   full = false;
   /**
-   * The disk's capacity in entries, and the number of further entries that fit into its reserve. A write that
-   * begins below a limit is accepted whole. The log of such a disk counts as one file, which only an exact
-   * drop shortens. Null means that the capacity is unlimited.
+   * The disk's capacity in entries, and the number of further entries that fit into its reserve. Null means
+   * that the capacity is unlimited. A write that begins below a limit is accepted whole.
+   *
+   * A disk with a capacity keeps its log in a single file. A normal `drop` deletes only whole files, so it
+   * frees nothing there. Only an exact `drop` does.
    */
   size: { readonly entries: number; readonly reserve: number } | null = null;
   /** The extra time that a write takes on this disk, on top of the world's `Faults`, in milliseconds. */
@@ -194,6 +196,7 @@ export class DiskModel {
     this.enqueue({ after: index });
   }
 
+  /** Deletes the trimmed records up to `index` from the start of the log, after a delay. See also `size`. */
   drop({ index, isExact, isUrgent }: DropEffect, done: () => void): void {
     const { crashes } = this;
     const { timeline, random, faults } = this.parts;
@@ -213,12 +216,16 @@ export class DiskModel {
     return this.durableRecords.slice(0, Math.min(this.durableRecords.length, ...ends));
   }
 
-  /** Replaces the log with a snapshot that stands for these records. The process must be down. */
+  /**
+   * Installs a Raft snapshot: the log then begins after `records`, which count as dropped. The process must
+   * be down.
+   */
   install(records: readonly LogRecord[]): void {
     const { store, hardState } = this;
     const commit = Math.max(hardState.commit, records.length);
     const isLost = this.lostStores.has(store);
     this.restore({ base: records.length, store, durableRecords: records, hardState: { ...hardState, commit } });
+    // `restore` has removed the id from `lostStores`, but a snapshot does not undo an earlier loss.
     if (isLost) this.lostStores.add(store);
   }
 
@@ -333,8 +340,8 @@ export class DiskModel {
   }
 
   /**
-   * Returns a copy of the disk's content for `restore`, like a backup of its folder. The process must be
-   * down.
+   * Returns a backup of the disk's content for `restore`. It is unrelated to the Raft snapshot of `install`.
+   * The process must be down.
    */
   snapshot(): DiskSnapshot {
     const { base, store, durableRecords, hardState } = this;
@@ -352,6 +359,7 @@ export class DiskModel {
       this.running.push(crc32(record.bytes, this.checksum));
       this.durableRecords.push(record);
     }
+    // Rebuild the view and its indexes.
     this.crash();
   }
 
@@ -360,7 +368,10 @@ export class DiskModel {
     this.restore(other.snapshot());
   }
 
-  /** Keeps only the first `keep` durable records, and assigns a new store id. */
+  /**
+   * Keeps only the first `keep` durable records, and assigns a new store id. The first `crash` ends the
+   * queued work, and the second rebuilds the view and its indexes.
+   */
   private lose(keep: number): void {
     this.crash();
     this.durableRecords = this.durableRecords.slice(0, keep);

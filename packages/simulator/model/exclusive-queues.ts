@@ -44,8 +44,9 @@ export class ExclusiveQueues {
   constructor(private readonly parts: Parts) {}
 
   /**
-   * The name of the lock's queue, which may be a fallback name such as `replies.2`. It is null if the
-   * majority of the brokers can reach no such queue.
+   * The name of the lock's queue, or null if the majority of the brokers can reach no such queue. A master
+   * takes a fallback name such as `replies.2` while `replies` is stuck on a lost broker
+   * (shared/protocol/exclusive-names.ts).
    */
   get lock(): string | null {
     for (const [name, { connection }] of this.queues)

@@ -2,6 +2,9 @@
  * Runs the real state machine of a master in the simulated world. This class stands in for
  * services/master/driver.ts, the master's broker adapter and its table of append requests. It feeds events to
  * the machine, and performs the machine's effects on the simulated disk and broker.
+ *
+ * The *role's connection* holds the lock and publishes the batches. A promotable master also has a control
+ * connection (control-session.ts).
  */
 
 import type { ForcePlan } from '#master/core/election/force';
@@ -49,7 +52,10 @@ interface AppendRequest {
 
 /** The time for which a master leaves the lock free after a `yield` effect. */
 const YIELD_MS = 1_500;
-/** The longer time that applies if members hold another log, so that a node of that log can take the lock. */
+/**
+ * The time for which a master leaves the lock free if it is outnumbered by members that hold another log. It
+ * is longer, so that one of those nodes can take the lock.
+ */
 const YIELD_TO_OTHERS_MS = 10_000;
 
 export class MasterProcess extends SimProcess<MasterHost> {
@@ -61,7 +67,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
   private lockedOut = false;
   /** The callbacks of the appends that wait for an answer, by request number. */
   private readonly listeners = new Map<number, (answer: AppendAnswer, request: number) => void>();
-  /** The `took` callback of the append that is being dispatched. */
+  /** The callback that `append` was last given, for the machine's `took` effect. */
   private took: ((count: number) => void) | undefined;
   private readonly replies = new Map<number, (reply: never) => void>();
   /** The requests whose clients have disconnected. The machine may still answer them. */
@@ -121,9 +127,9 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /**
-   * Returns whether this process really holds the lock and can still receive broadcasts. If it has lost the
-   * lock, its connection is severed. Returns true if no session is up, because the process then has no belief
-   * that could be stale.
+   * Returns false if this process wrongly believes that it holds the lock, and then severs its connection. It
+   * also returns false if the control connection is severed, because broadcasts may then have been missed. A
+   * process that is not up does not believe that it holds the lock, so the result is true.
    */
   confirmLock(): boolean {
     const { isUp, connection } = this;
@@ -134,7 +140,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
     return false;
   }
 
-  /** Requests a trim of the entries below the seq `before`, as an operator would. */
+  /**
+   * Requests a trim of the entries below the seq `before`, as an operator would.
+   * @param published the last seq that was published to the committed stream, if there is such a stream
+   */
   trim(before: number, onOutcome: (trim: Trim) => void, published?: number, way: TrimWay = {}): void {
     const request = this.world.nextRequest();
     this.replies.set(request, onOutcome);
@@ -148,8 +157,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /**
-   * The voters' wall-clock time, against which retention measures the age of entries. It is null if that time
-   * has jumped, or if a majority has not been heard yet.
+   * The wall-clock time that a majority of the voters has reached, against which retention measures the age
+   * of entries. It is null if that time has jumped, or if a majority has not been heard yet.
    */
   get time(): number | null {
     const { world, node, machine } = this;
@@ -253,6 +262,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
     const freshBroker = !broker.knowsLog;
     broker.hasControl = true;
     if (this.machine.view.holdsLog) this.declareLog(connection);
+    // A promotable master has a reply queue too, whose messages may overtake those of the lock's queue.
     broker.exclusive.consume(connection, this.lock, (envelope) =>
       enter(() => this.receive(envelope, this.control !== null)),
     );
@@ -382,8 +392,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /**
-   * Declares the log at the broker. The delay stands for the real driver's disk write, which first uses up a
-   * permission to bootstrap.
+   * Declares the log at the broker, after a short delay. In that time the real driver writes to the disk that
+   * a permission to bootstrap (`rlog begin`) has been used.
    */
   private declareLogSoon(): void {
     this.soon(() =>
@@ -444,6 +454,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
     this.refused(publish);
   }
 
+  /**
+   * Reports a publish as unconfirmed. A publish that is not pending is reported only while the process is not
+   * up, as when it could not be sent at all.
+   */
   private refused(publish: number): void {
     if (!this.pending.delete(publish) && this.isUp) return;
     this.dispatch({ type: 'unconfirmed', publish, random: this.world.random.next() });

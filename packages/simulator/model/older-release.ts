@@ -1,4 +1,7 @@
-/** Models how a secondary of a release without format 3 differs on the wire. */
+/**
+ * Models how a secondary of an older release differs on the wire. That release does not know log format 3,
+ * which adds streams, types and headers to entries.
+ */
 import type { LogRecord } from '#protocol/record';
 import type { WireMessage } from '#protocol/wire/messages';
 

@@ -31,7 +31,7 @@ export class SecondaryProcess extends SimProcess {
    * apply instead.
    */
   injector: FaultInjector | null = null;
-  /** True if the machine wants the entries queue to be consumed. The wish survives a reconnect. */
+  /** True if the machine has asked to consume the entries queue. It stays true across a reconnect. */
   private isWanted = false;
   /** The number of the current consumer's channel. Deliveries from an earlier channel are dropped. */
   private channel = 0;
@@ -201,6 +201,7 @@ export class SecondaryProcess extends SimProcess {
     });
   }
 
+  /** Tells the machine that the entries queue does not exist. */
   private missing(channel: number): void {
     if (channel !== this.channel || !this.isWanted) return;
     this.isWanted = false;

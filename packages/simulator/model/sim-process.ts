@@ -84,8 +84,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   /** The bytes of the records that this process has sent in answer to fetches. */
   servedBytes = 0;
   /**
-   * The time at which the session came up, or null while it is down. A thaw or a change of the alarm resets
-   * it.
+   * The time at which the session came up, or null while it is down. For the sake of `steadyMs`, it moves to
+   * the current time after a freeze, and when an alarm begins or ends.
    */
   private upSince: number | null = null;
   /**
@@ -145,6 +145,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   abstract readonly machine: object;
   abstract readonly shown: Shown;
   protected abstract tick(): void;
+  /** Dispatches an event that both kinds of machine accept. */
   protected abstract tell(event: Dropped | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }): void;
   abstract receiveControl(envelope: Envelope): void;
   /** Sets up the role's queues on a connection that has just been opened. */
@@ -299,6 +300,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
    * message is for the machine instead.
    */
   protected takeRepairMessage(message: WireMessage, replyTo: string | null): boolean {
+    // An older release passes even a repair's fetch to its machine. It ignores only the fetches that it has
+    // broadcast itself.
     if (message.type === 'fetch' && this.isOlder) return message.node === this.node;
     const effects = this.repair.receive(this.world.now, message, replyTo, this.repairFacts);
     for (const effect of effects ?? []) this.performRepair(effect);
@@ -328,7 +331,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   }
 
   /**
-   * Fetches a snapshot from the owner of the queue `to`, or from the lock's holder if `to` is null. One delay
+   * Fetches a snapshot from the owner of the queue `to`, or of the queue `REPLIES` if `to` is null. One delay
    * stands for the transfer of all pieces. Nothing arrives if the source has become unreachable or has
    * dropped more records meanwhile.
    */

@@ -90,7 +90,7 @@ export class StreamClients {
     });
     if (random.chance(0.2)) clients.appendEach(lines);
     else clients.appendUnit(lines);
-    // A rival arrives while these lines are being collected or stored.
+    // A rival sends the same lines while the master is still collecting or storing the first append.
     if (random.chance(0.3)) this.later(3, () => clients.appendUnit(lines));
   }
 
@@ -121,7 +121,8 @@ export class StreamClients {
   }
 
   private handleBatch(instance: Instance, process: SimProcess): void {
-    // The scan includes trimmed input, which would stop a real consumer for the rest of the run.
+    // A real consumer stops if its input was trimmed. This scan includes the trimmed entries, so that the
+    // consumer keeps working for the rest of the run.
     const seqs = scanStream(process, CONSUMER.input, process.shown.commit).map(({ seq }) => seq);
     const inputs = seqs.filter((seq) => seq > instance.position).slice(0, this.random.between(1, 6));
     if (inputs.length > 0) this.commit(instance, inputs);

@@ -96,7 +96,7 @@ export class World {
   readonly trace = new RunTrace();
   readonly disks = new Map<string, DiskModel>();
   readonly processes = new Map<string, SimProcess>();
-  /** The secondaries that run a release without format 3. */
+  /** The secondaries that run an older release, which does not know log format 3 (older-release.ts). */
   readonly olderNodes = new Set<string>();
   /** The outcomes of membership changes, by request number. */
   readonly memberChanges = new Map<number, string>();
@@ -204,6 +204,9 @@ export class World {
     this.promotions.get(process.node)?.tick(process);
   }
 
+  /**
+   * Records the outcome of a leadership transfer. If the successor is ready, the master becomes a secondary.
+   */
   transferred(process: SimProcess, { request, reply: transfer }: Reply<'transfer'>): void {
     this.transfers.set(request, transfer);
     if (transfer.outcome !== 'ready') return;
