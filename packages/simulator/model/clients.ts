@@ -60,13 +60,13 @@ export class Clients {
   /**
    * True if this run sends several texts as separate appends in one event, instead of as one atomic append.
    */
-  private readonly isSharing: boolean;
+  private readonly sendsSeparately: boolean;
   /** The generator for expected heads. It is separate, so that its draws do not shift those of `random`. */
-  private readonly expecting: SeededRandom;
+  private readonly headRandom: SeededRandom;
   /** True if some appends of this run expect a head. */
   private readonly isExpecting: boolean;
   /** The generator for linearizable reads, which only some runs make. */
-  private readonly reading: SeededRandom;
+  private readonly readRandom: SeededRandom;
   private readonly isReading: boolean;
   private readonly recentIds: string[] = [];
   /** The ids that may have been used for more than one text. Only these ids may cause a conflict. */
@@ -79,11 +79,11 @@ export class Clients {
     private readonly random: SeededRandom,
     private readonly options: ClientOptions,
   ) {
-    this.isSharing = random.split('sharing').chance(0.3);
-    this.expecting = random.split('expecting');
-    this.isExpecting = !options.isForced && this.expecting.chance(0.3);
-    this.reading = random.split('linearizable');
-    this.isReading = !options.isForced && this.reading.chance(0.3);
+    this.sendsSeparately = random.split('sharing').chance(0.3);
+    this.headRandom = random.split('expecting');
+    this.isExpecting = !options.isForced && this.headRandom.chance(0.3);
+    this.readRandom = random.split('linearizable');
+    this.isReading = !options.isForced && this.readRandom.chance(0.3);
   }
 
   start(): void {
@@ -147,7 +147,7 @@ export class Clients {
   private runClient(): void {
     this.world.timeline.after(1 + this.random.below(2 * this.options.thinkMs), () => {
       if (this.isOver) return;
-      if (this.isReading) this.readLast();
+      if (this.isReading) this.readLinearizably();
       this.append();
       this.runClient();
     });
@@ -158,7 +158,7 @@ export class Clients {
     if (process === null) return;
     const count = this.random.chance(0.1) ? this.random.between(2, 4) : 1;
     const texts = Array.from({ length: count }, () => this.text());
-    const isSeparate = count > 1 && this.isSharing;
+    const isSeparate = count > 1 && this.sendsSeparately;
     const hasIds = this.random.chance(0.5);
     const takenId = this.random.chance(0.05) ? this.clashingId(process) : null;
     const ids = hasIds ? texts.map((text) => this.ownId(text)) : texts.map(() => null);
@@ -166,22 +166,22 @@ export class Clients {
     const expectedSeq = isSeparate ? null : this.expectation(process);
     const asked = { ids, writeConcern: this.drawConcern(), process, triesLeft: this.random.below(5), expectedSeq };
     const timeoutMs = this.random.chance(0.6) ? this.random.between(20, 3_000) : null;
-    const begun = (some: readonly string[], first: number): Attempt => ({
+    const beginAttempt = (some: readonly string[], first: number): Attempt => ({
       operation: this.history.begin(some, expectedSeq),
       ...asked,
       ids: ids.slice(first, first + some.length),
     });
-    const attempts = isSeparate ? texts.map((text, at) => begun([text], at)) : [begun(texts, 0)];
+    const attempts = isSeparate ? texts.map((text, at) => beginAttempt([text], at)) : [beginAttempt(texts, 0)];
     this.attemptAll(attempts, timeoutMs);
     if (hasIds && this.random.chance(0.1)) this.attemptAll(attempts, timeoutMs);
-    if (expectedSeq !== null && this.expecting.chance(0.5)) this.attempt(this.rivalOf(asked), timeoutMs);
+    if (expectedSeq !== null && this.headRandom.chance(0.5)) this.attempt(this.rivalOf(asked), timeoutMs);
   }
 
   /** Sometimes asks a random master for a linearizable read, and checks that the answer is not stale. */
-  private readLast(): void {
+  private readLinearizably(): void {
     const up = this.world.options.masters.flatMap((node) => this.world.masterOf(node) ?? []);
-    if (up.length === 0 || !this.reading.chance(0.5)) return;
-    const process = this.reading.pick(up);
+    if (up.length === 0 || !this.readRandom.chance(0.5)) return;
+    const process = this.readRandom.pick(up);
     const floor = this.history.beginRead();
     process.enter(() =>
       process.read((answer) => {
@@ -195,8 +195,8 @@ export class Clients {
    * real head, and sometimes off by one.
    */
   private expectation({ machine }: MasterProcess): number | null {
-    if (!this.isExpecting || !this.expecting.chance(0.3)) return null;
-    return Math.max(0, machine.view.head + (this.expecting.chance(0.1) ? this.expecting.between(-1, 1) : 0));
+    if (!this.isExpecting || !this.headRandom.chance(0.3)) return null;
+    return Math.max(0, machine.view.head + (this.headRandom.chance(0.1) ? this.headRandom.between(-1, 1) : 0));
   }
 
   /** Returns another append that expects the same head. */
@@ -217,8 +217,8 @@ export class Clients {
    */
   private clashingId({ machine }: MasterProcess): string {
     const seq = machine.view.outline.lastSeq + this.random.between(-2, 3);
-    const given = generatedId(machine.view.epoch.reign, Math.max(seq, 1));
-    const id = this.random.chance(0.5) ? given : (this.recentIds[this.random.below(RECENT_IDS)] ?? given);
+    const generated = generatedId(machine.view.epoch.reign, Math.max(seq, 1));
+    const id = this.random.chance(0.5) ? generated : (this.recentIds[this.random.below(RECENT_IDS)] ?? generated);
     this.sharedIds.add(id);
     return id;
   }

@@ -77,7 +77,7 @@ export class ExclusiveQueues {
   /** Deletes all queues of a connection, or just the queue named `only`. */
   release(connection: Connection, only?: string): void {
     for (const [name, queue] of this.queues)
-      if (queue.connection === connection && (only ?? name) === name) this.queues.delete(name);
+      if (queue.connection === connection && (only === undefined || only === name)) this.queues.delete(name);
   }
 
   broadcast(from: Connection, envelope: Envelope): void {
@@ -157,7 +157,8 @@ export class ExclusiveQueues {
   private perform(connection: Connection, request: NameRequest, answered: (answer: NameAnswer) => void): void {
     if (request.do === 'probe') return this.probeAll(connection, request.queues, answered);
     const { queue } = request;
-    if (request.do === 'declare' && (this.connectionOf(queue) ?? connection) !== connection) return answered('refused');
+    const owner = this.connectionOf(queue);
+    if (request.do === 'declare' && owner !== null && owner !== connection) return answered('refused');
     this.whenDeclaring(connection, () => {
       if (request.do === 'delete') this.release(connection, queue);
       answered(request.do === 'delete' || this.declare(connection, queue) ? 'done' : 'refused');

@@ -113,7 +113,11 @@ export class SecondaryProcess extends SimProcess {
       exclusive.whenDeclaring(connection, () => {
         exclusive.declare(connection, queue);
         exclusive.consume(connection, queue, (envelope) => enter(() => this.receiveControl(envelope)));
-        connection.down(() => enter(() => Object.assign(this, { answerTo: queue })));
+        connection.down(() =>
+          enter(() => {
+            this.answerTo = queue;
+          }),
+        );
       }),
     );
   }

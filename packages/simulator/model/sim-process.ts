@@ -161,7 +161,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   protected abstract routeTo(node: string): string;
 
   begin(): void {
-    this.ticking();
+    this.scheduleTick();
     this.later(1 + this.world.random.below(3), () =>
       this.control === null ? this.connect() : this.control.attach(this),
     );
@@ -393,7 +393,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     this.connectAfter(pauseMs);
   }
 
-  private ticking(): void {
+  private scheduleTick(): void {
     this.world.timeline.after(this.world.options.tickMs, () => {
       if (!this.isAlive) return;
       if (!this.frozen) {
@@ -402,7 +402,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
         this.tick();
         if (this.isAlive) this.world.ticked(this);
       }
-      this.ticking();
+      this.scheduleTick();
     });
   }
 }
