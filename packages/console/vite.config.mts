@@ -16,8 +16,8 @@ const config: UserConfig = {
   root: 'packages/console/page',
   // Asset URLs are relative, because a reverse proxy may serve a node below a path.
   base: './',
-  // Vite reads paths as URLs, so tools/build-console.ts passes a checkout such as "C#" through a symlink with
-  // a plain name. Resolving the symlink would undo that.
+  // Vite reads paths as URLs, and so misreads a path with `#`, `?` or `%`. For such a checkout,
+  // tools/build-console.ts gives Vite a symlink with a plain name. Vite must not resolve that symlink.
   resolve: { preserveSymlinks: true },
   plugins: [codeTour, labFile(BROWSERS)],
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },

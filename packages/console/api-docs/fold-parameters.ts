@@ -1,6 +1,7 @@
 /**
- * A plugin of Swagger UI that puts an operation's optional parameters behind a button, so that its body
- * and Execute fit on one screen. A parameter with an example stays visible, because the form sends it.
+ * A plugin of Swagger UI that hides an operation's optional parameters behind a button, so that the request
+ * body and the "Execute" button fit on one screen. A parameter with an example stays visible, because the
+ * form sends it.
  */
 
 /** Swagger UI keeps the document in Immutable.js collections. */
@@ -22,8 +23,8 @@ interface System {
 }
 
 export function foldParameters({ React }: System): object {
-  // An operation that was unfolded never folds again. The form keeps entered values after the operation is
-  // closed, and would send them while they are hidden.
+  // The form keeps entered values when an operation is closed and reopened, and would send them even if they
+  // were hidden. So an operation that was unfolded stays unfolded.
   const unfolded = new Set<string>();
   const parameters = (original: unknown) => (props: Props) => {
     const operation = props.pathMethod.join();

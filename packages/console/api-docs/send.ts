@@ -29,7 +29,7 @@ export async function send(node: Node, url: string, init: RequestInit): Promise<
   const ask = (path: string) => fetch(node.baseUrl + path, { ...init, redirect: 'manual' });
   const path = url.slice(node.baseUrl.length);
   let response = await ask(path);
-  // A node redirects `/nodes/<its own id>/…` to itself.
+  // A node redirects `/nodes/<its own id>/…` to the same path without that prefix.
   const own = path.replace(/^nodes\/[^/]+\//, '');
   if (isRedirect(response) && own !== path) response = await ask(own);
   if (!isRedirect(response)) return cutEventStream(response);

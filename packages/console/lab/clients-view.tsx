@@ -5,9 +5,7 @@ import type { ClientStatus } from './play/calls';
 
 interface ClientsViewProps {
   readonly clients: readonly ClientStatus[];
-  /**
-   * The node that is drawn as the master. A client that asked another node shows its name, and has no arrow.
-   */
+  /** The node that is drawn as the master. A client of another node names that node, and has no arrow. */
   readonly master: string | undefined;
 }
 

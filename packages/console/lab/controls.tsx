@@ -83,7 +83,8 @@ function Controls({ lab }: { readonly lab: LabSource }) {
         )}
         <RunReport status={status} />
       </section>
-      {/* Scenes share seeds, and thus log ids. The key clears another scene's entries from the lanes. */}
+      {/* The lanes clear their cached entries when the log id changes, but scenes with the same seed have the
+          same log id. The key gives each scene new lanes. */}
       <Lanes key={`${status.scene?.id} ${setup?.without}`} view={view} />
       <LastSteps status={status} />
       <section class="panel lab-tools" aria-label="Cluster">

@@ -44,10 +44,10 @@ export const actSchema = z.discriminatedUnion('do', [
   act('load', { perSecond: z.number().min(0).max(LOAD_MAX), w: writeConcern }),
 
   act('start', { node }),
-  /** The node shuts down gracefully, and tells the others that it leaves. */
+  /** The node shuts down gracefully, and sends a shutdown notice first. */
   act('stop', { node }),
   act('kill', { node }),
-  /** The process is suspended without noticing it, as by SIGSTOP. */
+  /** The process is suspended until `thaw` or `heal`, as by SIGSTOP. */
   act('freeze', { node }),
   act('thaw', { node }),
   /** An operator asks the master to transfer leadership to this node. */

@@ -11,7 +11,7 @@ import { takenAt } from './entries';
 import { foremostMaster } from './leader';
 import { type NodeContext, nodeView } from './node-view';
 
-/** A simulated world, with the facts that the view needs beyond its processes and disks. */
+/** The input of `clusterView`: a simulated world, and the facts that the world itself does not hold. */
 export interface Shown extends Pick<NodeContext, 'faultsOf' | 'canAct' | 'isUnguarded'> {
   readonly world: World;
   readonly nodes: readonly string[];

@@ -1,9 +1,11 @@
 /**
- * Extends the simulation's invariant checker with the lab's reactions to processes that start and end.
+ * Extends the simulation's invariant checker with the lab's reactions to processes that start and end. A
+ * `World` reports these events to a single `Watcher`, so the checker also has to handle them:
  *
- * A world has only one watcher, so these reactions live in the checker. A new secondary gets a fault
- * injector. When a process ends by itself, its clients lose their connection. If it has halted, a simulated
- * supervisor restarts it.
+ * - A new secondary gets a fault injector.
+ * - A process ends when it halts, changes its role (`changing`), or restarts with a new store id or a
+ *   snapshot (`renewed`). Its waiting clients then lose their connection.
+ * - A simulated supervisor restarts a process that has halted.
  */
 
 import type { GuaranteeLedger } from '#simulator/checks/guarantee-ledger';
@@ -17,7 +19,8 @@ import type { NodeFaults } from './node-faults';
 /** The delay before the supervisor restarts a halted process, in simulated milliseconds. */
 const SUPERVISOR_MS = 1_000;
 /**
- * The memory bounds that are checked. They exceed the cores' limits, as one request or batch may overshoot.
+ * The memory bounds that are checked. They lie above the state machines' own limits, because one request or
+ * batch may exceed those limits.
  */
 const BOUNDS = { inFlightBytes: (1 << 26) + (1 << 20), bufferedRecords: 1 << 20 };
 
@@ -54,8 +57,9 @@ export class LabChecker extends LogChecker {
 }
 
 /**
- * Returns a watcher that keeps the checker's reactions, but does not check steps or disks. It is for a
- * cluster with a rule removed (rules.ts), which a check would stop before the user could see the harm.
+ * Returns a watcher that keeps the checker's reactions, but does not check steps or disks. A cluster with a
+ * rule removed (rules.ts) needs it, because a failed check would stop the cluster before the user sees the
+ * harm.
  */
 export function withoutChecks(checker: LabChecker): Watcher {
   const ignore = (): void => undefined;

@@ -3,8 +3,8 @@
  * the simulation's broker, disks and clock. The cluster records every act, so that a link can replay it.
  *
  * The simulation's checkers verify the invariants at every step, unless a rule is removed (rules.ts). A user
- * may cause more damage than the log is guaranteed to survive. From then on, only the remaining guarantees
- * are checked (packages/simulator/checks/guarantee-ledger.ts).
+ * may cause more damage than the log is guaranteed to survive, such as the loss of most disks. The checkers
+ * then skip the invariants that such damage may break (packages/simulator/checks/guarantee-ledger.ts).
  */
 
 import type { AppendOutcome, Biography } from '#console/model/source';
@@ -49,7 +49,7 @@ export class LabCluster implements Stage {
   private readonly plant: () => readonly (() => void)[];
   private playback: Playback;
 
-  /** @param onOutcome receives the id and the outcome of each of the user's appends */
+  /** @param onOutcome receives the id and the outcome of each append, except those of the background load */
   constructor(
     readonly setup: Setup,
     onOutcome: (id: string, outcome: AppendOutcome) => void,

@@ -112,7 +112,10 @@ function masterView({ machine }: MasterProcess, now: number): RoleFields {
   };
 }
 
-/** Returns the state that a real master reports at `/health` (services/master/status/health.ts). */
+/**
+ * Returns a simplified form of the state that a real master reports at `/health`
+ * (services/master/status/health.ts). It ignores warnings and free space, for example.
+ */
 function masterState(view: MasterProcess['machine']['view'], now: number): NodeState {
   const { phaseName, members, voters, quorum } = view;
   if (phaseName !== 'leader' && !(view.isBootstrapping(now) && !quorum.ok)) return phaseName;

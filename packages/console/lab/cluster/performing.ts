@@ -2,8 +2,8 @@
  * Carries out an act (acts.ts) on a cluster.
  *
  * Some acts destroy more than the log is guaranteed to survive (packages/simulator/checks/ledger.ts decides
- * which). Like the simulation's nemesis, such an act first gives up the guarantee in the ledger. Otherwise
- * the checkers would report the loss as a violation.
+ * which). Such an act first records in the `GuaranteeLedger` that the guarantee has ended, as the fault
+ * injection of `npm run sim` does. Otherwise the checkers would report the loss as a violation.
  */
 
 import type { GuaranteeLedger } from '#simulator/checks/guarantee-ledger';
@@ -29,7 +29,7 @@ interface ClusterParts {
 
 /**
  * The time between a graceful shutdown and the end of the process, in simulated milliseconds. The node's
- * notice that it leaves needs a few milliseconds to reach the broker.
+ * shutdown notice needs a few milliseconds to reach the broker.
  */
 const LEAVE_MS = 20;
 
@@ -146,7 +146,7 @@ function loseDisk(node: string, how: 'lose disk' | 'damage disk', cluster: Clust
   checker.lost(disk);
 }
 
-/** Ends the guarantee if these losses could let another log be bootstrapped beside this one. */
+/** Ends the guarantee if these losses could let the blank nodes bootstrap a second log. */
 function endGuarantee(losses: Losses, { world, ledger }: ClusterParts): void {
   if (mayBootstrapBeside(world, losses)) ledger.giveUp('a second log may be bootstrapped beside the existing one');
 }

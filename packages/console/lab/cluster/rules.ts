@@ -22,7 +22,10 @@ interface Rule {
   readonly name: string;
   /** The rule itself, in one sentence. */
   readonly statement: string;
-  /** Tells the student what is removed, including any second guard. */
+  /**
+   * The text that tells the student what is removed. It also names any other safeguard that is removed with
+   * the rule.
+   */
   readonly removal: string;
   /** Returns the factories that replace those of `real`. */
   readonly cores?: (real: Cores) => Partial<Cores>;
@@ -103,6 +106,7 @@ function withoutGapRepair(): () => void {
   const { observe } = GapRepair.prototype;
   return replace(GapRepair.prototype, 'observe', {
     value(now: number, { hole, urgent }: Parameters<GapRepair['observe']>[1]) {
+      // `hole` means a gap here, and not damaged records.
       return observe.call(this, now, { hole: hole && urgent, urgent });
     },
   });

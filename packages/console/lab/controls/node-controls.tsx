@@ -1,6 +1,6 @@
 /**
- * Renders the table of buttons that break a node's process, connection or disk. It is also the keyboard's
- * alternative to network-map.tsx.
+ * Renders the table of buttons that break a node's process, connection or disk. Unlike the map in
+ * network-map.tsx, the table can be used with a keyboard.
  */
 import type { ComponentChildren } from 'preact';
 import type { Act } from '../cluster/acts';

@@ -73,8 +73,8 @@ export interface LabStatus {
   readonly exactMs: number;
   readonly isSlowMotion: boolean;
   /**
-   * The end of the time slider: the latest time that was reached, or that of a link's last act if it is
-   * later.
+   * The end of the time slider. It is the latest time that was played, or the time of the opened link's last
+   * act, whichever is later.
    */
   readonly furthestMs: number;
   readonly isPlaying: boolean;
@@ -98,7 +98,7 @@ export interface LabStatus {
    */
   readonly isFullyChecked: boolean;
   readonly scene: SceneStatus | null;
-  /** No link has chosen what is shown, and the user has not acted. */
+  /** Whether the default cluster is shown: the link had no parameters, and the user has not acted yet. */
   readonly isUntouched: boolean;
   readonly broker: { readonly isUp: boolean; readonly isBlocked: boolean };
   readonly nodes: readonly NodeStatus[];

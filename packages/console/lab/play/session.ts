@@ -15,7 +15,7 @@ import type { ScenePlay } from '../scenes/scene';
 import { type Address, FIRST_ADDRESS, TIME_MS_MAX } from './address';
 import { type Opened, openStage } from './opening';
 
-/** The simulated milliseconds that run between two checks of the real clock. */
+/** The most simulated time that passes between two checks of the real clock, in milliseconds. */
 const SLICE_MS = 10;
 /** The speed while a message travels in slow motion. A hop of 1 to 3 ms then takes 0.4 to 1.2 s. */
 const SLOW_MOTION_SPEED = 1 / 400;
@@ -40,7 +40,8 @@ export class Session {
   /** Whether time slows down while messages other than heartbeats travel. */
   isSlowMotion = true;
   /**
-   * The latest simulated time that this timeline has reached, or that of a link's last act if it is later.
+   * The latest simulated time that this timeline has reached, or the time of the opened link's last act,
+   * whichever is later.
    */
   furthestMs = 0;
   /** The address from which a rewind rebuilds the stage. It includes the user's acts. */
@@ -81,7 +82,7 @@ export class Session {
     return this.seekTargetMs !== null;
   }
 
-  /** No link has chosen what is shown, and the user has not acted. */
+  /** Whether the default cluster is shown: the link had no parameters, and the user has not acted yet. */
   get isUntouched(): boolean {
     return this.address === FIRST_ADDRESS;
   }
@@ -211,8 +212,9 @@ export class Session {
   }
 
   /**
-   * Whether slow motion may apply. It does not during the bootstrap (before the first act), a seek, a
-   * fast-forward or a run of `npm run sim`. Nor does it under load, where the traffic never stops.
+   * Whether slow motion may apply. It is off while the cluster bootstraps (before the first act), during a
+   * seek or a fast-forward, in a run of `npm run sim`, and in a scene's step that skips it. It is also off
+   * under load, where the traffic never stops.
    */
   private get maySlowDown(): boolean {
     const { cluster } = this.opened;
@@ -248,7 +250,10 @@ export class Session {
     for (const { act } of acts) if (act.do === 'append') this.onOutcome(act.id, DISCARDED);
   }
 
-  /** Returns the whole simulated milliseconds that `realMs` is worth now, and carries the fraction over. */
+  /**
+   * Converts `realMs` to whole simulated milliseconds at the current speed, and keeps the fraction in
+   * `owedMs`.
+   */
   private takeDueMs(realMs: number): number {
     if (!this.isPlaying) return 0;
     const speed = this.isSlowed ? SLOW_MOTION_SPEED : this.speed * (this.scene?.step.pace ?? 1);

@@ -13,7 +13,10 @@ const NODES = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5'];
 /** A disk delay that is long enough to cut a node off before its write is done. */
 const SLOW_DISK_MS = 20_000;
 
-/** The votes among five nodes take 20 s in slow motion, and only their result matters here. */
+/**
+ * The options of a step around an election. The votes among five nodes would take 20 s in slow motion, and
+ * only their result matters here.
+ */
 const ELECTION = { skipsSlowMotion: true } as const;
 
 const cut = (...nodes: string[]): Act[] => nodes.map((node) => ({ do: 'cut', node }));

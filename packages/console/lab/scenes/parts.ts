@@ -45,12 +45,15 @@ export function queued(seen: Seen, node: string): number {
   return seen.node(node).queue?.messages ?? 0;
 }
 
-/** Whether only heartbeats are in flight, so that the diagram shows a result. */
+/**
+ * Whether only heartbeats and announces are in flight. A step waits for this, so that it does not pause in
+ * the middle of an exchange.
+ */
 export function isQuiet({ inFlight }: Seen): boolean {
   return inFlight.every(({ isRoutine }) => isRoutine);
 }
 
-/** Whether only heartbeats are in flight, and the queue of every secondary is empty. */
+/** Whether only heartbeats and announces are in flight, and the queue of every secondary is empty. */
 export function isSettled(seen: Seen): boolean {
   return isQuiet(seen) && seen.view.nodes.every(({ id, role }) => role === 'master' || queued(seen, id) === 0);
 }
@@ -60,7 +63,8 @@ export function isEqual(a: readonly string[] | null, b: readonly string[]): bool
 }
 
 /**
- * Makes these nodes drop the share `dropRate` of their batches. They still vote. A rate of 0 ends the fault.
+ * Makes these nodes lose each batch with the probability `dropRate`. They still vote. A rate of 0 ends the
+ * fault.
  */
 export function lose(dropRate: number, ...nodes: string[]): Act[] {
   return nodes.map((node) => ({ do: 'faults', node, change: { dropRate } }));

@@ -35,8 +35,8 @@ export interface SceneStep extends Claim {
   /** The factor by which the user's speed is multiplied during this step. The default is 1. */
   readonly pace?: number;
   /**
-   * Turns slow motion off, for a step whose many messages would take too long and matter only for their
-   * result.
+   * Turns slow motion off. It is for a step whose many messages would take half a minute, although only their
+   * result matters.
    */
   readonly skipsSlowMotion?: true;
 }

@@ -52,8 +52,8 @@ export class Traffic {
   }
 
   /**
-   * Whether a message other than a heartbeat is travelling. A delayed message counts only just before it
-   * arrives.
+   * Whether a message other than a heartbeat or an announce is travelling. A delayed message counts only just
+   * before it arrives.
    */
   get isBusy(): boolean {
     const { now, faults } = this.world;
