@@ -30,12 +30,12 @@ export async function send(node: Node, url: string, init: RequestInit): Promise<
   const path = url.slice(node.baseUrl.length);
   let response = await ask(path);
   // A node redirects `/nodes/<its own id>/…` to the same path without that prefix.
-  const own = path.replace(/^nodes\/[^/]+\//, '');
-  if (isRedirect(response) && own !== path) response = await ask(own);
+  const unprefixed = path.replace(/^nodes\/[^/]+\//, '');
+  if (isRedirect(response) && unprefixed !== path) response = await ask(unprefixed);
   if (!isRedirect(response)) return cutEventStream(response);
 
   const master = await masterOf(node, new Headers(init.headers).get('Authorization'));
-  const proxied = `nodes/${master?.node}/${own}`;
+  const proxied = `nodes/${master?.node}/${unprefixed}`;
   if (master !== null && node.serves(init.method ?? 'GET', `/${proxied}`)) response = await ask(proxied);
   if (!isRedirect(response)) return cutEventStream(response);
   const where = master === null ? "the master's page /docs" : `${master.httpUrl.replace(/\/$/, '')}/docs`;

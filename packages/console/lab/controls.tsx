@@ -31,7 +31,7 @@ export function LabControls({ source }: { readonly source: ClusterSource }) {
 }
 
 function Controls({ lab }: { readonly lab: LabSource }) {
-  const [isBreaking, setBreaking] = useState(false);
+  const [showsFaults, setShowsFaults] = useState(false);
   const [status, setStatus] = useState(lab.status);
   useEffect(() => lab.subscribe(() => setStatus(lab.status)), [lab]);
   const [titles, setTitles] = useState<readonly SceneTitle[]>([]);
@@ -66,15 +66,15 @@ function Controls({ lab }: { readonly lab: LabSource }) {
             <button
               type="button"
               class="button-small"
-              aria-expanded={isBreaking}
+              aria-expanded={showsFaults}
               aria-controls="lab-break"
-              onClick={() => setBreaking(!isBreaking)}
+              onClick={() => setShowsFaults(!showsFaults)}
             >
               Break things
             </button>
           )}
         </TrafficView>
-        {setup !== null && isBreaking && (
+        {setup !== null && showsFaults && (
           <div id="lab-break" class="lab-break">
             <NetworkMap lab={lab} status={status} />
             <NodeControls lab={lab} nodes={status.nodes} />

@@ -78,6 +78,7 @@ function closedBy(master: MasterProcess | null, now: number): Closed | null {
 
 function exposureOf({ machine: { view }, disk }: MasterProcess, now: number): ClusterView['exposure'] {
   const { head, commit, members, voters } = view;
+  // Record indexes count from 1, so the record with index n is at array position n - 1.
   const oldest = commit < head ? disk.durableRecords[(view.outline.indexOf(commit + 1) ?? 0) - 1] : undefined;
   const oldestMs = oldest === undefined ? 0 : now - takenAt(oldest);
   return exposure({ head, commit, acked: members.map((node) => view.ackedBy(node)), voters: voters.length, oldestMs });

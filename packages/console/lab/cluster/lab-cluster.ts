@@ -46,7 +46,8 @@ export class LabCluster implements Stage {
   readonly acts: TimedAct[] = [];
   failure: string | null = null;
   private readonly cores = new RecordedCores();
-  private readonly plant: () => readonly (() => void)[];
+  /** Patches the cores' methods if the setup removes a rule. Returns the functions that restore them. */
+  private readonly patchCores: () => readonly (() => void)[];
   private playback: Playback;
 
   /** @param onOutcome receives the id and the outcome of each append, except those of the background load */
@@ -56,7 +57,7 @@ export class LabCluster implements Stage {
   ) {
     const random = new SeededRandom(setup.seed).split('lab');
     const rule = setup.without === undefined ? null : RULES[setup.without];
-    this.plant = rule?.plant ?? (() => []);
+    this.patchCores = rule?.plant ?? (() => []);
     const options = {
       ...namesOf(setup),
       isPromotable: setup.leaders === 'any',
@@ -129,7 +130,7 @@ export class LabCluster implements Stage {
    */
   private attempt<T>(run: () => T): T | null {
     if (this.isOver) return null;
-    const restorers = this.plant();
+    const restorers = this.patchCores();
     try {
       return run();
     } catch (error) {

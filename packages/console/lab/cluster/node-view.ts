@@ -47,12 +47,12 @@ export function nodeView(id: string, context: NodeContext): NodeView {
   const { world, master, voters } = context;
   const { store, durableRecords } = diskAt(id, world);
   const isMember = master !== null && master.node !== id && master.machine.view.members.includes(id);
-  const own = roleView(id, context);
+  const byRole = roleView(id, context);
   const faults = context.faultsOf(id);
   return {
     id,
-    ...own,
-    differsAt: context.isUnguarded ? firstDifference(durableRecords, master) : own.differsAt,
+    ...byRole,
+    differsAt: context.isUnguarded ? firstDifference(durableRecords, master) : byRole.differsAt,
     injected: injectedFault(id, world, faults),
     emptyEpoch: emptyEpochOf(durableRecords),
     holdsLock: world.broker.holder === id,
@@ -118,9 +118,13 @@ function masterView({ machine }: MasterProcess, now: number): RoleFields {
  */
 function masterState(view: MasterProcess['machine']['view'], now: number): NodeState {
   const { phaseName, members, voters, quorum } = view;
-  if (phaseName !== 'leader' && !(view.isBootstrapping(now) && !quorum.ok)) return phaseName;
+  // A bootstrap that only lacks a quorum is reported as read-only, and not as recovering.
+  const countsAsLeader = phaseName === 'leader' || (view.isBootstrapping(now) && !quorum.ok);
+  if (!countsAsLeader) return phaseName;
   if (view.refusal(now) !== null) return 'read-only';
-  const isWell = members.every((id) => view.member(now, id).status === 'Healthy') && voters.length > members.length;
+  // `voters` includes the master, and `members` does not.
+  const doAllVote = voters.length > members.length;
+  const isWell = members.every((id) => view.member(now, id).status === 'Healthy') && doAllVote;
   return isWell ? 'ok' : 'degraded';
 }
 
@@ -136,11 +140,11 @@ function secondaryView({ machine, node }: SecondaryProcess, { master, world }: N
     identity,
     differsAt,
   } = machine;
-  const own = status === 'foreign' || status === 'differs' || status === 'removed' ? status : null;
+  const ownVerdict = status === 'foreign' || status === 'differs' || status === 'removed' ? status : null;
   const isMember = master?.machine.view.members.includes(node) === true;
   return {
     role: 'secondary',
-    state: own ?? (isMember ? master.machine.view.member(world.now, node).status : 'Unknown'),
+    state: ownVerdict ?? (isMember ? master.machine.view.member(world.now, node).status : 'Unknown'),
     epoch,
     first,
     applied,

@@ -31,7 +31,7 @@ export function NodeControls({ lab, nodes }: NodeControlsProps) {
         </thead>
         <tbody>
           {nodes.map((node) => (
-            <NodeRow key={node.id} node={node} perform={(done) => act(() => lab.perform(done))} />
+            <NodeRow key={node.id} node={node} perform={(chosen) => act(() => lab.perform(chosen))} />
           ))}
         </tbody>
       </table>

@@ -50,6 +50,7 @@ function Scene({ lab, scene, following }: SceneProps) {
   const isOver = isStuck || (isMet && at === count - 1);
   const isRemoved = rule?.isRemoved === true;
   const unmetNote = isStuck ? ': this state was not reached' : ' …';
+  // `at` counts steps from 0, and a link counts them from 1. So `at` links to the previous step.
   const linkTo = (step: number, isWithout: boolean): string =>
     `#lab?scene=${id}&step=${step}${isWithout ? `&without=${rule?.id}` : ''}`;
   return (

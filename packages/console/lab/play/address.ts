@@ -73,8 +73,8 @@ export function writeAddress(address: Address): string {
     }
     case 'play': {
       const { setup, acts, atMs } = address;
-      const done = acts.map((each) => [each.atMs, each.act]);
-      return query({ ...setup, acts: done.length === 0 ? undefined : pack(done), at: atMs || undefined });
+      const pairs = acts.map((each) => [each.atMs, each.act]);
+      return query({ ...setup, acts: pairs.length === 0 ? undefined : pack(pairs), at: atMs || undefined });
     }
   }
 }
@@ -95,11 +95,11 @@ export function readAddress(text: string): Address {
     return { what: 'run', wish: { seed, ...withoutUndefined(wish) }, atMs };
   }
   const { at: atMs, acts, ...setup } = check(playSchema, fields);
-  const done = acts === undefined ? [] : check(actsSchema, unpack(acts));
+  const pairs = acts === undefined ? [] : check(actsSchema, unpack(acts));
   return {
     what: 'play',
     setup: check(setupSchema, setup),
-    acts: done.map(([doneAt, act]) => ({ atMs: doneAt, act })),
+    acts: pairs.map(([actAtMs, act]) => ({ atMs: actAtMs, act })),
     atMs,
   };
 }

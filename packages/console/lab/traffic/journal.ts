@@ -47,7 +47,7 @@ export class Journal {
       const clause = 'do' in part ? describeEffect(part) : describeEvent(part);
       if (clause === undefined) continue;
       clauses.add(clause);
-      isNotable ||= 'message' in part ? !isRoutine(part.message.type) : !('hardState' in part);
+      isNotable ||= !isRoutinePart(part);
     }
     if (this.isStale(node, event)) clauses.add('discards it, because its epoch is over');
     if (this.hasDiscarded(node)) clauses.add('discards the duplicate');
@@ -107,6 +107,11 @@ const STATUSES: Partial<Record<LogEvent, string>> = {
   'member.suspected': 'Suspected',
   'member.unhealthy': 'Unhealthy',
 };
+
+/** Whether the event or effect only concerns a periodic message, or the saving of the hard state. */
+function isRoutinePart(part: Event | Effect): boolean {
+  return 'message' in part ? isRoutine(part.message.type) : 'hardState' in part;
+}
 
 function describeEvent(event: Event): string | undefined {
   if (event.type === 'append') return `receives an append with w=${event.writeConcern}`;
