@@ -15,8 +15,8 @@ interface BrokerControlsProps {
 export function BrokerControls({ lab, status }: BrokerControlsProps) {
   const act = useAct(lab);
   const { broker, load } = status;
-  const button = (word: string, onPress: Act, isOn?: boolean) => (
-    <button type="button" class="button-small" aria-pressed={isOn} onClick={() => act(() => lab.perform(onPress))}>
+  const button = (word: string, chosen: Act, isOn?: boolean) => (
+    <button type="button" class="button-small" aria-pressed={isOn} onClick={() => act(() => lab.perform(chosen))}>
       {word}
     </button>
   );
