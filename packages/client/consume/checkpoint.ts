@@ -24,7 +24,10 @@ const CONFLICTS_BEFORE_FENCE = 3;
 /** The position entry with which an instance has taken over. */
 export interface Acquired {
   readonly seq: number;
-  /** The entry's resume token, or else its position. Either is a valid value of the parameter `holds`. */
+  /**
+   * The entry's resume token, or else its position as text. The instance's tails require a log that holds
+   * this entry, so that they notice another history.
+   */
   readonly anchor: string;
   /**
    * The instance starts at the oldest retained entry, so a trim just before its first read is not an error.
@@ -85,8 +88,8 @@ export class Checkpoint {
         if (!(error instanceof ConflictError) || attempt === ATTEMPTS) throw explained(name, error);
       }
       // A busy instance may commit between every read and write of this loop, so an unconditional entry stops
-      // it. A stream without a position gets no such entry, because it would then look like an ordinary
-      // stream.
+      // it. A stream without a position gets no fence entry, because `inspect` takes a stream with entries
+      // but no position for an ordinary stream.
       if (attempt % CONFLICTS_BEFORE_FENCE !== 0 || info.position === null) await backOff(attempt, signal);
       else await log.appendMany([{ stream: name, type: FENCE_TYPE, message }], this.durably(signal));
     }
@@ -167,7 +170,7 @@ export class Checkpoint {
    * the instance was fenced.
    *
    * The master also reports conflicts with uncommitted entries, and a failover may replace those entries with
-   * an earlier attempt of this very batch. Only the committed stream shows which write has won.
+   * an earlier attempt of this very batch. Only the committed entries show which write has won.
    */
   private async hasCommitted(position: number, signal: AbortSignal): Promise<boolean> {
     const { log, name } = this;

@@ -17,7 +17,9 @@ import type { Batch, Handled } from './consumer-run';
 import type { Step } from './steps';
 import { inStreamOrder, streamsOf } from './stream-order';
 
-/** The lines to commit, or why there are none. */
+/**
+ * The lines to commit. If there are none, it is the batch's outcome instead, such as `unsaved` or `halve`.
+ */
 export type Produced = readonly BulkLine[] | Handled;
 
 export class ConcurrentCalls {

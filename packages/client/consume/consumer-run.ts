@@ -10,9 +10,9 @@
  * One task (`fill`) reads one batch ahead, while another (`drain`) handles batches.
  *
  * Usually the sink stores the position together with a batch's output. Otherwise the run saves the position
- * about once a second, when `caughtUp` waits for it, and at the end. It does so only after it has passed an
- * ordinary entry. Positions are entries too, so two consumers would otherwise answer each other's positions
- * forever.
+ * about once a second, when `caughtUp` waits for it, and at the end. It saves only after it has passed an
+ * *ordinary* entry, which is any entry but a consumer's position or fence. Two consumers would otherwise
+ * answer each other's positions forever.
  */
 import { ConsumerError } from '../errors';
 import type { StreamLog } from '../streams/stream-log';
@@ -60,8 +60,8 @@ export interface Sink {
   readonly source: Source;
   handle(batch: Batch): Promise<Handled>;
   /**
-   * `save` succeeds only if the stored position is still the last one that this run knows. It is then safe to
-   * save after a failed batch, which may have stored a later position.
+   * Whether `save` fails if the stored position is no longer the last one that this run knows. If so, it is
+   * safe to save after a failed batch, which may have stored a later position.
    */
   readonly isSaveConditional: boolean;
   /** Stores the position after this step. */
@@ -184,8 +184,8 @@ export class ConsumerRun {
       try {
         await this.process(steps, sink);
       } catch (error) {
-        // Save the position before the failed batch, so that a restart does not repeat earlier batches. The
-        // failed batch may have stored a later position, which only a conditional save cannot overwrite.
+        // Save the position from before the failed batch, so that a restart does not repeat earlier batches.
+        // The failed batch may have stored a later position, which an unconditional save would overwrite.
         this.recordFailure(error);
         if (sink.isSaveConditional) await this.save(sink).catch(() => undefined);
         await sink.settle?.();

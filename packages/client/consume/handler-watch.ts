@@ -16,7 +16,7 @@ interface HandlerCall {
   readonly name: string;
   /** The seq of the first entry that the handler gets. */
   readonly seq: number | undefined;
-  /** Aborts the handler's own signal. */
+  /** When this signal aborts, the signal that the handler has received aborts too. */
   readonly failed: AbortSignal;
   /**
    * An error of this call is not retried or parked. The handler's signal then aborts too, to cancel any work
@@ -42,7 +42,7 @@ export async function watched<Result>(
   const overdue = new Promise<never>((_, reject) => {
     const expire = (): void => {
       const error = new ConsumerError(name, 'handler-timeout', '');
-      // With `retry`, the consumer has not stopped.
+      // The error's usual message says that the consumer has stopped, which is false if `retry` is set.
       error.message = `${subjectOf(name)} ${late(limitMs ?? 0)} (handlerTimeoutMs)`;
       reject(error);
       own.abort(error);

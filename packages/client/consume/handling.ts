@@ -199,6 +199,8 @@ export class Handling {
       if (conflict === null) return 'saved';
       const isOfOutput = output.some(({ stream }) => stream === conflict.stream);
       if (isOfOutput && attempt >= attempts) throw new Unfit(conflict);
+      // A conflict outside the output is on the consumer's own stream. It gets the full number of attempts,
+      // even if the caller has lowered `attempts` in order to halve early.
       if (attempt >= (this.options.attempts ?? ATTEMPTS)) throw conflict;
       await backOff(attempt, failed);
       if (isOfOutput) await ownConflicts.record(conflict, output, { signal: failed });
@@ -242,12 +244,13 @@ export class Handling {
   }
 
   /**
-   * Calls `park`, and returns its lines with ids that list the consumers that have parked the entry so far.
+   * Calls `park`, and returns its lines. Each line gets an id of the form `parked.DIGEST.DIGEST-…`, with a
+   * digest of each consumer that has parked the entry so far.
    *
-   * The list prevents a loop: a parked entry may be input too, and fail again. A consumer of the whole log
-   * skips an entry that it has parked before. A consumer with a stream or a filter may read its parked
-   * entries on purpose, to retry them. It parks such an entry again if `park` changes it, until the list has
-   * `PARKERS_MAX` members.
+   * The digests prevent a loop, because a parked entry may be input too, and fail again. A consumer of the
+   * whole log skips an entry that it has parked before. A consumer with a stream or a filter may read its
+   * parked entries on purpose, to retry them. It parks such an entry again if `park` changes it, until the id
+   * has `PARKERS_MAX` digests.
    */
   private async parked(entries: readonly Entry[], error: unknown): Promise<Produced> {
     const { name, retry } = this.options;

@@ -2,7 +2,7 @@
  * Describes the *input* of a consumer or a subscription: the entries that it reads.
  *
  * A position means "all of this input up to here is processed". It says nothing about other entries, so it is
- * stored with its input. A reader with a wider input may use it only with `allowWiderInput`.
+ * stored with its input. By default, a reader with a wider input may not continue from it.
  */
 import type { Entry } from '../answers';
 import { filterQuery } from '../read/filter';

@@ -46,7 +46,7 @@ export class Job {
   private readonly stopper = new AbortController();
   /** All input up to this seq is processed, and a restart would continue after it. It is -1 while unknown. */
   private reached = -1;
-  /** The error with which `done` rejects if `caughtUp` has found another history before the work did. */
+  /** The `other-history` error that `caughtUp` has met. `done` rejects with it, unless the work fails too. */
   private failure: ConsumerError | null = null;
   private readonly waiters = new Set<Waiter>();
 
@@ -147,6 +147,8 @@ export class Job {
       // The tail of a stream reports nothing about later entries of other streams, so the job can only wait
       // for the stream's own last seq.
       const info = isPlainStream(input) ? await log.streamInfo(input.stream, options) : null;
+      // A read beyond the end returns no entries. It reports the commit, and checks that the log holds the
+      // token.
       const empty = log.range({ ...options, from: Number.MAX_SAFE_INTEGER }, this.token);
       await Promise.all([empty.batches().next(), verify?.(call)]);
       if (empty.end < reached) throw otherHistory(name);

@@ -12,8 +12,8 @@ import { CLAIM_INTERVAL_MS, type Lease } from './lease';
 import type { Stored } from './start';
 
 /**
- * A standby reads the stored position at this interval, and remembers its resume token. It thus notices a
- * restore that discards a position which was stored longer ago than this.
+ * A standby reads the stored position at this interval, and remembers its resume token. If a restore discards
+ * a position entry, the standby thus notices that, unless the entry was newer than its last read.
  */
 const OBSERVE_INTERVAL_MS = 5_000;
 
@@ -28,8 +28,9 @@ export interface Waiting {
 export async function observe({ log, job, input, checkpoint }: Waiting): Promise<Stored> {
   const { stopping: signal, token } = job;
   const stored = await checkpoint.inspect(signal);
-  // A read with `from` and a limit of 1 is a lookup, for which a node checks only the entry found. With a
-  // limit of 2, the node checks that the grant covers the whole input.
+  // This read begins beyond the end, so it returns nothing and only runs the node's checks. The limit is 2
+  // because a read with a limit of 1 is a lookup, for which a node checks the grant only against the entry
+  // found, and not against the whole input.
   const nothing = { ...input, from: Number.MAX_SAFE_INTEGER, limit: 2, linearizable: true, signal };
   await log.range(nothing, token).batches().next();
   job.token = stored.token ?? token;

@@ -11,11 +11,11 @@ import { tokenAtTime, trimmedAtTime } from './time-start';
 /** The search for the newest position entry reads at most this many entries from the end of the stream. */
 const SEARCHED_ENTRIES_MAX = 1_000;
 
-/** The options of `RunOptions`, and a further one that says where a consumer starts. */
+/** The options that a consumer shares with subscriptions, and `from`. */
 export interface StartOptions extends RunOptions {
   /**
    * Skips the unprocessed entries below this seq. It never moves the position back. If `startAt` applies too,
-   * the later start counts.
+   * the consumer begins at the later of the two.
    */
   readonly from?: number | undefined;
 }
@@ -40,8 +40,8 @@ export interface Stored {
   /** The consumer was rewound to the oldest entry. */
   readonly isOldest: boolean;
   /**
-   * The stored input as JSON, if `allowWiderInput` lets this instance skip added entries; otherwise
-   * undefined.
+   * The stored input as JSON, if this instance has widened it (`allowWiderInput`) and therefore skips the
+   * added entries up to the position; otherwise undefined.
    */
   readonly narrower: string | undefined;
   /** The stored input as JSON, if it has entries that this instance's input lacks; otherwise undefined. */
@@ -76,9 +76,9 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   // any text, and a rewind after a trim may not have known the input.
   const isNamed = entry !== undefined && message === inputJson(stored);
   const wider = isNamed && !covers(input, stored) ? message : undefined;
-  // If the position entry directly follows the position, start after that entry. Otherwise a trim of that
-  // entry would look like lost input, because nodes of earlier releases do not say that they trimmed only a
-  // position.
+  // If the consumer's last entry has the very next seq after its position, start after that entry. Otherwise
+  // a trim of that entry would look like lost input, because nodes of earlier releases do not say that they
+  // trimmed only a position entry.
   const isBeforeOwn = isWholeLog(input) && version > 0 && position === seq - 1;
   return { info, token, position: Math.max(isBeforeOwn ? seq : position, from - 1), isOldest, narrower, wider };
 }

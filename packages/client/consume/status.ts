@@ -2,7 +2,8 @@
 import { Outages } from '../transport/outages';
 
 /**
- * What a consumer or a subscription is doing. No state means "caught up"; only `caughtUp()` tells that.
+ * What a consumer or a subscription is doing. None of the states means that it has caught up; use
+ * `caughtUp()` to learn that.
  *
  * - `starting`: it is finding its position, or no node has answered yet.
  * - `standby`: another instance is active.

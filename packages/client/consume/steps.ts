@@ -42,13 +42,15 @@ export interface Source extends TailStart {
 /**
  * Yields the steps of the input until the signal aborts.
  *
- * A tail with a stream or a filter omits the last entry of a unit if that entry does not match. Such a unit
- * is known to be complete when the tail has passed its end. It is also complete when the stream has no later
- * committed entry, because a commit never divides a unit.
+ * A tail with a stream or a filter omits the last entry of a unit if that entry does not match. With a
+ * filter, a later entry or a progress event shows that the unit is complete. The tail of a plain stream has
+ * no progress events, so this function asks for the stream's last committed seq. The unit has no further
+ * entry of the stream after that seq, because a commit never divides a unit.
  * @throws ConsumerError, or the error of the tail
  */
 export async function* stepsOf(log: StreamLog, source: Source, signal: AbortSignal): AsyncGenerator<Step, void> {
   const { input } = source;
+  // The entries of the unit that is not known to be complete yet.
   const open: Entry[] = [];
   let token = '';
   let unitEnd = 0;
@@ -81,7 +83,8 @@ type Advance = (TailEvent & { readonly type: 'entry' }) | TailProgress;
 
 /**
  * Yields the tail's entries and progress events. A trim counts as progress if it has removed only
- * bookkeeping, or if `isOldest` excuses it. Every other reset throws a `ConsumerError`.
+ * bookkeeping, or if it precedes the first event on the first connection of a reader with `isOldest`. Every
+ * other reset throws a `ConsumerError`.
  */
 async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): AsyncGenerator<Advance, void> {
   const { name, input, after } = source;

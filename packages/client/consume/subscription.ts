@@ -31,8 +31,9 @@ export interface SubscribeOptions extends RunOptions {
    */
   readonly after?: string | number | null | undefined;
   /**
-   * Receives a newer token to store, about once a second while the log grows by entries that do not match.
-   * Without it, the stored token of a rare input gets old, and retention may trim the entries after it.
+   * Receives a newer token to store, about once a second while the log grows by entries that do not match. If
+   * matches are rare and you omit it, your stored token falls behind, and retention may trim the entries
+   * after that token.
    *
    * It is also called at a start with `startAt: 'now'` or a date. It never runs at the same time as the
    * handler, or after the handler has failed. `previous` has the same meaning as for the handler.

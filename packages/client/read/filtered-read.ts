@@ -126,7 +126,7 @@ export class FilteredRead {
     }
     // If a trim has moved the log's start since the first page, a descending scan ends too early without an
     // error. So the read asks once more, for the original first seq. The node then refuses with `trimmed`,
-    // unless nothing that matters is missing.
+    // unless the trim has removed only positions and fences that the filter omits anyway.
     const isTrimmed = first > window.first && this.options.stream === undefined;
     const isShort = isTrimmed && next === 0 && this.page?.next !== window.first;
     yield { entries, window, next: isShort ? window.first : next, token: this.page?.token ?? token };

@@ -24,14 +24,15 @@ import { type PageParams, PagesRequest, type StreamPage, type StreamStart } from
 
 /**
  * If a shared request is unanswered after this time, each of its callers also sends a request of its own, and
- * takes the first answer. Like any hedged request, these need evidence that they can help (evidence.ts), so
- * the check repeats at this interval. They are not sent once the shared response has begun, because they
- * would only download its entries twice.
+ * takes the first answer. Like any hedged request, these wait until a probe has shown that a node would
+ * answer promptly (transport/evidence.ts), so the check repeats at this interval. They are not sent once the
+ * shared response has begun, because they would only download its entries twice.
  */
 const HEDGE_INTERVAL_MS = 1_000;
 /**
- * A shared request gives up on a silent node this long before its retry budget is spent. The default deadline
- * of an update's read is `retryMs` too, and if that deadline came first, the read would start over.
+ * A shared request gives up on a silent node this long before its retry budget (`retryMs`) is spent. A read
+ * of `update()` times out after the same time by default. If that timeout came first, the read would start
+ * over.
  */
 const RETRY_BUDGET_MARGIN_MS = 100;
 /**
@@ -48,8 +49,9 @@ const SHARING_PAUSE_MS = 10_000;
 export interface Pages {
   readonly headers: ResponseHeaders;
   /**
-   * The pages of the caller's first streams: as many as fit into one request, and at least one. A null page
-   * means that the caller must read that stream by itself.
+   * One page for each stream that the caller has asked for, in order. If not all streams fit into one
+   * request, the list ends early, but it has at least one member. For a null page, the caller must read the
+   * stream by itself.
    */
   readonly pages: readonly (StreamPage | null)[];
 }

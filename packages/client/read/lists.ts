@@ -150,6 +150,7 @@ async function pageOf<Item>(
   options: RequestOptions & { readonly exchange: Exchange },
 ): Promise<Page<Item>> {
   async function* read(reply: Reply): AsyncGenerator<Page<Item>, void> {
+    // This throws a retriable error if a proxy has dropped the header.
     numberIn(reply, 'Rlog-Commit');
     yield { items: await reply.json<Item[]>(), reply };
   }

@@ -21,7 +21,10 @@ import type { RequestSpec } from '../transport/request-spec';
 const WAIT_MS = {
   /** `urls` lists only secondaries. A secondary that keeps up learns of a commit within a few ticks. */
   secondaries: 250,
-  /** The master has the entry and a majority is slow to confirm it, or the entry may still be in a queue. */
+  /**
+   * The master has the entry and a majority is slow to confirm it, or the entry may still be in a queue on
+   * its way to the secondaries.
+   */
   master: 1_000,
   /** The master is gone, and an election would commit the entry. An election takes about a second. */
   failover: 4_000,
@@ -108,8 +111,8 @@ interface Miss {
 }
 
 /**
- * Probes the nodes, and returns the URL of one that would answer better than `served`, or null. It also marks
- * the write as `lost` or `overdue`, so that later reads do not wait for it again.
+ * Probes the nodes, and returns the URL of one that would answer better than `served`, or null. It may also
+ * mark the write as `lost`, so that later reads ignore it, or as `overdue`, so that they only check briefly.
  */
 async function betterNode(
   { clock, cluster, liveness }: Nodes,

@@ -128,7 +128,9 @@ export class RangeRead {
   silence: SilenceError | undefined;
   /** The progress is null until an entry was yielded. Before that, a retry starts the read afresh. */
   private progress: Progress | null = null;
-  /** A node has answered a request of this read alone. A shared request (see `gather`) does not count. */
+  /**
+   * Whether a node has answered one of this read's own requests, as opposed to a shared one (see `gather`).
+   */
   private isAnswered = false;
   /** The time limit for the first entry, less the time that `gather` has spent. */
   private timeoutMs: number | undefined;
@@ -253,7 +255,8 @@ export class RangeRead {
     if (this.progress !== null) {
       const { range, last, count } = this.progress;
       const rest = this.specFrom(last.seq + this.step, range.highest, range.count - count);
-      // The rest of a shared page comes from the master too, so that the read does not depend on a secondary.
+      // If a linearizable read began with a shared page, its rest comes from the master too, so that the read
+      // does not depend on a secondary.
       if (linearizable !== true || this.isAnswered) return rest;
       return { ...rest, query: { ...rest.query, linearizable }, isForMaster: true };
     }

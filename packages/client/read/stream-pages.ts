@@ -35,7 +35,7 @@ export interface PageParams {
    * node.
    */
   readonly timeoutMs?: number | undefined;
-  /** The bearer token, if a function gives it. */
+  /** The bearer token, if the client's `token` option is a function. */
   readonly token?: string | undefined;
 }
 
@@ -76,8 +76,8 @@ export class PagesRequest {
   get spec(): RequestSpec {
     const { source, at, token } = this.params;
     const linearizable = source === 'linearizable' || undefined;
-    // An unconfirmed master that lacks a token or the commit must not wait for it. The caller then asks
-    // linearizably.
+    // With the source `master`, the node may have been deposed. If it lacks a resume token or the commit
+    // `at`, it must fail at once instead of waiting. The caller then reads linearizably.
     const timeoutMs = source === 'master' ? 0 : undefined;
     const query = { stream: this.starts.map(textOf), committed: true, linearizable, at, holds: this.holds, timeoutMs };
     return {
@@ -105,6 +105,6 @@ function textOf({ stream, fromVersion }: StreamStart): string {
 /** Returns an upper bound for the number of characters that a start adds to the query. */
 function lengthOf(start: StreamStart): number {
   const values = [textOf(start), ...(start.holds ?? [])];
-  // Any other character takes three when it is escaped, as `:` becomes `%3A`.
+  // Escaping turns a special character into three characters, such as `:` into `%3A`.
   return values.reduce((sum, value) => sum + '&stream='.length + value.replace(/[^\w.-]/g, '%00').length, 0);
 }

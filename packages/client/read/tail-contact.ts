@@ -17,7 +17,10 @@ const STALE_COMMENT_GAP_MS_MAX = 1_500;
 export type HeadOf = () => Promise<number | undefined>;
 
 export class TailContact {
-  /** The time at which the tail had dealt with the last `stale` comment, which can take seconds. */
+  /**
+   * The time at which the tail went on reading after the last `stale` comment. That can be seconds after the
+   * comment arrived, because the tail first looks for a better node.
+   */
   private staleAt = Number.NEGATIVE_INFINITY;
   /**
    * The reason of the `stale` comment in the latest chunk. It is undefined if the chunk had none, or had

@@ -168,8 +168,9 @@ async function* follow(
   const fromTime = options.fromTime?.toISOString();
   const newerParameters = { ...filterQuery(options), ...(fromVersion !== undefined && { fromVersion }) };
   let token = after === undefined ? null : withoutInput(String(after));
-  // The token of the start is never beyond the commit, so a reconnect may deliver entries before the
-  // requested start. Events below `firstSeq` are therefore dropped, until the first event has been yielded.
+  // If the requested start is beyond the commit, the node sends the commit's token as the start token. A
+  // reconnect with that token delivers entries before the requested start. Events below `firstSeq` are
+  // therefore dropped, until the first event has been yielded.
   let firstSeq = token === null ? (from ?? 0) : Number.parseInt(token, 10) + 1;
   const spec = (): RequestSpec => ({
     path: '/messages',
@@ -190,7 +191,7 @@ async function* follow(
     const names = [...Object.keys(newerParameters), ...(isTimed ? ['fromTime'] : [])];
     if (names.length > 0 && !reply.headers.has('Rlog-First')) throw ignoredError(reply.baseUrl, names);
     // `headerIn` throws if the start token is missing, because a reconnect without it would resolve the time
-    // again. Only a node with an empty log has no token.
+    // again. Only a blank node, whose head is 0, has no token.
     if (isTimed && reply.headers.get('Rlog-Head') !== '0') headerIn(reply, 'Rlog-Position');
     // Some tails do not show every entry that their node receives, so `TailContact` must ask for the node's
     // head. The tail of a stream omits other streams, and a tail that starts beyond the head omits the
