@@ -74,10 +74,10 @@ export class Checkpoint {
       this.version = info.version;
       try {
         const own = await this.write([], position, signal, token);
-        const skipped = `skips the entries up to ${position} that its input ${message} has and ${narrower} had not`;
-        if (narrower !== undefined) warn(name, options, skipped);
-        const passed = `skips the entries after ${position} that its former input ${wider} has and ${message} has not`;
-        if (wider !== undefined) warn(name, options, passed);
+        const skipsAdded = `skips the entries up to ${position} that its input ${message} has and ${narrower} had not`;
+        if (narrower !== undefined) warn(name, options, skipsAdded);
+        const skipsRemoved = `skips the entries after ${position} that its former input ${wider} has and ${message} has not`;
+        if (wider !== undefined) warn(name, options, skipsRemoved);
         return { seq: own.seq, anchor: (await readEntry(log, own, signal)).token ?? positionText(own), isOldest };
       } catch (error) {
         if (isRefusal(error, 'position-ahead') && position + 1 === options.from) {

@@ -31,7 +31,7 @@ export class ConcurrentCalls {
    * The highest seq whose call has started. A stop still runs the steps below it, so that the position can
    * cover every finished call and a restart repeats none.
    */
-  private started = 0;
+  private highestStartedSeq = 0;
   /** The `performance.now()` at which `closed` aborted, or infinity before that. */
   private closedAt = Number.POSITIVE_INFINITY;
   private readonly failures: unknown[] = [];
@@ -97,9 +97,9 @@ export class ConcurrentCalls {
     // After a stop, calls start only in the first half of `stopTimeoutMs`. The other half is left for the
     // running calls and the commit.
     const isLate = performance.now() - this.closedAt >= this.limits.stopTimeoutMs / 2;
-    const isBeyondStop = this.closed.aborted && step.seq > this.started;
+    const isBeyondStop = this.closed.aborted && step.seq > this.highestStartedSeq;
     if (this.isHalted || isLate || isBeyondStop) return;
-    this.started = Math.max(this.started, step.seq);
+    this.highestStartedSeq = Math.max(this.highestStartedSeq, step.seq);
     const call = this.recordOutput(step);
     this.running.add(call);
     await new Promise<void>((resolve) => {

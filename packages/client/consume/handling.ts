@@ -197,13 +197,13 @@ export class Handling {
         throw output.length > 0 && isAboutOutput(error) ? new Unfit(error) : error;
       });
       if (conflict === null) return 'saved';
-      const isOfOutput = output.some(({ stream }) => stream === conflict.stream);
-      if (isOfOutput && attempt >= attempts) throw new Unfit(conflict);
+      const isOutputConflict = output.some(({ stream }) => stream === conflict.stream);
+      if (isOutputConflict && attempt >= attempts) throw new Unfit(conflict);
       // A conflict outside the output is on the consumer's own stream. It gets the full number of attempts,
       // even if the caller has lowered `attempts` in order to halve early.
       if (attempt >= (this.options.attempts ?? ATTEMPTS)) throw conflict;
       await backOff(attempt, failed);
-      if (isOfOutput) await ownConflicts.record(conflict, output, { signal: failed });
+      if (isOutputConflict) await ownConflicts.record(conflict, output, { signal: failed });
     }
   }
 

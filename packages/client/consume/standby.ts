@@ -49,7 +49,7 @@ export async function standBy(waiting: Waiting, lease: Lease, { info }: Stored):
     try {
       if (await lease.claim(hasNeverRun, signal)) return void (await observe(waiting));
       job.tracker.enter('standby');
-      if (job.isAwaited(Number.MAX_SAFE_INTEGER) || performance.now() - observedAt > OBSERVE_INTERVAL_MS) {
+      if (hasWaiters(job) || performance.now() - observedAt > OBSERVE_INTERVAL_MS) {
         await answerWaiters(waiting, await observe(waiting));
         observedAt = performance.now();
       }
@@ -62,7 +62,7 @@ export async function standBy(waiting: Waiting, lease: Lease, { info }: Stored):
 
 /** Resolves the pending `caughtUp` calls that the stored position of the active instance satisfies. */
 async function answerWaiters({ log, job, input }: Waiting, { position }: Stored): Promise<void> {
-  if (!job.isAwaited(Number.MAX_SAFE_INTEGER)) return;
+  if (!hasWaiters(job)) return;
   const signal = job.stopping;
   const rest = log.range({ ...input, positions: false, from: position + 1, limit: 1, committed: true, signal });
   let next: number | undefined;
@@ -75,4 +75,9 @@ async function answerWaiters({ log, job, input }: Waiting, { position }: Stored)
   job.reach(next === undefined ? rest.end : next - 1);
   // A rewind may lower the position, so later calls must not rely on this progress.
   job.reach(-1);
+}
+
+/** Returns whether a `caughtUp` call is pending that already knows which seq it waits for. */
+function hasWaiters(job: Job): boolean {
+  return job.isAwaited(Number.MAX_SAFE_INTEGER);
 }

@@ -86,17 +86,17 @@ export class Subscription {
     checkFunctions({ handler, ...(onProgress !== undefined && { onProgress }) });
     checkRunOptions(options);
     this.after = String(after ?? 0);
-    const point = withoutInput(this.after);
-    if (!/^\d{1,15}$/.test(point) && !isToken(point))
+    const resumePoint = withoutInput(this.after);
+    if (!/^\d{1,15}$/.test(resumePoint) && !isToken(resumePoint))
       throw new TypeError(`after must be a token that a handler was given, or a seq, not "${this.after}"`);
     const input = inputIn(options);
     this.input = input;
     const work = (job: Job): Promise<void> =>
-      new ConsumerRun(log, job, { ...options, name: '' }).perform((signals) => this.start(log, point, signals));
+      new ConsumerRun(log, job, { ...options, name: '' }).perform((signals) => this.start(log, resumePoint, signals));
     this.job = new Job({ log, name: '', input, signal, work });
-    this.job.token = isToken(point) ? point : undefined;
+    this.job.token = isToken(resumePoint) ? resumePoint : undefined;
     const isStartKnown = after !== null || (startAt ?? 'oldest') === 'oldest';
-    if (isStartKnown) this.job.reach(Number.parseInt(point, 10));
+    if (isStartKnown) this.job.reach(Number.parseInt(resumePoint, 10));
     this.done = this.job.done;
   }
 
@@ -127,17 +127,17 @@ export class Subscription {
 
   /**
    * Checks the digests in `after` against the input, and returns the suffix for this subscription's tokens.
-   * @param point `after` without its suffix
+   * @param resumePoint `after` without its suffix
    * @throws ConsumerError if `after` belongs to another input, unless `allowWiderInput` is set
    */
-  private suffixAfter(point: string): string {
+  private suffixAfter(resumePoint: string): string {
     const { input, options, after } = this;
     const own = digestOf(input);
-    const digests = after === point ? [own] : after.slice(point.length + 1).split('_');
-    const passed = `skips the entries after ${Number.parseInt(point, 10)} that the input of its token has and ${inputJson(input)} has not`;
-    if (digests.indexOf(own) > 0) warn('', options, passed);
+    const digests = after === resumePoint ? [own] : after.slice(resumePoint.length + 1).split('_');
+    const skipsRemoved = `skips the entries after ${Number.parseInt(resumePoint, 10)} that the input of its token has and ${inputJson(input)} has not`;
+    if (digests.indexOf(own) > 0) warn('', options, skipsRemoved);
     if (!digests.includes(own)) {
-      const missing = `its token is of another stream, prefix or types, so entries of ${inputJson(input)} up to ${Number.parseInt(point, 10)} may be missing`;
+      const missing = `its token is of another stream, prefix or types, so entries of ${inputJson(input)} up to ${Number.parseInt(resumePoint, 10)} may be missing`;
       const remedy =
         'rebuild without a token, or do without them: set { allowWiderInput: true }, or cut the stored token to the part before "@"';
       if (!options.allowWiderInput) throw new ConsumerError('', 'other-input', `${missing}; ${remedy}`);
@@ -159,10 +159,10 @@ export class Subscription {
     return token;
   }
 
-  private async start(log: StreamLog, point: string, { closed, failed, activity }: Signals): Promise<Sink> {
+  private async start(log: StreamLog, resumePoint: string, { closed, failed, activity }: Signals): Promise<Sink> {
     const { input, handler, options } = this;
     const { after = null, onProgress } = options;
-    const suffix = this.suffixAfter(point);
+    const suffix = this.suffixAfter(resumePoint);
     const startAt = after === null ? options.startAt : undefined;
     let previous = after === null ? null : this.after;
     const save = async ({ token }: Pick<Step, 'token'>): Promise<void> => {
@@ -175,7 +175,7 @@ export class Subscription {
     // again, and skip what has arrived meanwhile.
     if (found !== null) await save({ token: found });
     return {
-      source: { name: '', input, after: found ?? point, isOldest: startAt === 'oldest' },
+      source: { name: '', input, after: found ?? resumePoint, isOldest: startAt === 'oldest' },
       isSaveConditional: false,
       handle: async ({ entries, last }) => {
         const token = last.token + suffix;

@@ -128,8 +128,8 @@ export class FilteredRead {
     // error. So the read asks once more, for the original first seq. The node then refuses with `trimmed`,
     // unless the trim has removed only positions and fences that the filter omits anyway.
     const isTrimmed = first > window.first && this.options.stream === undefined;
-    const isShort = isTrimmed && next === 0 && this.page?.next !== window.first;
-    yield { entries, window, next: isShort ? window.first : next, token: this.page?.token ?? token };
+    const hasEndedEarly = isTrimmed && next === 0 && this.page?.next !== window.first;
+    yield { entries, window, next: hasEndedEarly ? window.first : next, token: this.page?.token ?? token };
   }
 
   /**

@@ -72,7 +72,7 @@ export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, attempt: At
   const query = { ...spec.query, minSeq: write.seq, timeoutMs: Math.floor(Math.min(WAIT_MS.master, withinMs)) };
   const waited =
     awaitsCommit && (baseUrl === write.baseUrl || cluster.leadership(baseUrl, since) !== null)
-      ? await ways.routed({ ...spec, query }, attempt).catch((error: unknown) => nullIfForWait(error, write))
+      ? await ways.routed({ ...spec, query }, attempt).catch((error: unknown) => ignoreErrorOfWait(error, write))
       : null;
   const reply = waited ?? (await ways.routed(spec, attempt));
   const judge = (state: NodeState, url: string): Coverage => coverageOf(state, url, write, committed === true);
@@ -161,7 +161,7 @@ function waitMsFor(seen: readonly Coverage[], listed: number): number {
  * Returns null for an error that the added wait for the write may have caused, so that the read is repeated
  * without the wait. Any other error is rethrown.
  */
-function nullIfForWait(error: unknown, { seq }: Write): null {
+function ignoreErrorOfWait(error: unknown, { seq }: Write): null {
   const isOwnTrimmed = isRefusal(error, 'trimmed') && Number(error.problem.first) > seq;
   const isRefused = isRefusal(error, 'overloaded') || isRefusal(error, 'stale-node');
   if (isOwnTrimmed || isRefused || error instanceof TimeoutError) return null;
