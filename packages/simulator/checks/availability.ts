@@ -16,7 +16,10 @@ import { Violation } from './violation';
 
 const GAP_MS_MAX = 3_000;
 const APPEND_EVERY_MS = 200;
-/** The duration of a fault. A `long` fault lasts until the next master has the lock and its queues. */
+/**
+ * A fault lasts from `min` to `max`, or else for `long`, which gives the next master time to take the lock
+ * and its queues.
+ */
 const FAULT_MS = { min: GAP_MS_MAX + 500, max: 6_000, long: 20_000 };
 /** The share of the runs that also make linearizable reads, and the number of reads for each append. */
 const READS = { share: 0.15, count: 50 };

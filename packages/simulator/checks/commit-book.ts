@@ -1,7 +1,7 @@
 /**
  * Remembers every record that a node has reported as committed, and checks rule S6 of README.md: a process
- * never moves its commit index back, and no two nodes commit different records at one index. log-checker.ts
- * calls it after every step.
+ * never moves its commit back, and no two nodes commit different records at one index. log-checker.ts calls
+ * it after every step.
  *
  * The records are kept separately for each identity (a log and its branch), because a force may give up
  * records that an earlier branch has committed.

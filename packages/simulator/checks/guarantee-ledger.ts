@@ -2,15 +2,15 @@
  * Records which guarantees still apply to a run, so that the checkers skip the rules that may be broken. The
  * nemesis updates the status before an act for which docs/guarantees.md promises less:
  *
- *     guaranteed → given up   a force is prepared or begun; more than a minority of the stores is lost; or a
- *                             second log may be bootstrapped beside a young one
+ *     guaranteed → given up   a master accepts a request to force; more than a minority of the stores is
+ *                             lost; or a second log could be bootstrapped beside the first
  *     any status → set back   a disk is rolled back to an older copy of itself, which may go unnoticed
  *
  * | Status | Main rules that are checked (see README.md) |
  * | --- | --- |
  * | guaranteed | All rules. |
- * | given up | S1, S2, S3, S7, S8 and bounds; S5 on each disk; S6 and S9 within each branch of a log. |
- * | set back | S2, S8 and bounds. |
+ * | given up | S1, S2, S3, S7, S8 and `bounds`; S5 on each disk; S6 and S9 within each branch of a log. |
+ * | set back | S2, S8 and `bounds`. |
  *
  * In every status, no state machine may throw, and a client whose timeout has expired must get an answer.
  *
@@ -34,7 +34,7 @@ export class GuaranteeLedger {
     return this.status === 'guaranteed';
   }
 
-  /** Whether no disk was rolled back. Many rules hold only if every disk remembers its votes and acks. */
+  /** Whether every disk still remembers its votes and acks, which many rules assume. A rollback ends this. */
   get remembers(): boolean {
     return this.status !== 'set back';
   }

@@ -16,7 +16,7 @@
  * - V2: An entry with an expected version gets the next version.
  *
  * Once a run has given up its guarantee (guarantee-ledger.ts), only S7, expectedSeq, U1 and V2 are checked.
- * After a disk was rolled back, only the acknowledgements of expectedSeq are checked.
+ * After a disk was rolled back, one check remains: a reign acknowledges at most one append per expected seq.
  */
 import type { Entry, NewEntry } from '#protocol/entry';
 import type { LogFormat } from '#protocol/record';
@@ -132,6 +132,7 @@ export class History {
    * began.
    */
   endRead(floor: number, head: number): void {
+    // `highestSafe` is below `floor` only if `forget` was called during the read.
     if (this.ledger.isGuaranteed && head < Math.min(floor, this.highestSafe))
       throw new Violation('linearizable', `a read shows entries up to ${head}, and ${floor} was acknowledged before`);
   }
@@ -182,6 +183,7 @@ export class History {
     }
   }
 
+  /** Checks that the reign has acknowledged no other append with the same expected seq. */
   private checkOnlyOne(operation: Operation, expectedSeq: number, reign: string): void {
     const key = `${reign} ${expectedSeq}`;
     const other = this.expected.get(key) ?? operation;
@@ -190,6 +192,7 @@ export class History {
       throw new Violation('expectedSeq', `${other.texts[0]} and ${operation.texts[0]} both follow ${expectedSeq}`);
   }
 
+  /** Checks that a text in a log comes from an attempt that was not refused (S7). */
   private checkOrigin(text: string, { attempts, refusals }: Operation): void {
     if (refusals >= attempts) throw new Violation('S7', `${text} was refused ${refusals} times, and is in a log`);
   }

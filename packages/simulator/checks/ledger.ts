@@ -16,8 +16,8 @@ import type { World } from '../model/world';
  * Returns whether the node's current store may be lost, so that the lost voters remain a minority. The count
  * is cautious in two ways:
  *
- * - A store that is no voter counts as one, because it may be promoted just as it is lost. A late ack can
- *   even promote a store that is already lost.
+ * - The store counts as a voter even if it has no vote yet, because it may be promoted just as it is lost. A
+ *   late ack can even promote a store that is already lost.
  * - While a voter is lost, a new master that does not know of the loss may drop the former master from the
  *   configuration. The voters that remain must then be able to bear the next loss too.
  *
@@ -99,6 +99,8 @@ function isBlank(world: World, node: string): boolean {
 function concernedBy(world: World, { voters, members }: MembersControl, node: string): Voter[] {
   const all = [...voters];
   for (const other of new Set([...members, node])) {
+    // A voter is already in the list. But if `node` votes with a store that it has lost, its current store
+    // must still be added.
     if (voters.some((voter) => voter.node === other && (other !== node || !isLost(world, voter)))) continue;
     const { store, lostStores } = world.diskOf(other);
     const former = [...lostStores].at(-1);
@@ -112,7 +114,10 @@ function isLost(world: World, { node, store }: Voter): boolean {
   return world.diskOf(node).lostStores.has(store);
 }
 
-/** Returns the newest two configurations of every log, because the newest may still be truncated. */
+/**
+ * Returns the newest two configurations on every disk. The older one counts because the newest may still be
+ * truncated.
+ */
 function configurationsInForce(world: World): MembersControl[] {
   const configurations: MembersControl[] = [];
   for (const { view, durableRecords } of world.disks.values()) {

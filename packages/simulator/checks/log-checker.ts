@@ -77,7 +77,8 @@ export class LogChecker implements Watcher {
   /** The number of entries that were truncated from a disk. */
   truncations = 0;
   /**
-   * The number of truncated entries that were the last of their unit. The others may belong to torn units.
+   * The number of truncated entries that were the last of their unit. Any other truncated entry may belong to
+   * a unit that was never stored completely.
    */
   wholeTruncations = 0;
   /** The number of leaderships that took appends. */
@@ -252,8 +253,8 @@ export class LogChecker implements Watcher {
   }
 
   /**
-   * Returns the highest trim point that the disk has saved, limited to the entries that it knows as
-   * committed.
+   * Returns the highest trim point that the disk has saved, but at most the seq after the disk's saved
+   * commit.
    */
   private pointOf(disk: DiskModel): number {
     const { outline, savedCommit } = this.tracedOf(disk);
@@ -288,9 +289,11 @@ export class LogChecker implements Watcher {
   }
 
   /**
-   * Checks that `records` hold everything that was committed in the node's log before `epoch` (S4). A leader
-   * passes its own epoch, because later commits are not required of it. A master that was frozen while its
-   * successor went on may still receive the acks of its own epoch.
+   * Checks that `records` hold everything that was committed in the node's log before `epoch` (S4).
+   *
+   * For a new leader, `epoch` is its own, because it may lack what later epochs have committed. A master that
+   * was frozen can still receive the acks of its own epoch, and so begin to lead after its successor has
+   * committed more.
    */
   checkComplete(
     { node, shown }: Pick<SimProcess, 'node' | 'shown'>,
@@ -397,9 +400,10 @@ export class LogChecker implements Watcher {
   }
 
   /**
-   * Checks at an epoch's first record that no other reign has stored a record of that epoch (S6). An epoch is
-   * taken only by a stored record, because all nodes can forget a leadership that has stored none. The check
-   * is skipped after a force, because the record alone does not say to which branch it belongs.
+   * Checks at an epoch's first record that no other reign has stored a record of that epoch (S6). A
+   * leadership that has stored no record does not count, because all nodes can forget it and use its epoch
+   * again. The check is skipped after a force, because the record alone does not say to which branch it
+   * belongs.
    */
   private checkFirst(epoch: number, reign: string, log: Identity | null): void {
     if (this.ledger.isForced || !this.ledger.remembers) return;

@@ -3,9 +3,9 @@
  * HTTP adapter would, and throws a `Violation` if that contradicts what it saw before. There are three kinds:
  *
  * - A *tail* follows the log across random nodes with a resume token. Whenever a node lets it continue, its
- *   copy must equal that node's log. So it must be told of each truncation, and of each trim of entries that
- *   it lacks. Within one branch, it is never told to drop an entry that its token calls committed. At the end
- *   of the run it must have the whole log.
+ *   copy must match that node's log. The node must therefore reset the tail if entries of the copy were
+ *   truncated, or if entries that the tail lacks were trimmed. Within one branch, no reset may drop an entry
+ *   that the token calls committed. At the end of the run the tail must have the whole log.
  * - A reader of committed entries reads at random nodes, and asks for at least what it has already read
  *   (`minSeq`). Within one log, those entries never change.
  * - A client whose append was acknowledged by a majority looks for the entry at a random node. It must find

@@ -19,7 +19,10 @@ export class ReadinessChecker {
 
   constructor(private readonly world: World) {}
 
-  /** Checks a master's step if it contains an announcement, using the last one. Throws a `Violation`. */
+  /**
+   * Checks the rule after each step in which the master announces, with the learners of the step's last
+   * announcement. Throws a `Violation` if the rule is broken.
+   */
   stepped(master: MasterProcess, effects: readonly MasterEffect[]): void {
     let learners: readonly Voter[] | null = null;
     for (const effect of effects) {

@@ -4,8 +4,8 @@
  *
  * - L5: While no node fails, the master stays.
  * - L6: Each append is acknowledged within a time that follows from its bytes and the rates, and no member
- *   fetches it twice. After the master has failed, the time follows from the syncs and hops of one election.
- *   That holds even if the *heir*, the node whose turn to campaign comes first, lacks megabytes.
+ *   fetches its entries twice. A failover ends within a time that follows from the syncs and hops of one
+ *   election. That holds even if the *heir*, the node whose turn to campaign comes first, lacks megabytes.
  *
  * The bounds are computed from the model's rates, not from anything that the nodes measure.
  */
@@ -80,8 +80,7 @@ export class Slowness {
       if (world.now - before.now > this.appendMs(bytes))
         throw new Violation('L6', `not acknowledged within ${this.appendMs(bytes)} ms: ${what}`);
     }
-    // The bound has a margin, because the answer to a fetch of the previous load may still have been in
-    // flight.
+    // This count may include an answer for the previous load that was still in flight.
     const servedBytes = master.servedBytes - before.servedBytes;
     if (bytes > 0 && servedBytes > 1.1 * bytes * master.machine.view.members.length)
       throw new Violation('L6', `${servedBytes} bytes are fetched for ${what}`);

@@ -30,7 +30,8 @@ export function checkPage(process: SimProcess, stream: string, request: PageRequ
   const { from, limit, order } = request;
   const first = process.shown.firstVisible;
   const all = scanStream(process, stream, end).map(({ seq }) => seq);
-  // Below the trim point, a descending read can only know whether the stream had entries.
+  // A descending read that starts below the trim point is treated as starting just below it. For that range,
+  // the index knows only whether the stream had any entries.
   const highest = Math.max(from ?? end, first - 1);
   const rest =
     order === 'asc' ? all.filter((seq) => seq >= (from ?? 1)) : all.filter((seq) => seq <= highest).reverse();

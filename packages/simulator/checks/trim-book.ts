@@ -9,7 +9,10 @@ import type { Shown } from '../model/sim-process';
 import { Violation } from './violation';
 
 export class TrimBook {
-  /** The highest `before` of each log, among all requests and among those that only move the trim point. */
+  /**
+   * The highest requested `before` of each log. A trim deletes the entries below `before`. `all` covers every
+   * request, and `unrecorded` only those that move the trim point without appending a trim record.
+   */
   private readonly requested = new Map<Identity | null, { all: number; unrecorded: number }>();
 
   /** Records a trim request, given the effects of the step in which the master handled it. */

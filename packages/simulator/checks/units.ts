@@ -23,6 +23,7 @@ export function checkNewRecord({ node, durableRecords, base }: DiskModel, record
   if (format === 2 && (part !== undefined || stream !== undefined))
     throw new Violation('F1', `${node} stores ${lineOf(record)} in a log of format 2`);
   if (control?.control === 'epoch') {
+    // A forced epoch may directly follow the base, even if a trim has split a unit there.
     if (isInsideUnit(before) && !(control.forced === true && index === base + 1))
       throw new Violation(
         'U3',

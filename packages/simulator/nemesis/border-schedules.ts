@@ -92,7 +92,7 @@ export function configurationChanges(nemesis: Nemesis): void {
     );
   }
 
-  /** Removes the second master, and lets the first be elected by a different set of secondaries. */
+  /** Kills the second master or cuts it off, and lets a different set of secondaries elect the first. */
   function comeBack(first: string, second: string, silent: readonly string[]): void {
     if (random.chance(0.5)) nemesis.kill(second);
     else nemesis.cut(second);
@@ -169,7 +169,7 @@ export function bootstraps(nemesis: Nemesis): void {
     });
   }
 
-  /** Kills the bootstrap node soon after its election, `left` more times, and then turns to random faults. */
+  /** Kills the bootstrap node soon after each of its next `left` elections, and then starts random faults. */
   function round(left: number): void {
     if (left === 0) return nemesis.startRandom();
     nemesis.slowDisk(bootstrapNode, random.chance(0.6) ? random.between(5, 150) : 0);
@@ -198,6 +198,7 @@ export function bootstraps(nemesis: Nemesis): void {
   }
 }
 
+/** Runs the `split votes` schedule. */
 export function splitVotes(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
   nemesis.plan(random.between(800, 3_000), next);
@@ -271,6 +272,7 @@ export function splitVotes(nemesis: Nemesis): void {
   }
 }
 
+/** Runs the `lost majority` schedule. */
 export function lostMajority(nemesis: Nemesis): void {
   const { random, world, nodes } = nemesis;
   const { masters, secondaries } = nemesis.profile;
@@ -282,8 +284,8 @@ export function lostMajority(nemesis: Nemesis): void {
   );
 
   /**
-   * Forces the log at a master that was cut off while the other master led. Only one secondary is left with
-   * it.
+   * Forces the log at a master that was cut off while the other master led. Before the force, all other nodes
+   * but one secondary are killed.
    */
   function forceAtStaleMaster(): void {
     const first = leadingMaster(nemesis) ?? random.pick(masters);

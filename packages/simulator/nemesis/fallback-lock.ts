@@ -4,8 +4,10 @@
  *
  * The lock is an exclusive queue. When the master's host is lost, the standby skips the dead queue and takes
  * the lock under another name. After a power loss the first name is free again. After a partition both
- * masters hold a name until one of them is deposed. Finally the brokers raise an alarm, which blocks
- * publishers.
+ * masters hold a name until one of them is deposed.
+ *
+ * Finally the brokers raise an alarm. It blocks the publish with which a master probes a lock queue, and the
+ * master must not conclude from that silence that the lock is free.
  */
 import { Violation } from '../checks/violation';
 import { leadingMaster, when } from '../checks/watching';
@@ -30,6 +32,7 @@ export function fallbackLock(nemesis: Nemesis): void {
   }
 
   function checkHolders(): void {
+    // A master is up while it believes that it has the lock.
     const holders = profile.masters.filter((node) => world.masterOf(node)?.isUp);
     if (holders.length > 1) throw new Violation('lock', `${holders.join(' and ')} both hold the lock`);
     nemesis.plan(20, checkHolders);

@@ -1,6 +1,6 @@
 /**
  * Injects the faults of a whole host, which carries one broker of the cluster and some nodes. The other hosts
- * are not notified, and see only silence. The nemesis and checks/availability.ts use these faults.
+ * are not notified of a fault. The nemesis and checks/availability.ts use these faults.
  */
 import type { World } from '../model/world';
 

@@ -2,8 +2,11 @@
  * Schedules in which secondaries with in-memory stores restart together, so that a majority of the stores is
  * lost at once. They run only when they are requested by name.
  *
- * - `restarts`: The master keeps its lock or has it confirmed. So every guarantee holds, and appends must
- *   resume.
+ * A master may give the new stores the votes of the lost ones only if it can rule out another election. It
+ * must have held the lock without a break, or a read round must have confirmed the master after it took the
+ * lock again.
+ *
+ * - `restarts`: The master meets that condition. So every guarantee holds, and appends must resume.
  * - `restarts after failover`: The restarts erase all memory of the standby's election, and each master gets
  *   some of the new stores. The former master must not commit with them, although delayed acks of the old
  *   stores reach it after it has taken the lock again.
@@ -18,6 +21,7 @@ const RECONNECTED_MS = 8_000;
 export function restarts(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
   whenAllVote(nemesis, (master) => {
+    // The schedule begins only if the master has never lost its lock.
     if (world.masterOf(master)?.locksTaken !== 1) return;
     const again = (): void => {
       for (const node of profile.secondaries)

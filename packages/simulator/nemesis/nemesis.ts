@@ -3,9 +3,9 @@
  * operator. The nemesis performs random acts, and offers single acts to the schedules (schedules.ts), which
  * line up sequences that chance would hardly produce.
  *
- * `heal` ends the faults, but lost stores stay lost and removed nodes stay removed. Before it destroys a
- * store, the nemesis asks checks/ledger.ts whether the log is guaranteed to survive that. If not, the act is
- * skipped, unless the run is meant to go beyond the guarantees.
+ * `heal` ends the faults, but lost stores stay lost and removed nodes stay removed. Before `act`, `kill` or
+ * `lose` destroys a store, the nemesis asks checks/ledger.ts whether the log is guaranteed to survive that.
+ * If not, the store is spared, unless the run is meant to go beyond the guarantees.
  */
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { GuaranteeLedger } from '../checks/guarantee-ledger';
@@ -208,7 +208,9 @@ export class Nemesis {
     for (const node of this.nodes) this.end(node);
   }
 
-  /** Wipes and restarts the nodes that hold a foreign log from strange-disks.ts, as an operator would. */
+  /**
+   * Wipes and restarts the nodes that hold an unrelated log from the act `another log`, as an operator would.
+   */
   emptyStrange(): void {
     for (const node of this.nodes) {
       if (!this.strange.logs.has(logAt(this.world, node) ?? '')) continue;
@@ -280,6 +282,8 @@ export class Nemesis {
   /**
    * Returns whether an act with these losses may be performed. If the log is not guaranteed to survive them,
    * only a run that goes beyond the guarantees performs the act, and gives up its guarantee here.
+   *
+   * @param isMinority whether the lost voters would remain a minority
    */
   private mayDo(losses: Losses, isMinority = true): boolean {
     if (!this.ledger.isGuaranteed || (isMinority && !mayBootstrapBeside(this.world, losses))) return true;

@@ -97,8 +97,8 @@ export interface Profile {
   readonly masters: readonly string[];
   readonly secondaries: readonly string[];
   /**
-   * Any node may lead. `masters` and `secondaries` then both name all nodes, except that only `masters` names
-   * the guests.
+   * Any node may lead. `masters` and `secondaries` then list the same nodes, and `masters` also lists the
+   * guests of a wild run.
    */
   readonly isPromotable: boolean;
   /**
@@ -115,7 +115,7 @@ export interface Profile {
   readonly faults: Faults;
   readonly tickMs: number;
   readonly timers?: Readonly<Record<string, Timers>>;
-  /** Every wire message goes through the codec. */
+  /** If true, every wire message is encoded and decoded by the real codec. */
   readonly asBytes: boolean;
   readonly inFlightBytesMax: number;
   readonly bufferBytesMax: number;
@@ -269,6 +269,8 @@ function drawWild(profile: Profile, random: SeededRandom): Profile {
   const openMembership = random.chance(0.3);
   const loses = !openMembership || isBeyond || random.chance(0.5);
   const guests = openMembership ? ['g1'] : [];
+  // Removing members while stores are lost can leave a configuration that is stuck for good. So a run that
+  // stays within the guarantees does not draw both kinds of act.
   const changes: Action[] = openMembership && !(loses && !isBeyond) ? ['remove', 'admit'] : [];
   const losses: Action[] = loses ? (['wipe', 'damage'] as const).filter(() => random.chance(0.5)) : [];
   const others: readonly Action[] = ['remove', 'admit', 'wipe', 'damage'];
@@ -385,8 +387,8 @@ function drawActions(random: SeededRandom, openMembership: boolean): Action[] {
 }
 
 /**
- * Whether a tame run may use the act. Such a run never both removes members and loses stores, because that
- * can leave a configuration that is stuck for good.
+ * Whether a tame run may draw the act. Its random acts never include both removals and losses of stores,
+ * because together they can leave a configuration that is stuck for good.
  */
 function fits(action: Action, openMembership: boolean): boolean {
   if (action === 'remove') return openMembership;

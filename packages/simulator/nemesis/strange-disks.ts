@@ -6,7 +6,7 @@
  * - `another log`: The node gets a disk of an unrelated log.
  * - `swap`: Two nodes exchange their disks.
  * - `roll back`: The node gets an older copy of its own disk.
- * - `force`: An operator forces the log, or orders a new one.
+ * - `force`: An operator forces the best reachable log to continue, or a new log to begin.
  * - `lose broker and disk`: A master's disk and the broker's data are lost at once.
  * - `two holders`: The broker forgets the lock, so that a second master can take it.
  *
@@ -41,8 +41,9 @@ interface Nemesis {
   takeStore(node: string, how: 'wipe' | 'damage'): void;
 }
 
-/** An operator repeats a force that is not ready yet at this interval, at most `ASKS` times. */
+/** The interval at which an operator repeats the request for a force that is not ready yet. */
 const ASK_AGAIN_MS = 500;
+/** The maximum number of such repetitions. */
 const ASKS = 25;
 /** A master must have heard every node that has been connected for this long. */
 const HEARD_MS = 6_000;
@@ -136,6 +137,7 @@ export class StrangeDisks {
     const theirs = world.diskOf(other).snapshot();
     this.put(node, theirs);
     if (!this.allows([other], {}, `${other} has the disk of ${node}`)) {
+      // The second loss is not allowed, so the first half of the swap is undone.
       this.put(node, own);
     } else {
       nemesis.note('swap', `${node} ${other}`);
@@ -186,12 +188,14 @@ export class StrangeDisks {
   }
 
   /**
-   * Checks that a force has kept the best reachable log, which ends at `last`. No secondary that was up long
-   * enough to be heard may have a more up-to-date log. The check is skipped while another master leads.
+   * Checks that a force has kept the best reachable log. No secondary that was up long enough to be heard may
+   * have a more up-to-date log than the forcing master, whose log ends at `last`. The check is skipped while
+   * another master leads.
    */
   private checkBest({ node }: MasterProcess, last: LogEnd): void {
     const { world, nemesis } = this;
     const others = nemesis.profile.masters.filter((each) => each !== node).map((each) => world.masterOf(each)?.machine);
+    // `votersUp` is null unless the master leads.
     if (others.some((other) => other != null && other.view.votersUp !== null)) return;
     for (const { node: other, steadyMs, shown: theirs } of world.processes.values()) {
       if (world.masterOf(other) !== null || steadyMs < HEARD_MS || !isPrefixOf(last.log, theirs.outline.last.log))

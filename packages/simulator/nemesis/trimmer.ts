@@ -3,7 +3,8 @@
  * are two kinds of trim, and either may be a purge:
  *
  * - An operator trims to a random seq, which may lie beyond the commit.
- * - Retention trims by the age of the entries, while the clock of one node is ahead.
+ * - Retention trims by the age of the entries, while the clock of one node is ahead. Some of these trims are
+ *   *unrecorded*: they move the trim point without appending a trim record.
  */
 import type { Trim, TrimWay } from '#master/core/events';
 import { entryOf } from '#protocol/record';
@@ -14,6 +15,7 @@ import type { World } from '../model/world';
 
 /** The share of the runs in which the log is trimmed. */
 const SHARE = 0.3;
+/** The share of the runs in which an *eager* trimmer acts. Such a trimmer trims close to the commit. */
 const EAGER_SHARE = 0.5;
 /** In an eager run, an operator trims to a seq that is at most this far below the commit. */
 const EAGER_KEPT = 10;
@@ -22,8 +24,9 @@ const INTERVAL_MS = 1_500;
 /** The age at which retention trims an entry. */
 const AGE_MS = 3_000;
 /**
- * The error of the wrong clock. It exceeds `AGE_MS`, so that trusting this clock would expire young entries.
- * It stays below `SKEW_MS_MAX`, at which the master stops trusting the clocks.
+ * The time by which the wrong clock is ahead. It exceeds `AGE_MS`, so that trusting this clock would expire
+ * young entries. It stays below the master's `SKEW_MS_MAX`, beyond which the master stops trusting the
+ * clocks.
  */
 const AHEAD_MS = 50_000;
 
@@ -94,6 +97,7 @@ export class Trimmer {
     const { now } = this.world;
     for (let seq = view.first; seq <= view.commit; seq += 1) {
       const record = disk.view[(view.outline.indexOf(seq) ?? 0) - 1];
+      // A simulated timestamp is `t` followed by the time in milliseconds.
       const appendedAt = record === undefined ? now : Number(entryOf(record.bytes).ts.slice(1));
       if (appendedAt >= time - AGE_MS) return seq;
       if (appendedAt >= now - AGE_MS)
