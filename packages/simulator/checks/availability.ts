@@ -69,7 +69,7 @@ export class Availability {
   private *watch(forMs: number, cause: string): Course {
     const { world, leaderships } = this.parts;
     for (const end = world.now + forMs; world.now < end; ) {
-      this.load();
+      this.sendLoad();
       yield world.now + APPEND_EVERY_MS;
       if (world.now - this.acknowledgedAt > GAP_MS_MAX)
         throw new Violation('L3', `no append is acknowledged for ${GAP_MS_MAX} ms after ${cause}`);
@@ -79,7 +79,7 @@ export class Availability {
   }
 
   /** Sends an append, and in some runs reads, to the leader of the highest epoch that is not frozen. */
-  private load(): void {
+  private sendLoad(): void {
     const { world, clients, leaderships } = this.parts;
     const masters = world.options.masters.flatMap((node) => world.masterOf(node) ?? []);
     const leading = masters.filter(({ isFrozen, machine }) => !isFrozen && machine.view.phaseName === 'leader');

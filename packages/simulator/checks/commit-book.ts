@@ -51,9 +51,9 @@ export class CommitBook {
 
   /**
    * Checks the commit of a process after a step, and records the newly committed records.
-   * @param compares if false, the only check is that the commit does not move back
+   * @param comparesRecords if false, the only check is that the commit does not move back
    */
-  look(process: SimProcess, compares: boolean): void {
+  check(process: SimProcess, comparesRecords: boolean): void {
     const { shown, node } = process;
     const known = this.commitOf.get(shown) ?? { seq: 0, log: null };
     const { commit } = shown;
@@ -63,7 +63,7 @@ export class CommitBook {
     this.commitOf.set(shown, known);
     if (commit === known.seq) return;
     if (commit < known.seq) throw new Violation('S6', `${node} moves commit back from ${known.seq} to ${commit}`);
-    if (compares) this.record(process, known.seq, known.log ?? '');
+    if (comparesRecords) this.record(process, known.seq, known.log ?? '');
     known.seq = commit;
   }
 

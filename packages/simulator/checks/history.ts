@@ -138,7 +138,7 @@ export class History {
   }
 
   /** Whether the append with this text was safely acknowledged, and is still guaranteed to survive. */
-  isCurrent(text: string): boolean {
+  mustSurvive(text: string): boolean {
     return this.ledger.isGuaranteed && (this.operations.get(text)?.seq ?? 0) > 0;
   }
 

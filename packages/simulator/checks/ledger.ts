@@ -30,10 +30,10 @@ export function mayLose(world: World, node: string, arriving: readonly LogRecord
   // Where any node may lead, a new master drops nobody from the configuration.
   const masters = world.options.isPromotable === true ? [] : world.options.masters;
   return [...configurationsInForce(world), ...newestConfigurations(arriving)].every((configuration) => {
-    const concerned = concernedBy(world, configuration, node);
-    const lost = concerned.filter((voter) => isLost(world, voter)).length;
-    const rest = lost === 0 ? concerned : concerned.filter((voter) => !masters.includes(voter.node));
-    return [concerned, rest].every((voters) => lost + 1 <= Math.floor((voters.length - 1) / 2));
+    const possible = possibleVoters(world, configuration, node);
+    const lost = possible.filter((voter) => isLost(world, voter)).length;
+    const rest = lost === 0 ? possible : possible.filter((voter) => !masters.includes(voter.node));
+    return [possible, rest].every((voters) => lost + 1 <= Math.floor((voters.length - 1) / 2));
   });
 }
 
@@ -64,8 +64,8 @@ export function mayBootstrapBeside(
   const blank = secondaries.filter((node) => disks.includes(node) || isBlank(world, node)).length;
   if (blank < blanksNeeded({ secondaries, needsVotes: true }) || logsOf(world).size === 0) return false;
   if (strangeDisk || logsOf(world).size > 1) return true;
-  const isUnknown = brokerData || !world.broker.knowsLog || (inMemory && blank === secondaries.length);
-  return isUnknown && (disks.includes(bootstrapNode) || isBlank(world, bootstrapNode));
+  const isLogUnknown = brokerData || !world.broker.knowsLog || (inMemory && blank === secondaries.length);
+  return isLogUnknown && (disks.includes(bootstrapNode) || isBlank(world, bootstrapNode));
 }
 
 /** Returns the ids of all logs that some disk holds or belongs to. */
@@ -96,7 +96,7 @@ function isBlank(world: World, node: string): boolean {
  * Returns the voters of a configuration, and the stores that may yet become voters. These are the current
  * store of `node`, and the last store that each other member without a vote has lost.
  */
-function concernedBy(world: World, { voters, members }: MembersControl, node: string): Voter[] {
+function possibleVoters(world: World, { voters, members }: MembersControl, node: string): Voter[] {
   const all = [...voters];
   for (const other of new Set([...members, node])) {
     // A voter is already in the list. But if `node` votes with a store that it has lost, its current store

@@ -86,7 +86,7 @@ export class LogChecker implements Watcher {
   readonly committed = new CommitBook();
   readonly trims = new TrimBook();
   /** The highest trim point that each disk has saved. */
-  private readonly points = new Map<DiskModel, number>();
+  private readonly trimPoints = new Map<DiskModel, number>();
   /** Every record that any disk has stored, by reign and then by index. */
   private readonly known = new Map<string, Map<number, KnownRecord>>();
   private readonly traced = new Map<DiskModel, TracedDisk>();
@@ -166,7 +166,7 @@ export class LogChecker implements Watcher {
     const traced = this.tracedOf(disk);
     traced.savedCommit = Math.max(traced.savedCommit, commit);
     if (trimmed !== undefined) this.trims.check(trimmed.log, trimmed.first, `${disk.node} saves the trim point`);
-    this.points.set(disk, Math.max(this.points.get(disk) ?? 1, trimmed?.first ?? 1));
+    this.trimPoints.set(disk, Math.max(this.trimPoints.get(disk) ?? 1, trimmed?.first ?? 1));
   }
 
   stored(disk: DiskModel, record: LogRecord): void {
@@ -185,7 +185,7 @@ export class LogChecker implements Watcher {
     if (reign === '')
       throw new Violation('S1', `${disk.node} has ${positionOf(record)} of an epoch without its first record`);
     this.checkOneLog(disk, reign, outline.identity);
-    if (record.control?.control === 'epoch') this.checkFirst(record.epoch, reign, outline.identity);
+    if (record.control?.control === 'epoch') this.checkEpochStart(record.epoch, reign, outline.identity);
     this.checkId(disk, record, traced);
     const known = this.known.get(reign)?.get(record.index);
     if (known === undefined) {
@@ -209,7 +209,7 @@ export class LogChecker implements Watcher {
     const { outline, savedCommit } = this.tracedOf(disk);
     // A disk that was rolled back after a trim may lack the trim record, and know of the trim only by its
     // base.
-    const first = Math.max(outline.firstSeqAt(savedCommit), outline.seqAt(disk.base) + 1, this.pointOf(disk));
+    const first = Math.max(outline.firstSeqAt(savedCommit), outline.seqAt(disk.base) + 1, this.trimPointOf(disk));
     if (outline.seqAt(index) >= first)
       throw new Violation('S2', `${disk.node} drops ${index}, and its disk knows of no committed trim that says so`);
   }
@@ -240,7 +240,7 @@ export class LogChecker implements Watcher {
     const durable = process.shown.durableIndex;
     if (durable > disk.durableRecords.length)
       throw new Violation('S2', `${node} shows ${durable} records and has ${disk.durableRecords.length}`);
-    this.committed.look(process, this.ledger.remembers);
+    this.committed.check(process, this.ledger.remembers);
     this.checkBeginning(process);
     if (this.ledger.remembers) {
       checkBoundary(process, 'head', process.head);
@@ -256,10 +256,10 @@ export class LogChecker implements Watcher {
    * Returns the highest trim point that the disk has saved, but at most the seq after the disk's saved
    * commit.
    */
-  private pointOf(disk: DiskModel): number {
+  private trimPointOf(disk: DiskModel): number {
     const { outline, savedCommit } = this.tracedOf(disk);
     // A disk that came from elsewhere brings a trim point that this checker has not seen saved.
-    const point = Math.max(this.points.get(disk) ?? 1, disk.hardState.trimmed?.first ?? 1);
+    const point = Math.max(this.trimPoints.get(disk) ?? 1, disk.hardState.trimmed?.first ?? 1);
     return Math.min(point, outline.seqAt(savedCommit) + 1);
   }
 
@@ -273,7 +273,7 @@ export class LogChecker implements Watcher {
     if (first < traced.first) throw new Violation('S2', `${node} shows ${first} again, and began at ${traced.first}`);
     // If only the trim point justifies `first`, the value is not remembered. After a restart `first` may be
     // lower again, and the trim point alone then hides the entries.
-    if (first <= this.pointOf(disk) && first > traced.outline.firstSeqAt(traced.savedCommit)) return;
+    if (first <= this.trimPointOf(disk) && first > traced.outline.firstSeqAt(traced.savedCommit)) return;
     // A log may begin right after its base, as it does after a snapshot. Drops are checked in `dropped`.
     const isBase = disk.base > 0 && first === traced.outline.seqAt(disk.base) + 1;
     const trim = disk.durableRecords.find(({ control }) => control?.control === 'trim' && control.first === first);
@@ -405,7 +405,7 @@ export class LogChecker implements Watcher {
    * again. The check is skipped after a force, because the record alone does not say to which branch it
    * belongs.
    */
-  private checkFirst(epoch: number, reign: string, log: Identity | null): void {
+  private checkEpochStart(epoch: number, reign: string, log: Identity | null): void {
     if (this.ledger.isForced || !this.ledger.remembers) return;
     const key = `${log} ${epoch}`;
     const known = this.reignOf.get(key);

@@ -56,8 +56,8 @@ export class Readers {
   }
 
   start(): void {
-    for (const tail of this.tails) this.think((process) => tail.contact(process, 1 + this.random.below(200)));
-    this.think((process) => this.readCommitted(process));
+    for (const tail of this.tails) this.keepReading((process) => tail.resumeAt(process, 1 + this.random.below(200)));
+    this.keepReading((process) => this.readCommitted(process));
   }
 
   stop(): void {
@@ -92,7 +92,7 @@ export class Readers {
   }
 
   /** Calls `read` at random intervals with a random node, until the readers stop or a disk is rolled back. */
-  private think(read: (process: SimProcess) => void): void {
+  private keepReading(read: (process: SimProcess) => void): void {
     this.world.timeline.after(1 + this.random.below(2 * THINK_MS), () => {
       if (this.isOver || !this.ledger.remembers) return;
       const process = this.world.processes.get(this.random.pick(this.nodes));
@@ -100,7 +100,7 @@ export class Readers {
         this.reads += 1;
         read(process);
       }
-      this.think(read);
+      this.keepReading(read);
     });
   }
 
@@ -109,7 +109,7 @@ export class Readers {
     const record = disk.durableRecords[(view.outline.indexOf(seq) ?? 0) - 1];
     const shown = record === undefined ? null : entryOf(record.bytes).message;
     this.reads += 1;
-    if (shown !== text && this.history.isCurrent(text))
+    if (shown !== text && this.history.mustSurvive(text))
       throw new Violation('S9', `${node} shows ${shown} at ${seq}, where ${text} was safely acknowledged`);
   }
 
@@ -140,7 +140,7 @@ class Tail {
   constructor(private readonly ledger: GuaranteeLedger) {}
 
   /** Resumes at the node, reads up to `limit` entries, and checks the whole copy against the node's log. */
-  contact(process: SimProcess, limit: number): void {
+  resumeAt(process: SimProcess, limit: number): void {
     const { shown: view, disk, node } = process;
     const here = positionAt(process);
     if (here.log === null) return;
@@ -166,7 +166,7 @@ class Tail {
   }
 
   finish(process: SimProcess): void {
-    this.contact(process, Number.POSITIVE_INFINITY);
+    this.resumeAt(process, Number.POSITIVE_INFINITY);
     const { head } = positionAt(process);
     if (this.copy.length !== head)
       throw new Violation(

@@ -47,12 +47,12 @@ export class ReadinessChecker {
     const { controls } = view.outline.factsUpTo(view.commitIndex);
     const voters = controls.flatMap(({ control }) => (control.control === 'members' ? control.voters : []));
     const stores = [master, ...view.members].map((node) => ({ node, store: this.world.diskOf(node).store }));
-    const without = stores.filter((store) => !includesVoter(voters, store));
+    const nonVoters = stores.filter((store) => !includesVoter(voters, store));
     const isRevoked = (each: Voter): boolean => this.everLearners.has(each.store) && !includesVoter(learners, each);
-    if (without.length > 0 && !without.some(isRevoked))
+    if (nonVoters.length > 0 && !nonVoters.some(isRevoked))
       throw new Violation(
         'ready',
-        `all nodes are ready, but ${without.map(({ node }) => node).join(', ')} cannot vote`,
+        `all nodes are ready, but ${nonVoters.map(({ node }) => node).join(', ')} cannot vote`,
       );
   }
 }

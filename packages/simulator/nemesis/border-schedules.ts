@@ -23,7 +23,7 @@ import type { Nemesis } from './nemesis';
  */
 export function configurationChanges(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
-  const loses = random.chance(0.5);
+  const wipesStores = random.chance(0.5);
   if (profile.secondaries.length >= 4 && random.chance(0.7)) return grow();
   when(
     nemesis,
@@ -119,7 +119,7 @@ export function configurationChanges(nemesis: Nemesis): void {
   /** Causes a configuration change. */
   function change(): void {
     const node = random.pick(profile.secondaries);
-    if (loses) {
+    if (wipesStores) {
       nemesis.lose(node, 'wipe');
       return nemesis.plan(random.below(200), () => nemesis.start(node));
     }
@@ -204,7 +204,7 @@ export function splitVotes(nemesis: Nemesis): void {
   nemesis.plan(random.between(800, 3_000), next);
 
   function next(): void {
-    if (random.chance(0.5)) begin();
+    if (random.chance(0.5)) contestElection();
     else forgetVotes();
   }
 
@@ -241,7 +241,7 @@ export function splitVotes(nemesis: Nemesis): void {
     });
   }
 
-  function begin(): void {
+  function contestElection(): void {
     for (const node of profile.masters) nemesis.act('blink', node);
     for (const node of profile.secondaries) nemesis.slowDisk(node, random.chance(0.7) ? random.between(5, 120) : 0);
     when(

@@ -25,7 +25,7 @@ export function restarts(nemesis: Nemesis): void {
     if (world.masterOf(master)?.locksTaken !== 1) return;
     const again = (): void => {
       for (const node of profile.secondaries)
-        if (random.chance(0.8)) nemesis.plan(random.below(300), () => restart(nemesis, node, nemesis.some()));
+        if (random.chance(0.8)) nemesis.plan(random.below(300), () => restart(nemesis, node, nemesis.drawFaultMs()));
       nemesis.plan(random.between(100, 5_000), again);
     };
     if (random.chance(0.5)) return again();

@@ -73,7 +73,7 @@ export class Nemesis {
 
   private actTame(action: Action, node: string): void {
     const { world, random } = this;
-    const ms = this.some();
+    const ms = this.drawFaultMs();
     switch (action) {
       case 'kill':
         this.kill(node);
@@ -106,7 +106,7 @@ export class Nemesis {
       case 'fill disk':
         this.note('fill disk', node);
         world.diskOf(node).full = true;
-        return this.plan(ms, () => this.emptyDisk(node));
+        return this.plan(ms, () => this.freeDiskSpace(node));
       case 'slow disk':
         this.slowDisk(node, random.below(600));
         return this.plan(ms, () => this.slowDisk(node, 0));
@@ -250,7 +250,7 @@ export class Nemesis {
   }
 
   /** Draws the duration of a fault, in milliseconds. */
-  some(): number {
+  drawFaultMs(): number {
     return this.random.chance(0.2) ? this.random.between(2_000, 6_000) : this.random.between(5, 1_500);
   }
 
@@ -315,7 +315,7 @@ export class Nemesis {
     this.plan(ms, () => this.world.startBroker());
   }
 
-  private emptyDisk(node: string): void {
+  private freeDiskSpace(node: string): void {
     this.world.diskOf(node).full = false;
   }
 

@@ -229,9 +229,9 @@ function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
  * spared.
  */
 function withLastingDisks(profile: Profile): Profile {
-  const others: readonly Action[] = ['wipe', 'damage', 'remove', 'admit'];
+  const excluded: readonly Action[] = ['wipe', 'damage', 'remove', 'admit'];
   const secondaries = profile.secondaries.length < 2 ? ['s1', 's2'] : profile.secondaries;
-  const actions = profile.actions.filter((action) => !others.includes(action));
+  const actions = profile.actions.filter((action) => !excluded.includes(action));
   return { ...profile, secondaries, actions, inMemory: false, openMembership: false };
 }
 
@@ -267,15 +267,17 @@ function withPromotableNodes(profile: Profile, random: SeededRandom): Profile {
 function drawWild(profile: Profile, random: SeededRandom): Profile {
   const isBeyond = random.chance(0.5);
   const openMembership = random.chance(0.3);
-  const loses = !openMembership || isBeyond || random.chance(0.5);
+  const losesStores = !openMembership || isBeyond || random.chance(0.5);
   const guests = openMembership ? ['g1'] : [];
   // Removing members while stores are lost can leave a configuration that is stuck for good. So a run that
   // stays within the guarantees does not draw both kinds of act.
-  const changes: Action[] = openMembership && !(loses && !isBeyond) ? ['remove', 'admit'] : [];
-  const losses: Action[] = loses ? (['wipe', 'damage'] as const).filter(() => random.chance(0.5)) : [];
-  const others: readonly Action[] = ['remove', 'admit', 'wipe', 'damage'];
-  const tame = profile.actions.filter((action) => !others.includes(action) && random.chance(0.6));
-  const actions = WILD_ACTIONS.filter((action) => random.chance(0.6) && fitsGuarantee(action, { isBeyond, loses }));
+  const changes: Action[] = openMembership && !(losesStores && !isBeyond) ? ['remove', 'admit'] : [];
+  const losses: Action[] = losesStores ? (['wipe', 'damage'] as const).filter(() => random.chance(0.5)) : [];
+  const excluded: readonly Action[] = ['remove', 'admit', 'wipe', 'damage'];
+  const tame = profile.actions.filter((action) => !excluded.includes(action) && random.chance(0.6));
+  const actions = WILD_ACTIONS.filter(
+    (action) => random.chance(0.6) && fitsGuarantee(action, { isBeyond, losesStores }),
+  );
   const late = new Map<string, number>();
   for (const node of new Set([...profile.masters, ...profile.secondaries, ...guests]))
     if (random.chance(0.2))
@@ -302,9 +304,12 @@ function drawWildSchedule(
   return fits ? drawn : 'random';
 }
 
-function fitsGuarantee(action: WildAction, { isBeyond, loses }: { isBeyond: boolean; loses: boolean }): boolean {
+function fitsGuarantee(
+  action: WildAction,
+  { isBeyond, losesStores }: { isBeyond: boolean; losesStores: boolean },
+): boolean {
   if (action === 'force' || action === 'roll back') return isBeyond;
-  return loses || action === 'two holders';
+  return losesStores || action === 'two holders';
 }
 
 /** The schedules in which two masters take turns. They also need at least two secondaries. */
@@ -406,34 +411,34 @@ function drawSecondaryCount(random: SeededRandom): number {
 
 function drawFaults(random: SeededRandom, severity: number, inMemory: boolean): Faults {
   if (severity === 0) return { ...CALM };
-  const some = (rate: number): number => (random.chance(0.4) ? random.next() * rate * severity : 0);
-  const often = (ms: number): number => (random.chance(0.5) ? random.between(1, ms * severity) : 0);
+  const drawRate = (rate: number): number => (random.chance(0.4) ? random.next() * rate * severity : 0);
+  const drawMs = (ms: number): number => (random.chance(0.5) ? random.between(1, ms * severity) : 0);
   return {
     ...CALM,
     hopMs: random.between(1, 10),
-    slowHopRate: some(0.03),
-    slowHopMs: often(300),
-    skewMs: often(100),
-    duplicateRate: some(0.05),
-    lostConfirmRate: some(0.05),
-    nackRate: some(0.05),
-    confirmMs: often(50),
+    slowHopRate: drawRate(0.03),
+    slowHopMs: drawMs(300),
+    skewMs: drawMs(100),
+    duplicateRate: drawRate(0.05),
+    lostConfirmRate: drawRate(0.05),
+    nackRate: drawRate(0.05),
+    confirmMs: drawMs(50),
     confirmGroupMs: random.chance(0.3) ? random.between(5, 100) : 0,
-    requeueToBackRate: some(0.3),
-    controlLossRate: some(0.05),
-    brokerNoticesMs: often(700),
-    nodeNoticesMs: often(700),
+    requeueToBackRate: drawRate(0.3),
+    controlLossRate: drawRate(0.05),
+    brokerNoticesMs: drawMs(700),
+    nodeNoticesMs: drawMs(700),
     reconnectMs: random.between(50, 800),
     queueBytesMax: random.chance(0.2) ? random.between(500, 5_000) : 0,
     prefetch: random.pick([1, 4, 64, 64]),
-    dropRate: some(0.06),
-    repeatRate: some(0.06),
-    failRate: some(0.04),
+    dropRate: drawRate(0.06),
+    repeatRate: drawRate(0.06),
+    failRate: drawRate(0.04),
     storeMs: random.between(1, 8),
-    slowStoreRate: some(0.05),
-    slowStoreMs: often(500),
-    fullRate: some(0.01),
-    brokenRate: inMemory ? 0 : some(0.002),
+    slowStoreRate: drawRate(0.05),
+    slowStoreMs: drawMs(500),
+    fullRate: drawRate(0.01),
+    brokenRate: inMemory ? 0 : drawRate(0.002),
     tornRate: random.chance(0.7) ? random.next() : 0,
   };
 }
@@ -454,8 +459,8 @@ function describeWild({ actions, isBeyond, late, guests }: Wild): string {
  * whatever its `w`.
  */
 export function keepsAll({ masters, schedule, actions, inMemory, wild }: Profile): boolean {
-  const loses = actions.includes('wipe') || actions.includes('damage') || schedule === 'wipe after ack';
-  return masters.length === 1 && !loses && !inMemory && wild === null;
+  const losesStores = actions.includes('wipe') || actions.includes('damage') || schedule === 'wipe after ack';
+  return masters.length === 1 && !losesStores && !inMemory && wild === null;
 }
 
 export function describeProfile(profile: Profile): string {

@@ -33,7 +33,7 @@ interface Nemesis {
   readonly ledger: GuaranteeLedger;
   readonly nodes: readonly string[];
   readonly events: { lost(node: string): void };
-  some(): number;
+  drawFaultMs(): number;
   plan(ms: number, run: () => void): void;
   note(what: string, node: string): void;
   start(node: string): void;
@@ -68,7 +68,7 @@ export class StrangeDisks {
       }
       case 'another log': {
         const { nodes, profile } = this.nemesis;
-        const snapshot = strangeLog(this.random, node, { nodes, areNamed: profile.isPromotable });
+        const snapshot = strangeLog(this.random, node, { nodes, isPromotable: profile.isPromotable });
         return this.replace(node, snapshot, action);
       }
       case 'swap':
@@ -119,7 +119,7 @@ export class StrangeDisks {
     const lost = world.diskOf(node).snapshot();
     this.put(node, snapshot);
     this.keep(lost);
-    nemesis.plan(nemesis.some(), () => nemesis.start(node));
+    nemesis.plan(nemesis.drawFaultMs(), () => nemesis.start(node));
   }
 
   private put(node: string, snapshot: DiskSnapshot): void {
@@ -143,7 +143,7 @@ export class StrangeDisks {
       nemesis.note('swap', `${node} ${other}`);
       this.put(other, own);
     }
-    for (const each of [node, other]) nemesis.plan(nemesis.some(), () => nemesis.start(each));
+    for (const each of [node, other]) nemesis.plan(nemesis.drawFaultMs(), () => nemesis.start(each));
   }
 
   /** Makes a backup of the node's disk, or restores the backup if one exists and is of the same store. */
@@ -161,7 +161,7 @@ export class StrangeDisks {
     nemesis.end(node);
     nemesis.ledger.setBack(node);
     this.put(node, backup);
-    nemesis.plan(nemesis.some(), () => nemesis.start(node));
+    nemesis.plan(nemesis.drawFaultMs(), () => nemesis.start(node));
   }
 
   private force(): void {
@@ -214,15 +214,15 @@ export class StrangeDisks {
     nemesis.end(node);
     nemesis.takeStore(node, 'wipe');
     world.stopBroker(true);
-    nemesis.plan(nemesis.some(), () => world.startBroker());
-    nemesis.plan(nemesis.some(), () => nemesis.start(node));
+    nemesis.plan(nemesis.drawFaultMs(), () => world.startBroker());
+    nemesis.plan(nemesis.drawFaultMs(), () => nemesis.start(node));
   }
 
   private twoHolders(): void {
     const { nemesis, world } = this;
     const former = world.broker.forgetLock();
     nemesis.note('two holders', former ?? '');
-    if (former !== null) nemesis.plan(nemesis.some(), () => world.broker.severNode(former));
+    if (former !== null) nemesis.plan(nemesis.drawFaultMs(), () => world.broker.severNode(former));
   }
 }
 
@@ -233,7 +233,7 @@ export class StrangeDisks {
 function strangeLog(
   random: SeededRandom,
   node: string,
-  { nodes, areNamed }: { readonly nodes: readonly string[]; readonly areNamed: boolean },
+  { nodes, isPromotable }: { readonly nodes: readonly string[]; readonly isPromotable: boolean },
 ): DiskSnapshot {
   const store = random.hex(8);
   const self = { node, store };
@@ -253,7 +253,7 @@ function strangeLog(
       const members = nodes.filter((each) => each !== node);
       const configuration = { control: 'members', voters: [self, ...others], members } as const;
       durableRecords.push(
-        controlRecord({ index: 2, epoch, seq: 0 }, areNamed ? withNodes(configuration, node) : configuration),
+        controlRecord({ index: 2, epoch, seq: 0 }, isPromotable ? withNodes(configuration, node) : configuration),
       );
     }
     const entries = Array.from({ length: random.below(6) }, (_, at) => {

@@ -49,19 +49,19 @@ export class Trimmer {
     if (!this.random.chance(this.isEager ? EAGER_SHARE : SHARE)) return;
     const { masters, secondaries } = this.world.options;
     this.world.wrongClock = { node: this.random.pick([...masters, ...secondaries]), aheadMs: AHEAD_MS };
-    this.rest();
+    this.planTrim();
   }
 
   stop(): void {
     this.isOver = true;
   }
 
-  private rest(): void {
+  private planTrim(): void {
     this.world.timeline.after(1 + this.random.below(2 * INTERVAL_MS), () => {
       if (this.isOver) return;
       const masters = this.world.options.masters.flatMap((node) => this.world.masterOf(node) ?? []);
       if (masters.length > 0) this.trim(this.random.pick(masters));
-      this.rest();
+      this.planTrim();
     });
   }
 
