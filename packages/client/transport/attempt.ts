@@ -1,10 +1,10 @@
 import type { Retries } from './retries';
 
 /**
- * One attempt of a call. Aborting the attempt closes its connections.
+ * One attempt of a call. Aborting the attempt closes its connections. nodes.ts defines the terms.
  *
- * hedge.ts gives the original request and each copy a *branch* of the attempt. A branch is an `Attempt` too,
- * so the loser can be aborted alone.
+ * hedge.ts gives the original request and each copy a child `Attempt`, called a *branch*, so that the loser
+ * can be aborted alone.
  */
 export class Attempt extends AbortController {
   /**
@@ -20,7 +20,7 @@ export class Attempt extends AbortController {
    * client keeps its open connections.
    */
   isShed = false;
-  /** A copy was sent, which may take effect whatever the answer says. */
+  /** A copy of the request was sent. The copy may take effect even if the original is refused. */
   isHedged = false;
   /**
    * The branch that carries the latest request: the original, or a copy that has won. It is null before the
@@ -30,8 +30,8 @@ export class Attempt extends AbortController {
   private branches: readonly Attempt[] = [];
 
   /**
-   * @param moves the number of times that the call has moved since its last progress. Each move doubles the
-   * tolerated silence, because the network path may simply be slow.
+   * @param moves the number of times that a `MovedError` has ended an attempt since the call's last progress.
+   * Each such move doubles the tolerated silence, because the network path may simply be slow.
    * @param retries the call's retry budget. A request stays open at a silent address until that budget is
    * spent. With null, the request fails there after `UNRESPONSIVE_AFTER_MS`.
    */

@@ -25,8 +25,8 @@ export interface CallOptions {
    * with a `TimeoutError`. That can take up to 1 s longer, while the client waits for the node to say what is
    * stored. In `read()`, the deadline limits only the wait for the first response.
    *
-   * By default there is no deadline, so the wait for `w` is unbounded. Consecutive failures still end the
-   * call after `retryMs`.
+   * Most calls have no deadline by default, so the wait for `w` is unbounded. Consecutive failures still end
+   * the call after `retryMs`.
    */
   readonly timeoutMs?: number | undefined;
   /**
@@ -80,7 +80,8 @@ export class Call {
   /** An attempt of this call may have stored the entry. */
   private mayBeStored = false;
   /**
-   * The last refusal that another node might not repeat, and the number of attempts that have failed since.
+   * The last refusal that is worth a retry (`isNodeSpecific`), and the number of attempts that have failed
+   * since. `causeOf` may report this refusal instead of a later error.
    */
   private refusal: { readonly error: RefusedError; later: number } | null = null;
   private deadline: number;
@@ -170,6 +171,7 @@ export class Call {
     // A node may have a shorter time limit than the caller, so its timeout does not end an idempotent call.
     const timedOutEarly = error instanceof TimeoutError && this.kind.effect === 'idempotent';
     const pauseMs = isNodeSpecific(error) || timedOutEarly ? this.retries.afterFailure(error) : null;
+    // An immediate retry is made however little time remains, except after a node's timeout.
     if (pauseMs === null || (pauseMs === 0 && !timedOutEarly)) return pauseMs;
     return this.hasTimeAfter(pauseMs) ? pauseMs : null;
   }
@@ -187,8 +189,8 @@ export class Call {
   }
 
   /**
-   * Marks the call as failed, and returns the error for the caller. Its `stored` covers all attempts, and its
-   * `ids` allow a safe retry.
+   * Marks the call as failed, and returns the error for the caller. That error's `stored` covers all
+   * attempts, and its `ids` allow a safe retry.
    */
   errorFor(error: RlogError): RlogError {
     this.hasFailed = true;
@@ -204,6 +206,7 @@ export class Call {
     const { refusal } = this;
     const { denial, silence, nodes } = this.retries;
     if (denial !== null && isRetriable(error)) return denial.error;
+    // A round tries each address once. A refusal from an earlier round may no longer be true.
     const isOfThisRound = refusal !== null && refusal.later > 0 && refusal.later < nodes;
     const cause = isOfThisRound && error instanceof UnreachableError ? refusal.error : error;
     if (silence === null || !(isRetriable(cause) || cause instanceof TimeoutError)) return cause;
@@ -218,13 +221,12 @@ export class Call {
 
   /**
    * Whether the error ends a wait that a node was serving normally: the node has reached its own time limit,
-   * is shutting down, or was deposed. Such a wait can renew the retry budget.
+   * is shutting down, or was deposed. If such a wait has lasted long enough, it renews the retry budget.
    */
   private endsWait(error: RlogError): boolean {
     if (!this.kind.isTimedByNode) return false;
     if (error instanceof RefusedError) return error.kind === 'shutting-down' || error.kind === 'deposed';
-    // The timeouts of a write without a deadline must not renew the budget, because nothing else would end
-    // them.
+    // A write without a deadline must not renew its budget by timing out, or it could retry for ever.
     return error instanceof TimeoutError && (this.kind.effect === 'read' || Number.isFinite(this.deadline));
   }
 

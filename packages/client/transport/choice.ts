@@ -12,8 +12,8 @@ import { nodeTransport } from './node-transport';
 import type { Transport, TransportRequest } from './transport';
 
 /**
- * After a request that needs a fresh connection, every request to that host closes its connection for this
- * long. That is longer than a call needs to probe and to try again.
+ * The time for which `drainer` adds `Connection: close` to the requests to a host. It is longer than a call
+ * needs to probe and to try again.
  */
 const CONNECTION_DRAIN_MS = 2_000;
 
@@ -37,6 +37,7 @@ export function transportOf(given?: typeof fetch): Transport {
     const { through } = dispatch;
     if (through === 'none') return byNode(url, request);
     if (through === 'fetch') return byFetch(url, request);
+    // Here `through` is a `Transport`, which sends through an Agent of the undici package.
     if (through !== 'default') return through(url, draining(url, request));
     return byNode(url, request).catch(async (error: unknown) => {
       const { isUnsent, reason } = networkFailureOf(error);

@@ -16,8 +16,8 @@
  */
 const TIMER_LATENESS_MS_MAX = 50;
 /**
- * The clock stops once a timer is overdue by this long. An application whose turns are shorter is busy but
- * not paused, and its probes still end within their time limit.
+ * The clock stops once a timer is overdue by this long. An application that blocks the event loop for less is
+ * busy but not paused, and its probes still end within their time limit.
  */
 const EVENT_LOOP_LAG_MS_MAX = 250;
 
@@ -38,9 +38,9 @@ export class Clock {
   private pausedMs = 0;
   private readonly pending = new Set<WakeUp>();
   /**
-   * No pending wake-up is due before this wake-up, which may itself have been removed since. `stopsAt` looks
-   * for its successor only when that matters, because a search at each removal would be slow with thousands
-   * of calls.
+   * A lower bound: no pending wake-up is due before this one. It may already have been removed from
+   * `pending`. `stopsAt` looks for the true earliest wake-up only when that matters, because a search at each
+   * removal would be slow with thousands of calls.
    */
   private earliest: WakeUp | null = null;
   /** Up to this real time the clock runs, even if a wake-up is overdue. */
@@ -82,8 +82,8 @@ export class Clock {
   }
 
   /**
-   * Returns `turn`, and detects a pause while `turn` is pending. A wait for the end of the event loop's turn
-   * has no timer, so the clock would otherwise miss such a pause.
+   * Watches for a pause until `turn` resolves, and returns `turn`. That promise is a wait for the end of the
+   * event loop's turn (next-turn.ts). It has no timer, so the clock would otherwise miss such a pause.
    */
   during(turn: Promise<void>): Promise<void> {
     const wakeUp = this.add({ dueAt: performance.now() });

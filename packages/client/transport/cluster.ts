@@ -73,10 +73,10 @@ export interface ProbeTiming {
 
 /**
  * A node is suspected only after a silence of at least this long, because an idle node nearby answers a probe
- * sooner. The most urgent probes of a waiting request are also paced by this time.
+ * sooner. This is also the interval of the probes that look for a new master (probe-pace.ts).
  */
 export const SUSPECT_AFTER_MS_MIN = 50;
-/** The timeout of a probe. It is longer than a busy node or a garbage collection delays an answer. */
+/** The timeout of a probe. A busy node, or a node in a garbage collection, answers within this time. */
 export const PROBE_MS_MAX = 2_000;
 /**
  * A silence means nothing until this many usual response times have passed, so a slow path is not taken for a
@@ -129,6 +129,7 @@ export class Cluster {
   blindCopyAt: number = Number.NEGATIVE_INFINITY;
   /** The *delay* of each address, which is an estimate of its response time. See `recordDelay`. */
   private readonly delays = new Map<string, number>();
+  /** The time of the last `recordDelay`, from which the delays expire. */
   private delaysAt = 0;
   /**
    * The silence after which a node is suspect. It follows the delay of the quickest listed address, so one
@@ -144,7 +145,8 @@ export class Cluster {
   private readonly owing = new Set<string>();
   /**
    * The listed addresses that have answered nothing since they were last probed, or since a connection to
-   * them failed. `recordForwarded` does not direct requests to them.
+   * them failed. If a secondary names such an address as the master, requests keep going through the
+   * secondary.
    */
   private readonly unproven = new Set<string>();
   /**
@@ -152,11 +154,11 @@ export class Cluster {
    * Otherwise null.
    */
   bypassedMaster: string | null = null;
-  /** The highest epoch that a current node has reported. */
+  /** The highest epoch that a current node has reported, or `UNKNOWN` before the first report. */
   private epoch = UNKNOWN;
   /**
-   * The time of the latest election, as far as the client knows. It is the time of the first request to which
-   * a current node reported a higher epoch. The first epoch that the client sees is not an election.
+   * The time at which the client noticed the latest election: it then sent the first request that a current
+   * node answered with a higher epoch. The first epoch that the client sees does not count as an election.
    */
   electedAt: number = Number.NEGATIVE_INFINITY;
 
@@ -174,8 +176,9 @@ export class Cluster {
   }
 
   /**
-   * Records the state in a response, or a failed probe if `answered` is null. Responses can arrive out of
-   * order, so the result of an earlier request does not replace that of a later request.
+   * Records the state in a response, or a failed probe if `answered` is null. If the probe of the first
+   * address has failed, that address moves to the end of the order. Responses can arrive out of order, so the
+   * result of an earlier request does not replace that of a later request.
    */
   record(url: string, answered: NodeState | null, askedAt: number): void {
     const row = this.rows.get(url) ?? {};
@@ -197,14 +200,15 @@ export class Cluster {
     this.unproven.delete(url);
     if (url === this.bypassedMaster) this.bypassedMaster = null;
     if (stale !== null || epoch === UNKNOWN) return;
+    // `UNKNOWN` is infinite, so the first epoch does not set `electedAt`.
     if (epoch > this.epoch) this.electedAt = askedAt;
     if (epoch > this.epoch || this.epoch === UNKNOWN) this.epoch = epoch;
   }
 
   /**
    * Records that a caller has given up a request before its answer came. That counts as a failure of the
-   * address if there is a sign of trouble. Otherwise the address is probed as soon as the next request waits
-   * there.
+   * address if the request was overdue, or if probes are unanswered there too. In other cases, the address is
+   * probed as soon as the next request waits there.
    * @param isOverdue the node had no reason to take so long
    */
   recordUnanswered(url: string, now: number, isOverdue: boolean): void {
@@ -250,10 +254,7 @@ export class Cluster {
     this.recordUnproven(url);
   }
 
-  /**
-   * Records that the address may be unreachable. Until it answers, a forwarded response does not direct
-   * requests to it.
-   */
+  /** Records that the address may be unreachable. See `unproven`. */
   recordUnproven(url: string): void {
     if (this.urls.includes(url)) this.unproven.add(url);
   }
@@ -269,9 +270,9 @@ export class Cluster {
   }
 
   /**
-   * Updates the delay of an address. Any quicker response lowers the delay. Only the time for which probes
-   * were unanswered can raise it, because an ordinary request may be slow for a good reason, such as its
-   * write concern.
+   * Updates the delay of an address. A quicker response lowers the delay, and unanswered probes raise it to
+   * the length of their silence. A slow response to an ordinary request does not raise it, because such a
+   * request may be slow for a good reason, such as its write concern.
    */
   recordDelay(url: string, now: number, responseMs: number = PROBE_MS_MAX): void {
     const ms = Math.min(Math.max(this.delayOf(url), this.silentMs(url, now)), responseMs, PROBE_MS_MAX);
@@ -347,8 +348,8 @@ export class Cluster {
   }
 
   /**
-   * Records that a copy has won at `url`. Later requests start there, and the budget for blind copies is
-   * refunded.
+   * Records that a copy has won at `url`. Later requests start there, and the next blind copy need not wait
+   * for its interval (evidence.ts).
    */
   recordCopyWon(url: string): void {
     this.blindCopyAt = Number.NEGATIVE_INFINITY;
@@ -386,7 +387,7 @@ export class Cluster {
     return this.silences.get(url);
   }
 
-  /** Brings the accounts of all silences up to `now`. See `Silence.count`. */
+  /** Lets each `Silence` count the time up to `now` in which its probes could not be sent. */
   countSilences(now: number, hasFreeConnection: boolean): void {
     for (const silence of this.silences.values()) silence.count(now, hasFreeConnection);
   }

@@ -44,8 +44,8 @@ let last: { readonly slots: readonly unknown[]; readonly dispatch: Dispatch } = 
 };
 
 /**
- * Returns the way to send. The object stays the same until the dispatcher changes, so choice.ts can correct
- * it.
+ * Returns the way in which requests must be sent. The same object is returned until the dispatcher changes,
+ * so the change persists if choice.ts sets `through` to `fetch`.
  */
 export function globalDispatch(): Dispatch {
   if (SLOTS.some((slot, at) => Reflect.get(globalThis, slot) !== last.slots[at])) {

@@ -15,15 +15,17 @@ import { ROUTINE_PROBE_INTERVAL_MS, UNRESPONSIVE_AFTER_MS, type Waiting } from '
 
 /**
  * On a slow link no answer is prompt. So a probe's answer is also evidence once the request has been silent
- * this many times as long as the probe took. The appender uses the same factor: without evidence, it waits
- * this many times as long before it counts a request as lost.
+ * this many times as long as the probe took.
+ *
+ * Without evidence, append/appender.ts also multiplies by this factor the time after which it counts a
+ * request as lost.
  */
 export const SLOW_LINK_FACTOR = 10;
 /** A request gets a blind copy only after this much silence, because most stalls end sooner. */
 const BLIND_COPY_AFTER_MS = UNRESPONSIVE_AFTER_MS + ROUTINE_PROBE_INTERVAL_MS;
 /**
- * A client sends at most one blind copy in this interval, because more could keep an overload alive. A copy
- * that wins lifts the limit.
+ * A client waits this long between two blind copies, because more could keep an overload alive. The wait ends
+ * early if any copy wins.
  */
 const BLIND_COPY_INTERVAL_MS = 15_000;
 /** A probe's answer counts as evidence for this long, which is until the next routine probe is due. */
@@ -45,8 +47,8 @@ export function addressesWithEvidence(
 }
 
 /**
- * Returns the addresses to which a copy may go. The copy of a request for the master stays at the request's
- * own address if the master has given evidence there.
+ * Returns the addresses to which a copy may go. If the request needs the master, and the master has given
+ * evidence at the request's own address, only that address is returned.
  */
 export function copyTargetsOf(cluster: Cluster, request: Waiting, now: number): string[] {
   const { baseUrl, needs } = request;
@@ -85,9 +87,9 @@ export function lastSentAt({ since, copies }: Waiting): number {
  * overloaded master. There will never be evidence, so the client has a budget of one blind copy in each
  * `BLIND_COPY_INTERVAL_MS`. A copy that wins refunds the budget.
  *
- * The copy is reserved for the request that has the least reason to wait, even if that request is not yet due
- * for it. Otherwise each call that waits for an absent member would delay a lost append by another interval.
- * Among equal requests, the request that has been silent longest gets the copy.
+ * The copy is reserved for the request that is most likely lost, even if that request is not yet due for it.
+ * Otherwise, calls that rightly wait for an absent member would take the copy, and each of them would make a
+ * lost append wait for another interval. Among equally ranked requests, the longest silence wins.
  */
 export function requestForBlindCopy(cluster: Cluster, forMaster: readonly Waiting[], now: number): Waiting | null {
   if (now - cluster.blindCopyAt < BLIND_COPY_INTERVAL_MS) return null;

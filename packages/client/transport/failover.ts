@@ -52,8 +52,8 @@ export interface Decision {
 /** The interval between the copies of a request doubles up to this limit. */
 const COPY_BACKOFF_MS_MAX = 15_000;
 /**
- * A copy is withdrawn once both the copy and the probes of the request's address are unanswered for this
- * long.
+ * A copy is aborted to free its connection once it has been silent for this long, and the probes of the
+ * original's address have been too.
  */
 const WITHDRAW_COPY_AFTER_MS = 1_000;
 /** Unless a better node is known, a request waits at least this long before it leaves a replaced master. */
@@ -81,6 +81,7 @@ export function decide(
   const blindCopyRequest = requestForBlindCopy(cluster, forMaster, now);
   // If requests hold all connections, the probes are queued in the browser, and their silence means nothing.
   const hasConnectionForProbes = waiting.length < connectionsMax;
+  // Each request may have one copy, and so hold two connections.
   const hasConnectionsForCopies = 2 * waiting.length < connectionsMax;
 
   return waiting.map((each) => {
@@ -92,6 +93,7 @@ export function decide(
     const overdueAt = each.since + overdueAfterMs(cluster, each, remedy);
     if (now < overdueAt) return { nextAt: overdueAt };
 
+    // A response body has stalled. Like a copy, the request that resumes it is sent only with evidence.
     if (remedy === 'resume' && addressesWithEvidence(cluster, each, 'any', now).length > 0)
       return { end: new MovedError(`${baseUrl} has stopped sending`) };
     const end =

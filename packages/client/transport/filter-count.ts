@@ -14,9 +14,9 @@ export function checkFilters({ query }: RequestSpec, { baseUrl, headers }: Reply
   const prefixes = Array.isArray(prefix) && prefix.length > 1 ? prefix.length : 0;
   const sent = [type, header].flat().length + prefixes;
   const applied = headers.get('Rlog-Filters');
-  // Releases up to 0.5.0 send no count, so their answers cannot be checked. But they refuse several prefixes,
-  // so a success without a count means that prefixes were lost. The exception is 0.1.0, which also lacks
-  // `Rlog-First`.
+  // Releases up to 0.5.0 send no count, so their answers normally pass unchecked. But they refuse a request
+  // with several prefixes. If such a request succeeds without a count, a proxy must have dropped prefixes.
+  // Only 0.1.0 does not refuse it, and that release is recognised by its lack of `Rlog-First`.
   const isUncounted = applied === null && (prefixes === 0 || !headers.has('Rlog-First'));
   if (isUncounted || Number(applied) === sent) return;
   const received =

@@ -16,11 +16,11 @@ import type { Waiting } from './waiting';
 export const GRACE_MS = {
   none: 0,
   /**
-   * The original's answer would say more, and it is on its way if both requests have waited for the same
-   * event.
+   * For an answer that says less than the original's would, such as a receipt that reports the entry as
+   * repeated. If both requests have waited for the same event, the original's answer is already on its way.
    */
   short: 1_000,
-  /** The original's answer may differ. */
+  /** For a refusal or a timeout, where the original may still get a different answer. */
   long: 2_000,
 } as const;
 /**
@@ -50,8 +50,8 @@ export function refusedCopy(error: unknown): CopyAnswer<never> | null {
 }
 
 /**
- * Sends a request and its copies. The `spec` has the token of a token function, and a copy's `spec` names its
- * address.
+ * Sends a request and its copies. If the client has a token function, `spec` already carries the token. The
+ * `spec` of a copy also has the copy's address in `baseUrl`.
  */
 export interface Sender<Result> {
   mayCopy(): boolean;
@@ -150,6 +150,7 @@ export class Hedge<Result> implements Waiting {
 
   /** Fails the request with `error` and aborts both branches, unless the race is already over. */
   end(error: RlogError): void {
+    // The error becomes the original's outcome, which is always final.
     if (!this.declareWinner(this.original)) return;
     this.original.abort(error);
     this.reject(error);

@@ -4,7 +4,7 @@
  * terms.
  *
  * While nothing waits, no timer runs and the probes are aborted, so an idle client lets its process exit.
- * Only the probe of a bypassed master may delay the exit, by up to `PROBE_MS_MAX`.
+ * Only `probeBypassedMaster` may delay the exit, by up to `PROBE_MS_MAX`.
  */
 import { MovedError, type RlogError } from '../errors';
 import { builtin } from './builtin';
@@ -14,7 +14,10 @@ import { decide, type RunningSearch } from './failover';
 import { PROMPT_RESPONSE_MS_MAX, type Prober } from './prober';
 import { ROUTINE_PROBE_INTERVAL_MS, type Waiting } from './waiting';
 
-/** A server is recognised by Node's modules, because a polyfill can give a web page Node's globals. */
+/**
+ * Whether the client runs outside a browser. The test looks for Node's modules, because a polyfill can give a
+ * web page Node's globals.
+ */
 const IS_SERVER = builtin('timers') !== undefined || 'EdgeRuntime' in globalThis;
 /**
  * A browser opens at most six connections to a host. If requests hold them all, a probe's silence means
@@ -74,9 +77,10 @@ export class Liveness {
   }
 
   /**
-   * Probes the master while its requests take a detour through a secondary. An answer directs later calls to
-   * the master again, so no call has to risk the direct path. The probe needs a new connection and usually
-   * takes longer than the forwarded call, so it may outlive that call.
+   * Probes a master that the client has failed to reach, and to which a secondary forwards its requests. Once
+   * the master answers, later calls go to it directly again, so no call has to test that path itself. The
+   * probe needs a new connection and usually takes longer than the forwarded call, so it may outlive that
+   * call.
    */
   private probeBypassedMaster(now: number): void {
     const url = this.cluster.bypassedMaster;

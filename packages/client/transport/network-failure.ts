@@ -49,8 +49,8 @@ const LOCAL = /^(E[MN]FILE|ENOBUFS|ENOMEM|EADDR\w+|ENOTFOUND|EAI_\w+|ERR_INVALID
 const NOT_TLS = /wrong.version.number|packet.length.too.long/i;
 
 /**
- * Each row has a pattern of error codes, the fault, and advice. A certificate is verified before the request
- * is sent.
+ * Each row has a pattern of error codes, the fault, and advice. All these failures count as unsent, because a
+ * certificate is verified before the request is sent.
  */
 const CERTIFICATE_FAULTS: readonly (readonly [RegExp, string, string])[] = [
   [

@@ -70,8 +70,8 @@ const REDIRECTS_MAX = 5;
 /** A read that returns no entries. The `positions` probe sends it to get the head and commit headers. */
 const EMPTY_READ = { path: '/messages', query: { from: Number.MAX_SAFE_INTEGER } };
 /**
- * The least silence before the first copy of a write. It is longer than a read's, because the copy costs
- * more.
+ * The tolerated silence of a write, after which it may get its first copy. Slow responses and moves extend
+ * it. A read tolerates less, because its copy costs less.
  */
 const WRITE_SILENCE_MS_MAX = 1_000;
 
@@ -99,7 +99,8 @@ export interface RequestOptions extends CallOptions {
    */
   readonly wait?: 'bounded' | 'unbounded' | undefined;
   /**
-   * The silence that ended a request which this call shared with others. It counts as the call's first
+   * This option is set if the call first took part in a request that several calls shared
+   * (read/gathered-reads.ts), and that request failed at a silent node. The error counts as the call's first
    * failure.
    */
   readonly silence?: SilenceError | undefined;
@@ -232,8 +233,8 @@ export class Nodes {
           if (effect === 'once') {
             const probed = await this.exchange({ path: '/livez', isForMaster: true }, attempt);
             await probed.discard();
-            // If a master without a quorum has answered, `send` has moved it to the end of the order. It may
-            // be the only node left, so a retry goes to the node that has answered.
+            // If a master without a quorum has answered, `send` has moved it to the end of the order. But the
+            // other nodes may all be down. So a retry is pinned to the node that has answered.
             if (isRetry) spec = { ...spec, baseUrl: probed.baseUrl };
           }
           call.sent(attempt);
@@ -312,8 +313,8 @@ export class Nodes {
     const unwatch = this.liveness.watch(hedge);
     try {
       const result = await hedge.result;
-      // The original's node had no reason to be silent, so its silence is recorded as a failed probe. A later
-      // search for a current node then does not wait for that node.
+      // A healthy node would have answered the original at once, so its silence is recorded as a failed
+      // probe. A later search for a current node then does not wait for that node.
       if (hedge.hasCopyWon && kind === 'prompt') cluster.record(hedge.baseUrl, null, sentAt);
       if (hedge.hasCopyWon) cluster.recordCopyWon(attempt.route.at(-1) ?? '');
       else usualMs[kind] += (Math.min(this.clock.now() - sentAt, WRITE_SILENCE_MS_MAX) - usualMs[kind]) / 8;
@@ -337,12 +338,15 @@ export class Nodes {
   }
 
   /**
-   * Sends a copy, and resolves with its final answer or with null. A refusal or a stale answer may be true of
-   * the answering node alone. It is therefore final only if the copy went to the original's address
-   * (`isFresh`), where probes cannot tell whether the original is lost.
+   * Sends a copy, and resolves with its final answer or with null.
+   *
+   * A refusal or a stale answer may be true of the answering node alone, so it is normally dropped. The
+   * exception is a copy to the original's own address (`isFresh`). Probes cannot tell whether the original is
+   * lost there, so the copy's answer can win after a grace period.
    */
   private async copy(spec: RequestSpec, copy: Attempt): Promise<CopyAnswer<Reply> | null> {
-    // An answer from another address would not show that the original's node is alive.
+    // `stream` sends `/livez` to test one node. An answer from another address would not show that this node
+    // is alive.
     if (spec.path === '/livez' && !spec.isFresh) return null;
     try {
       const reply = await this.send(spec, copy);
@@ -365,8 +369,8 @@ export class Nodes {
     const watch: Watch = (end) => {
       const since = this.clock.now();
       attempt.heardAt = since;
-      // A response with entries can be resumed, and is recognised by `Rlog-First`. Release 0.3.0 lacks that
-      // header, so its idle tails, which are always silent, are not resumed.
+      // Only a response with entries can be resumed, and `Rlog-First` marks it. Release 0.3.0 does not send
+      // that header. Its tails must not be resumed anyway, because they are silent whenever they are idle.
       const remedy = effectOf(spec) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
       const silenceMsMax = remedy === null ? WRITE_SILENCE_MS_MAX : UNRESPONSIVE_AFTER_MS * 2 ** attempt.moves;
       const needs = effectOf(spec) === 'read' && spec.baseUrl === undefined ? 'any' : null;
@@ -418,7 +422,8 @@ export class Nodes {
       if (!isRedirected || next === null || this.wouldLeak(baseUrl, next)) return { baseUrl, response };
       this.cluster.recordMaster(next, askedAt);
       baseUrl = next;
-      // After a 401, the loop sends the request straight to the target, with the token.
+      // A 401 may only mean that the browser has dropped the token. The loop then sends the request straight
+      // to the target, with the token.
       if (isHidden && response.status !== 401) return { baseUrl, response };
       await new Reply(baseUrl, response).discard();
     }
@@ -511,7 +516,10 @@ function needsOf(spec: RequestSpec): Waiting['needs'] {
   return spec.isForMaster ? 'master' : 'any';
 }
 
-/** Whether the node's own time limit (`MAX_WAIT_MS`) has ended a wait for which the caller has more time. */
+/**
+ * Whether the node's own time limit (its setting `MAX_WAIT_MS`) has ended a wait for which the caller has
+ * more time.
+ */
 function isWaitCutShort(error: RlogError, call: Call, { wait }: RequestOptions): boolean {
   if (!(error instanceof TimeoutError) || wait === undefined) return false;
   return Number.isFinite(call.leftMs) ? call.hasTimeAfter(0) : wait === 'unbounded';

@@ -77,6 +77,7 @@ function backoffMs(cluster: Cluster, url: string, { request, isAboutToFail }: Ov
   const silentMs = cluster.silentMs(url, now);
   if (silentMs > 0) return Math.max(delayMs, isAboutToFail ? 0 : silentMs / 2);
 
+  // A request that is about to fail skips a backoff that stems from a probe before its own wait.
   const isUnprobedDuringWait = cluster.unprobedMs(url, now) > now - request.since;
   if (isAboutToFail && isUnprobedDuringWait) return 0;
 
@@ -114,8 +115,8 @@ function otherProbe(cluster: Cluster, url: string, { request, suspectedAt }: Ove
   const mayBeFailingOver =
     request.needs === 'master' && suspectedAt !== null && now - suspectedAt < UNRESPONSIVE_AFTER_MS;
   const intervalMs = mayBeFailingOver ? SUSPECT_AFTER_MS_MIN : normalIntervalMs(request);
-  // A master that stays slow is suspect for every new request, and must not cause a flood of probes
-  // elsewhere.
+  // While a master stays slow, every new request suspects it and probes the other addresses. The interval
+  // therefore grows with the master's delay.
   const everyMs = Math.max(intervalMs, cluster.delayOf(request.baseUrl) / 2);
   return { url, subject: 'life', since: request.since, everyMs };
 }

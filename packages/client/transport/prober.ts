@@ -10,7 +10,7 @@ import type { TransportRequest } from './transport';
 
 /**
  * A response within this time counts as prompt. Most requests are answered sooner, and so cost neither a
- * probe nor a copy. Probes for a request to the master are also paced by this time.
+ * probe nor a copy. This is also the normal pause between the probes of a request that needs the master.
  */
 export const PROMPT_RESPONSE_MS_MAX = 300;
 
@@ -39,8 +39,8 @@ export interface ProbeOrder {
 
 export class Prober {
   /**
-   * The last probe for each subject and address. `endedAt` is null while the probe is unanswered, even after
-   * its timeout.
+   * The last probe for each subject and address. `endedAt` is the time of its answer or error. It stays null
+   * if the probe times out, so such a probe still counts as unanswered.
    */
   private readonly last = new Map<string, { readonly sentAt: number; endedAt: number | null }>();
   private readonly inFlight = new Map<Attempt, { readonly outlivesCalls: boolean }>();

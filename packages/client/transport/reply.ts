@@ -97,7 +97,7 @@ export class Reply {
   /** Resolves with the error that a refusal describes. Rejects if the body is cut off. */
   async refusal(): Promise<RlogError> {
     const text = await this.text();
-    // `parse` throws for a truncated problem, which would otherwise be taken for the page of a proxy.
+    // `parse` throws if the JSON is truncated. `refusalIn` would take such a body for a proxy's error page.
     if (this.headers.get('Content-Type')?.includes('problem+json')) this.parse(text);
     return refusalIn(this.response, text);
   }

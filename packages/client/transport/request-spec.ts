@@ -43,6 +43,7 @@ export function effectOf({ method = 'GET', isIdempotent = method === 'PUT' }: Re
  * Whether a healthy node may hold the request, for example until a write concern is met or an entry arrives.
  */
 export function mayWait({ isForMaster, query: { minSeq, at, holds = '' } = {}, headers }: RequestSpec): boolean {
+  // `holds` may be a list, and `String` makes an empty list falsy.
   return Boolean(isForMaster || minSeq || at || String(holds) || headers?.['Last-Event-ID']);
 }
 
@@ -55,9 +56,14 @@ export const WAIT_RANK = {
   none: 0,
   /** An append without `w` gets the master's default, which may be `all`. */
   unknown: 1,
-  /** An append needs three nodes or more, or the caller has asked to wait for an entry. */
+  /**
+   * The request is an append with a `w` of three or more, or it only waits for an entry (`w` or `minSeq`).
+   */
   likely: 2,
-  /** The request needs all nodes, or the caller has asked to wait for three or more. */
+  /**
+   * Waiting is the usual case: `w` is `all`, or the request only waits for an entry to reach three nodes or
+   * more.
+   */
   usual: 3,
 } as const;
 
@@ -68,6 +74,7 @@ export function waitRankOf({ method, query = {} }: RequestSpec): number {
   const isWait = method !== 'POST' && (w !== undefined || Boolean(minSeq));
   if (w === 'all' || (isWait && needsThree)) return WAIT_RANK.usual;
   if (isWait || needsThree) return WAIT_RANK.likely;
+  // The query of an append always has the key `w`, even if the caller has not set it.
   return 'w' in query && w === undefined ? WAIT_RANK.unknown : WAIT_RANK.none;
 }
 

@@ -43,7 +43,10 @@ const SERVED_MS = { min: 250, max: 1_000 };
  * second.
  */
 const ROTATION = { lastsMs: 5_000, pauseMs: 250 };
-/** A sole address may be a load balancer, so a denied token is tried on this many connections. */
+/**
+ * If the client has only one address, a denied token is tried there this many times. The address may be a
+ * load balancer, so each new connection may reach another node.
+ */
 const SOLE_ADDRESS_TRIES = 5;
 
 /** The facts about the client's token that decide how a denial is retried. All calls share them. */
@@ -54,7 +57,8 @@ export interface TokenFacts {
 }
 
 /**
- * These refusals may be true of one node only, so the other nodes are tried before `Retry-After` is honoured.
+ * The refusals whose `Retry-After` may be true of one node only. The other nodes are tried before it is
+ * honoured.
  */
 const NODE_SPECIFIC_REFUSALS = [
   'no-master',
@@ -128,8 +132,9 @@ export class Retries {
   afterFailure(error: RlogError): number | null {
     if (error instanceof MovedError) return 0;
     const now = this.clock.now();
-    // A denied token that has never worked is probably wrong. A node that is down then counts as another
-    // denial, so that the call does not wait for that node.
+    // A token that was denied and has never worked is probably wrong, so the call should not wait for a node
+    // that is down. Such a failure therefore counts as one more denial. A refusal without a `kind` is a
+    // proxy's.
     const isDown = error instanceof UnreachableError || (error instanceof RefusedError && error.kind === '');
     const keepsDenial = isDown && !this.token?.wasAccepted;
     const denied = isDenial(error) ? error : keepsDenial && this.denial?.error;
@@ -158,8 +163,8 @@ export class Retries {
   }
 
   /**
-   * Charges the budget with a silence that the call has already waited out in a shared request. Returns false
-   * if the budget is spent.
+   * Charges the budget with a silence that the call has already waited out, in a request that it shared with
+   * other calls (read/gathered-reads.ts). Returns false if the budget is spent.
    */
   takeOver(error: SilenceError): boolean {
     this.calledAt = error.silentSince;

@@ -1,10 +1,10 @@
 /**
- * Accounts for the time in which an address has answered no probe. cluster.ts keeps a `Silence` for each such
+ * Measures the time in which an address has answered no probe. cluster.ts keeps a `Silence` for each such
  * address, and waiting.ts derives from it when a request fails.
  *
- * The node is to blame only for the time in which the client could send probes. The time in which probes
- * failed inside this process is counted separately, and a call fails when either count reaches `retryMs`.
- * Neither count restarts when the other takes over, so a call also fails if the two causes alternate.
+ * There are two counts: the time in which probes were sent and the node is to blame, and the time in which
+ * probes failed inside this process. A call fails when either count reaches `retryMs`. Neither count restarts
+ * until the node answers, so a call also fails if the two causes alternate.
  */
 import type { NetworkFailure } from './network-failure';
 
@@ -36,7 +36,7 @@ export class Silence {
   }
 
   /**
-   * Adds the time since the previous count to `queuedMs` or `unsentMs`, if probes could not leave meanwhile.
+   * Adds the time since the previous call to `queuedMs` or `unsentMs`, if probes could not be sent meanwhile.
    */
   count(now: number, hasFreeConnection: boolean): void {
     if (!hasFreeConnection) this.queuedMs += now - this.countedAt;

@@ -41,8 +41,8 @@ export const ROUTINE_PROBE_INTERVAL_MS = 1_000;
 /** A silent request is overdue after this long at the latest, unless its remedy is `resume`. */
 export const OVERDUE_AFTER_MS_MAX = 1_000;
 /**
- * A request fails for the silence of its address only after at least this long. The time is longer than a
- * failover takes, and than the keep-alive interval of an idle tail.
+ * An address must be silent for at least this long before a request fails there. Both a failover and the
+ * keep-alive interval of an idle tail are shorter.
  */
 export const UNRESPONSIVE_AFTER_MS: number = OVERDUE_AFTER_MS_MAX + PROBE_MS_MAX;
 
@@ -54,7 +54,8 @@ export const UNRESPONSIVE_AFTER_MS: number = OVERDUE_AFTER_MS_MAX + PROBE_MS_MAX
 export function suspectedSince(cluster: Cluster, { baseUrl, since, needs }: Waiting, now: number): number | null {
   const silentMs = cluster.silentMs(baseUrl, now);
   if (needs === 'master' && silentMs >= cluster.suspectAfterMs) return Math.max(since, now - silentMs);
-  // A slow address is rarely probed, so its silence would show late. It is therefore suspect from the start.
+  // A slow address is rarely probed, so the client would notice late if it froze. It is therefore suspect
+  // from the start of the wait.
   if (needs === 'master' && cluster.delayOf(baseUrl) > PROMPT_RESPONSE_MS_MAX) return since;
   return isUnfit(cluster.stateOf(baseUrl, 'life', since)?.stale, needs) ? since : null;
 }

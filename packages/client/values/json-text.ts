@@ -51,8 +51,9 @@ function isOpaque(value: object): boolean {
 }
 
 /**
- * Whether an object with members has further state: inherited data, or getters beside private fields. Without
- * private fields, a getter is assumed to derive its value from the members that are stored.
+ * Whether an object that has enumerable members also has state that JSON omits: inherited data, or getters
+ * beside private fields. Without private fields, a getter is assumed to derive its value from the stored
+ * members.
  */
 function hasHiddenMembers(value: object): boolean {
   const inherited = prototypesOf(value).flatMap((each) => Object.entries(Object.getOwnPropertyDescriptors(each)));
@@ -65,8 +66,8 @@ function hasHiddenMembers(value: object): boolean {
 }
 
 /**
- * Whether an object without enumerable members only looks empty. An instance of a class without fields is
- * really empty.
+ * Whether an object that JSON would write as {} has state, for example in private fields or behind getters.
+ * An instance of a class without fields has none.
  */
 function hasHiddenState(value: object): boolean {
   const isState = ({ get, enumerable, value }: PropertyDescriptor): boolean =>
@@ -86,10 +87,7 @@ export function hasPrivateFields(value: object): boolean {
   return prototypesOf(value).some((each) => /\.#[\p{L}_$]|[{;}\n]\s*#[\w$]+\s*[=;}\n]/u.test(String(each.constructor)));
 }
 
-/**
- * Returns the prototype chain of an object without its last member, which is the `Object.prototype` of its
- * realm.
- */
+/** Returns the prototype chain of an object, without the `Object.prototype` (of any realm) at its end. */
 function prototypesOf(value: object): object[] {
   const prototype = Object.getPrototypeOf(value) as object | null;
   return prototype === null || Object.getPrototypeOf(prototype) === null ? [] : [prototype, ...prototypesOf(prototype)];

@@ -37,7 +37,10 @@ export class ValueCodec {
     /** The view's schema, or null if every JSON value is valid. */
     private readonly parse: Parse | null,
     private readonly requiresType: boolean = false,
-    /** The event types that a strict view knows, or null if the view is not strict. */
+    /**
+     * The event types that the view knows if it has the option `strict`, and otherwise null. A strict view
+     * fails a read at an event of any other type.
+     */
     private readonly types: readonly string[] | null = null,
   ) {}
 
@@ -78,8 +81,8 @@ export class ValueCodec {
   }
 
   /**
-   * Turns lines with values into lines with messages, and checks them against the schema. All values are
-   * serialised before this method returns, so the caller may then change them. Check lines
+   * Turns the lines of an append into entries with messages, and checks their values against the schema. All
+   * values are serialised before this method returns, so the caller may then change them. Check lines
    * (append/check-lines.ts) have no value, and pass through.
    * @param takesText a line that has a `message` and no `value` passes through too
    * @throws TypeError for an invalid line or value
