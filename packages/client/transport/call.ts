@@ -83,7 +83,7 @@ export class Call {
    * The last refusal that is worth a retry (`isNodeSpecific`), and the number of attempts that have failed
    * since. `causeOf` may report this refusal instead of a later error.
    */
-  private refusal: { readonly error: RefusedError; later: number } | null = null;
+  private refusal: { readonly error: RefusedError; failuresSince: number } | null = null;
   private deadline: number;
   /** Measures the deadline. Without a clock, the deadline is in real time. */
   private readonly deadlineClock: Clock | undefined;
@@ -146,8 +146,8 @@ export class Call {
     this.isInFlight = false;
     if (error !== null) this.contact?.recordFailure(error);
     this.mayBeStored ||= error === null || mayHaveStored(error);
-    if (error instanceof RefusedError && isNodeSpecific(error)) this.refusal = { error, later: 0 };
-    else if (this.refusal !== null) this.refusal.later += 1;
+    if (error instanceof RefusedError && isNodeSpecific(error)) this.refusal = { error, failuresSince: 0 };
+    else if (this.refusal !== null) this.refusal.failuresSince += 1;
   }
 
   /** Records that a copy was sent. The copy may take effect, whatever the answer to the original says. */
@@ -207,7 +207,7 @@ export class Call {
     const { denial, silence, nodes } = this.retries;
     if (denial !== null && isRetriable(error)) return denial.error;
     // A round tries each address once. A refusal from an earlier round may no longer be true.
-    const isOfThisRound = refusal !== null && refusal.later > 0 && refusal.later < nodes;
+    const isOfThisRound = refusal !== null && refusal.failuresSince > 0 && refusal.failuresSince < nodes;
     const cause = isOfThisRound && error instanceof UnreachableError ? refusal.error : error;
     if (silence === null || !(isRetriable(cause) || cause instanceof TimeoutError)) return cause;
     return cause instanceof UnreachableError ? silence : copyOf(cause, `${cause.message}; ${silence.message}`);

@@ -160,7 +160,8 @@ function endAtSuspectNode(cluster: Cluster, request: Waiting, now: number): Rlog
   const better = cluster.besides(baseUrl).find((url) => {
     // Only a recent answer counts, and only if it was asked for after the suspicion began.
     const other = cluster.stateOf(url, 'life', Math.max(suspectedAt, now - PROBE_MS_MAX));
-    if (isPinned || other?.stale !== null || other.role === null) return false;
+    const isCurrent = other?.stale === null;
+    if (isPinned || !isCurrent || other.role === null) return false;
     // An epoch has only one master. A master of the same epoch is thus the request's own node under another
     // address, or the master to which that node forwards. Moving there would gain nothing.
     const isSameMaster = own?.epoch === other.epoch && own.stale !== 'no-quorum';
@@ -200,12 +201,12 @@ function decideCopy(
   const noNewCopy = mayBlockProbes ? { withdrawsCopy: true } : {};
   if (now < sentAt + uploadMs + (hasNewMaster ? 0 : backoffMs)) return noNewCopy;
 
-  const proven = hasNewMaster
+  const withEvidence = hasNewMaster
     ? addressesWithEvidence(cluster, request, 'any', now)
     : copyTargetsOf(cluster, request, now);
-  const isBlindCopy = mayCopyBlindly && proven.length === 0;
+  const isBlindCopy = mayCopyBlindly && withEvidence.length === 0;
   const isFit = (url: string): boolean => !isUnfit(cluster.stateOf(url, 'life')?.stale, needs);
-  const targets = isBlindCopy ? addressesWithEvidence(cluster, request, 'any', now).filter(isFit) : proven;
+  const targets = isBlindCopy ? addressesWithEvidence(cluster, request, 'any', now).filter(isFit) : withEvidence;
   const copyTo = targets[count % targets.length];
   return copyTo === undefined ? noNewCopy : { copyTo, isBlindCopy };
 }

@@ -297,13 +297,13 @@ export class Nodes {
 
   /**
    * Makes one attempt under the failover policy, which may copy, move or fail the request while it waits.
-   * @param plain sends the original and its copies
+   * @param givenSender sends the original and its copies
    * @throws RlogError
    */
-  async hedged<Result>(given: RequestSpec, attempt: Attempt, plain: Sender<Result>): Promise<Result> {
+  async hedged<Result>(given: RequestSpec, attempt: Attempt, givenSender: Sender<Result>): Promise<Result> {
     const { cluster, usualMs } = this;
     const spec = this.token?.mayRotate ? await this.authorized(given, attempt) : given;
-    const sender = spec === given ? plain : reauthorizing(plain, (copy) => this.authorized(given, copy));
+    const sender = spec === given ? givenSender : reauthorizing(givenSender, (copy) => this.authorized(given, copy));
     const kind = mayWait(spec) ? 'waiting' : 'prompt';
     const wasAborted = attempt.signal.aborted;
     const leastMs = effectOf(spec) === 'read' ? PROMPT_RESPONSE_MS_MAX : WRITE_SILENCE_MS_MAX;

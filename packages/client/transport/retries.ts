@@ -132,13 +132,12 @@ export class Retries {
   afterFailure(error: RlogError): number | null {
     if (error instanceof MovedError) return 0;
     const now = this.clock.now();
+    if (isDenial(error)) return this.afterDenial(error, now);
     // A token that was denied and has never worked is probably wrong, so the call should not wait for a node
     // that is down. Such a failure therefore counts as one more denial. A refusal without a `kind` is a
     // proxy's.
     const isDown = error instanceof UnreachableError || (error instanceof RefusedError && error.kind === '');
-    const keepsDenial = isDown && !this.token?.wasAccepted;
-    const denied = isDenial(error) ? error : keepsDenial && this.denial?.error;
-    if (denied) return this.afterDenial(denied, now);
+    if (isDown && !this.token?.wasAccepted && this.denial !== null) return this.afterDenial(this.denial.error, now);
     this.denial = null;
     const wasConnected = (error instanceof UnreachableError && error.stored !== false) || isProxyTimeout(error);
     const failedAt = error instanceof SilenceError ? Math.max(error.silentSince, this.calledAt) : now;
