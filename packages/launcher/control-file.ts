@@ -8,7 +8,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** `rlog` looks for the file under this name too. */
+/** packages/cli/launcher.ts has its own copy of this name, so the two must change together. */
 const NAME = 'control.json';
 
 export interface ControlFile {

@@ -16,10 +16,7 @@ export interface Examples extends Readonly<Record<'append' | 'list' | 'delay' | 
   readonly trust: string;
 }
 
-/**
- * @param token a shell expression that yields the token within double quotes, or null if the nodes need no
- * token
- */
+/** @param token a shell expression for the token, such as `$API_TOKEN`, or null if the nodes need no token */
 export function curlExamples(token: string | null, followsRedirects: boolean): Examples {
   const curl = `curl${followsRedirects ? ' -L' : ''}${token === null ? '' : ` -H "Authorization: Bearer ${token}"`}`;
   const json = `${curl} -H 'Content-Type: application/json'`;

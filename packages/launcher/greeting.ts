@@ -26,10 +26,13 @@ export interface GreetingFacts {
   /** The data folder as it is displayed, or null under `--memory`. */
   readonly dataDir: string | null;
   readonly logName: string;
-  /** The log id saved in the data folder, if no node's folder holds any of that log. Otherwise it is null. */
+  /**
+   * The id of a lost log: the data folder names this log, but no node's folder holds a store. It is null if
+   * no log is lost.
+   */
   readonly goneLog: string | null;
   readonly logsDir: string;
-  /** A shell expression that yields the nodes' token within double quotes, or null if they need no token. */
+  /** A shell expression for the nodes' token, such as `$API_TOKEN`, or null if they need no token. */
   readonly token: string | null;
   /** True if any node may lead (`--equal`). */
   readonly isAllPromotable: boolean;

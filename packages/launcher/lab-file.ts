@@ -1,6 +1,6 @@
 /**
- * Implements `rlog lab --out FILE`: copies the lab, which the build has bundled into one HTML file, to that
- * path.
+ * Implements `rlog lab --out FILE`. The lab is a simulated cluster that runs in the browser. The build
+ * bundles it into one HTML file, which this module copies to FILE.
  */
 import { randomBytes } from 'node:crypto';
 import { open, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';

@@ -46,8 +46,9 @@ export class LauncherHost implements ProcessHost {
   }
 
   /**
-   * Writes to stderr, unless an exit has been requested. If nobody reads stderr, the write fails, and
-   * reporting that failure would call this method again.
+   * Writes to stderr, unless an exit has been requested. That exception prevents a loop while the exit waits
+   * for `busy`: a write to a closed stderr fails, and `runProcess` would report the failure through this
+   * method.
    */
   writeError(text: string): void {
     if (!this.isExiting) process.stderr.write(text);

@@ -29,8 +29,8 @@ import type { LauncherSettings } from './options';
 import { awaitReady, readHealth } from './readiness';
 
 /**
- * The time after which `stop` gives up waiting for RabbitMQ. It is half a second below the limit of
- * `runProcess`.
+ * The time after which `stop` gives up waiting for RabbitMQ. `runProcess` (shared/process/lifecycle.ts) ends
+ * the process half a second later.
  */
 const STOP_MS_MAX = 9_000;
 /**

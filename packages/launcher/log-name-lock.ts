@@ -45,9 +45,9 @@ No node was started. Set LOG_NAME to a name of your own, or stop the other log.`
 }
 
 /**
- * Returns the exclusive queues that show the name to be in use: the control queues of the planned nodes, and
- * the master's lock. The lock is left out if LOG_ID names a log, because the user may be running a standby
- * master of that log on purpose.
+ * Returns the exclusive queues that show the name to be in use: the inbox of each planned node
+ * (`controlQueue`), and the master's lock (`repliesQueue`). The lock is left out if LOG_ID names a log,
+ * because the user may be running a standby master of that log on purpose.
  */
 function nodeQueues(settings: LauncherSettings): readonly string[] {
   const { repliesQueue, controlQueue } = topologyOf(settings.logName);

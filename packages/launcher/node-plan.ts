@@ -92,9 +92,9 @@ export function environmentOf(
 }
 
 /**
- * Returns the broker addresses with which `checkNodes` validates the settings. Without AMQP_URL, a
- * placeholder stands in for the launcher's own broker, which does not exist yet and whose addresses are not
- * the user's to set.
+ * Returns the broker addresses with which `checkNodes` validates the settings. Without AMQP_URL, the
+ * launcher's own broker is not running yet, so a placeholder stands in for it. That broker brings its own
+ * MANAGEMENT_URL, so the user's value is ignored.
  */
 function expectedBroker({ AMQP_URL, MANAGEMENT_URL }: Environment): Surroundings['broker'] {
   const amqpUrl = AMQP_URL?.trim();

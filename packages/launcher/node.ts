@@ -51,7 +51,7 @@ const HOPELESS: readonly (number | null)[] = [EXIT.config, EXIT.unavailable];
 
 /**
  * Returns the backoff before a restart, given the number of consecutive crashes. Even the shortest backoff
- * exceeds the 3 s after which, by default, the master reports a silent secondary as Unhealthy.
+ * leaves the master time to report a crashed secondary as Unhealthy, which takes 3 s by default.
  */
 export function restartDelayMs(crashes: number): number {
   return Math.min(60_000, 10_000 * 2 ** (crashes - 1));
@@ -93,8 +93,8 @@ export class Node {
   private isHalted = false;
   private isPaused = false;
   /**
-   * True until `endStart`. During that time the greeting reports the node's readiness, so this class does
-   * not.
+   * True until `endStart` is called. Until then, `start` prints nothing, because the launcher's greeting
+   * reports whether the node is ready.
    */
   private isStarting = true;
 

@@ -17,6 +17,7 @@ import { EXIT_USAGE, PROGRAM } from './options';
 export function withNpmOptions(args: readonly string[], environment: Environment): readonly string[] {
   const complete: string[] = [];
   const withoutValue: { readonly name: string; readonly shows: string }[] = [];
+  // `shows` is the placeholder for an option's value, such as `N`. It is null for a flag.
   for (const [name, { shows }] of Object.entries(PROGRAM.options)) {
     const taken = environment[`npm_config_${name.replace(/^--(no-)?/, '').replaceAll('-', '_')}`];
     // npm separates the values of a repeated option by an empty line, and writes false as an empty text.

@@ -144,8 +144,8 @@ function readDelays(text: string): ReadText<ReadonlyMap<string, number>> {
 interface KnownToken {
   readonly value: string;
   /**
-   * A shell expression that yields the token within double quotes. It keeps the token itself off the
-   * terminal.
+   * A shell expression for the token, such as `$API_TOKEN`, to be used inside double quotes. Example commands
+   * show it, which keeps the token itself off the terminal.
    */
   readonly shell: string;
 }
@@ -173,7 +173,10 @@ function strongestToken(environment: Environment): KnownToken | null {
   }
 }
 
-/** Returns the paths of the certificate and key that a node presents to other nodes, or null without TLS. */
+/**
+ * Returns the paths of the client certificate and key with which the launcher queries the nodes, or null
+ * without TLS. The nodes use the same pair to call each other.
+ */
 function certificateOf(environment: Environment) {
   const cert = environment.HTTP_TLS_PEER_CERT_FILE || environment.HTTP_TLS_CERT_FILE;
   const key = environment.HTTP_TLS_PEER_KEY_FILE || environment.HTTP_TLS_KEY_FILE;

@@ -27,7 +27,9 @@ export interface NodeHealth {
   readonly log?: string | null;
   /** A description of what a recovering master is waiting for. */
   readonly waitingFor?: string;
-  /** All members that a master knows, including those that only an earlier start has run. */
+  /**
+   * All members that a master knows. They can include nodes from an earlier start that are not running now.
+   */
   readonly secondaries?: readonly { readonly id: string }[];
 }
 
@@ -90,8 +92,7 @@ export async function readHealth(node: QueriedNode, apiToken: string | null): Pr
 
 /**
  * Sends a GET request to one of the launcher's nodes. The node's certificate is not verified, because the
- * launcher has supplied that certificate itself. A node that requires a client certificate is shown
- * `certificate`.
+ * launcher has supplied that certificate itself. Under mutual TLS, `certificate` is the client certificate.
  */
 async function ask(
   { url, certificate, isListening }: QueriedNode,

@@ -24,7 +24,7 @@ export async function withSavedSecondaries(args: readonly string[]): Promise<rea
   // The relations between the options are checked later, because they depend on the number of secondaries.
   const values = readArguments({ ...PROGRAM, relations: [] }, args)?.values;
   if (values === undefined || values['--memory']) return args;
-  // If the folder is unreadable, `Launcher.start` reports that later.
+  // The folder is missing at a first start. If it is unreadable, `Launcher.start` reports that later.
   const count = await countSecondaries(values['--data'] ?? DATA_DIR).catch(() => SECONDARIES_DEFAULT);
   return [`--secondaries=${count}`, ...args];
 }
@@ -37,6 +37,8 @@ async function countSecondaries(dataDir: string): Promise<number> {
   const present = (await readdir(dataDir)).filter((name) => secondaryNumber(name) > 0);
   const folders = ['master', ...present].map((name) => join(dataDir, name));
   if (!(await hasRunBefore(dataDir, folders))) return Math.max(SECONDARIES_DEFAULT, ...present.map(secondaryNumber));
+  // A configuration has `nodes` only if any node may lead. `members` omits the master that wrote it, which
+  // may then be a node named `secondary-N`.
   const { members = [], nodes = members, removed = [] } = (await newestConfiguration(folders)) ?? {};
   return Math.max(0, ...[...nodes, ...present.filter((name) => !removed.includes(name))].map(secondaryNumber));
 }

@@ -1,9 +1,9 @@
 /**
- * Checks that a broker serves an address, and uses the *given* broker, the one that AMQP_URL names. The
- * launcher neither starts nor stops a given broker.
+ * Provides the *given* broker, which the user names in AMQP_URL. The launcher neither starts nor stops it.
  *
- * The check is a full AMQP handshake, which also verifies the user, password and virtual host. A TCP
- * connection would prove less: a booting RabbitMQ accepts one, and so does a proxy without a backend.
+ * `greet` checks that a broker is usable, whether it is given or the launcher's own. The check is a full AMQP
+ * handshake, which also verifies the user, password and virtual host. A TCP connection would prove less: a
+ * booting RabbitMQ accepts one, and so does a proxy without a backend.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from 'amqplib';

@@ -1,9 +1,9 @@
 /**
  * Downloads a RabbitMQ into the user's cache. It needs no root and leaves the system unchanged.
  *
- * One process downloads while others wait for the cache's lock. Each attempt has a new folder, which is
- * published by a symbolic link once its Erlang has run. An interrupted attempt is therefore never used,
- * and the next one deletes it.
+ * One process downloads while others wait for the cache's lock. Each attempt unpacks into a new folder. The
+ * symbolic link `current` is created only after a trial run of the unpacked Erlang has succeeded. An
+ * interrupted attempt is therefore never used, and the next attempt deletes it.
  */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';

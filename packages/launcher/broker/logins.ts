@@ -19,8 +19,8 @@ export interface Login {
 export const DOCUMENTED_LOGIN: Login = { user: 'rlog', password: 'rlog' };
 
 /**
- * Returns a login with a random password. The brokers of a RabbitMQ cluster share their users, so the user is
- * named after its broker.
+ * Returns a login with a random password. The user is named after its broker, because the brokers of a
+ * RabbitMQ cluster share their users and would otherwise overwrite each other's password.
  */
 export function newPrivateLogin(broker: string): Login {
   return { user: `${broker}-nodes`, password: randomBytes(16).toString('hex') };

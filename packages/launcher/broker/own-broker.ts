@@ -48,7 +48,10 @@ export interface StartOptions {
   readonly onDied?: ((how: string) => void) | undefined;
 }
 
-/** `distribution` and `epmd` are Erlang's, and only a private node listens on them. */
+/**
+ * The ports of a broker. Erlang nodes talk to each other on `distribution`, and `epmd` is Erlang's name
+ * service. Only a private node uses these two.
+ */
 export type Ports = Readonly<Record<'amqp' | 'management' | 'distribution' | 'epmd', number>>;
 
 /** The folder, ports and users of one attempt to launch a broker. */
@@ -118,8 +121,8 @@ export class OwnBroker {
   }
 
   /**
-   * Starts a new broker, and retries with other ports if another process takes one of its ports. A failed
-   * launch leaves no process running and no temporary folder behind.
+   * Starts a new broker, and retries with other ports if another process takes one of its ports. If the
+   * broker's start fails or is aborted, no process is left running and a temporary folder is deleted.
    *
    * @param specify returns the commands for one attempt; the data folder exists by then
    * @throws a LaunchError of `start`, or the abort signal's reason
@@ -160,6 +163,7 @@ export class OwnBroker {
    */
   async start(signal = new AbortController().signal): Promise<void> {
     signal.throwIfAborted();
+    // If the log file exists before this object's first start, an earlier launch has used the folder.
     const hasOldData = this.ended === undefined && existsSync(this.spec.log);
     const child = this.spawn();
     this.child = child;

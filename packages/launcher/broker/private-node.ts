@@ -153,8 +153,8 @@ export async function tryPrivateNode(
 }
 
 /**
- * Returns a path to `folder` without special characters. If that takes a symbolic link in the cache, the
- * result also has the commands that create and remove the link.
+ * Returns a path to `folder` that has no special characters. If the folder's own path has some, the result is
+ * a symbolic link in the cache, with the commands that create and remove that link.
  *
  * RabbitMQ passes its database folder to `df` through a shell, unquoted, and never finishes booting below a
  * folder such as "Ann's".
@@ -166,9 +166,9 @@ function plainLink(folder: string, env: Environment): { path: string; create: Co
 }
 
 /**
- * A shell script that kills a server that has outlived its killed leash. Its arguments are the pid file and
- * the marker flag. The pid may have been reused, so the script kills only a process whose command line has
- * that marker.
+ * A shell script that kills a leftover server, which keeps running if its supervisor (leash/leash.ts) is
+ * killed. The arguments are the pid file and the marker flag. The pid may have been reused, so the script
+ * kills only a process whose command line has that marker.
  */
 const END_LEFTOVER = `
 pid=$(cat "$1") || exit

@@ -34,7 +34,8 @@ export interface Source {
 /** Returns the package managers that this machine has, the one with the smallest download first. */
 export function findSources(env: Environment): Source[] {
   const find = (name: string): string | undefined => findExecutable(name, env, []);
-  // An initialized shell has conda as a function, and names the program in a variable.
+  // After `conda init`, `conda` is a shell function and may not be on the PATH. CONDA_EXE (or MAMBA_EXE) then
+  // holds the path of the program.
   const conda = find('micromamba') ?? find('mamba') ?? find('conda') ?? env.MAMBA_EXE ?? env.CONDA_EXE;
   return [
     ...(find('apt-get') && find('dpkg') ? [{ name: 'apt-get', unpack: fromApt }] : []),
