@@ -69,13 +69,14 @@ Inject faults into a secondary (delayMs, failRate, dropRate, duplicateRate, reor
 Stop one, and start it again:
   ${rlog(`stop ${firstSecondary.plan.name}`)}
   ${rlog(`start ${firstSecondary.plan.name}`)}`;
+  const trust = master.plan.certificate === null ? '' : examples.trust;
   return `
 ${table}
 
 ${waitingNote(facts)}${removedNote(facts)}${absentNote(facts, examples)}Watch it in a browser:  ${master.plan.url}
 Try it:
   ${examples.append(master.plan)}
-  ${examples.list((nodes.at(-1) ?? master).plan)}${faults ?? ''}${isAllPromotable ? failover : ''}${master.plan.certificate === null ? '' : examples.trust}
+  ${examples.list((nodes.at(-1) ?? master).plan)}${faults ?? ''}${isAllPromotable ? failover : ''}${trust}
 
 Ctrl-C stops everything.`;
 }
@@ -126,8 +127,8 @@ To bootstrap a new log, stop this, delete ${dataDir}, and start again.
 `;
   // If the missing members are secondaries that this launcher could start, `absentNote` gives better advice
   // than a force.
-  const lacksOwnNodes = absentMembers(nodes).some((id) => /^secondary-\d+$/.test(id));
-  if (notReady === null || health?.waitingFor === undefined || lacksOwnNodes) return note;
+  const hasUnstartedSecondaries = absentMembers(nodes).some((id) => /^secondary-\d+$/.test(id));
+  if (notReady === null || health?.waitingFor === undefined || hasUnstartedSecondaries) return note;
   return `${note}The master is recovering: it waits for ${health.waitingFor}
 Recovery then continues automatically. If the loss is permanent, check what a force would discard:
   ${RLOG} force ${logName} --url ${plan.url}${token === null ? '' : ` --token "${token}"`}

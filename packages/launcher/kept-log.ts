@@ -26,7 +26,7 @@ import { writeBeginPermission } from '#storage/write-begin-permission';
 import { LaunchError } from './broker/launch-error';
 import { RLOG } from './commands';
 
-const LOG_ID = 'log-id';
+const LOG_ID_FILE = 'log-id';
 
 /**
  * Prepares the folders for a start: adopts a restored log, or permits the master to bootstrap if there is no
@@ -85,13 +85,13 @@ async function findRestored(folders: readonly string[]) {
 
 async function readKeptLogId(dataDir: string): Promise<string | null> {
   try {
-    const kept = await readSmallFile(nodeFileSystem, { directory: dataDir, name: LOG_ID });
+    const kept = await readSmallFile(nodeFileSystem, { directory: dataDir, name: LOG_ID_FILE });
     return typeof kept === 'string' ? kept : null;
   } catch (cause) {
     if (!(cause instanceof StorageError)) throw cause;
     throw new LaunchError(
       `${cause.message}. It holds the id of the log in this folder, which "${RLOG} inspect ${join(dataDir, 'master')}" shows too.\n` +
-        `Delete ${join(dataDir, LOG_ID)}, and set LOG_ID to that id for one start: the file is then rewritten.`,
+        `Delete ${join(dataDir, LOG_ID_FILE)}, and set LOG_ID to that id for one start: the file is then rewritten.`,
       { cause },
     );
   }
@@ -99,7 +99,7 @@ async function readKeptLogId(dataDir: string): Promise<string | null> {
 
 /** Saves the log id durably for later starts. Rejects with a `StorageError`. */
 export async function keepLogId(dataDir: string, id: string): Promise<void> {
-  await replaceSmallFile(nodeFileSystem, { directory: dataDir, name: LOG_ID }, id);
+  await replaceSmallFile(nodeFileSystem, { directory: dataDir, name: LOG_ID_FILE }, id);
 }
 
 /**

@@ -183,7 +183,8 @@ export class Launcher {
    * need to exit.
    */
   private afterLeftovers<T>(attempt: () => Promise<T>): Promise<T> {
-    return this.lock?.takenFrom === null ? attempt() : retry(attempt, { ...LEFTOVER_WAIT, signal: this.signal });
+    const mayHaveLeftovers = this.lock?.takenFrom !== null;
+    return mayHaveLeftovers ? retry(attempt, { ...LEFTOVER_WAIT, signal: this.signal }) : attempt();
   }
 
   /** Throws a `LaunchError` that lists the nodes' ports that are unavailable, if there are any. */

@@ -51,7 +51,7 @@ No node was started. Set LOG_NAME to a name of your own, or stop the other log.`
  */
 function nodeQueues(settings: LauncherSettings): readonly string[] {
   const { repliesQueue, controlQueue } = topologyOf(settings.logName);
-  const ids = planNodes(settings).map(({ name }) => controlQueue(name));
+  const inboxes = planNodes(settings).map(({ name }) => controlQueue(name));
   const isPinned = !/^(auto|new)$/i.test(settings.logId ?? 'auto');
-  return isPinned ? ids : [repliesQueue, ...ids];
+  return isPinned ? inboxes : [repliesQueue, ...inboxes];
 }

@@ -18,7 +18,9 @@ const host = new LauncherHost();
 const say = (text: string) => void process.stdout.write(`${text}\n`);
 // A write fails when the reader of the output has exited, as in `npm start | head`. That counts as a closed
 // terminal.
-const onOutputError = () => host.interrupted.aborted || raise('SIGHUP');
+const onOutputError = (): void => {
+  if (!host.interrupted.aborted) raise('SIGHUP');
+};
 for (const stream of [process.stdout, process.stderr]) stream.on('error', onOutputError);
 bypassProxyOnLoopback(process.env);
 endWithNpm();

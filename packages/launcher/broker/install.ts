@@ -15,7 +15,7 @@ import { CURRENT, createCache } from './download/cache';
 import { findSources, type Source, type Unpacked } from './download/sources';
 import { messageOf } from './launch-error';
 import { DELETE, type OwnBroker, type StartOptions } from './own-broker';
-import { findServer, foreignEnvironment, tryPrivateNode } from './private-node';
+import { cleanEnvironment, findServer, tryPrivateNode } from './private-node';
 
 type InstallOptions = Pick<StartOptions, 'env' | 'log' | 'signal'>;
 
@@ -81,7 +81,7 @@ async function awaitLock(cache: string, { log, signal }: InstallOptions): Promis
  */
 async function downloadFromAny(sources: Source[], cache: string, options: InstallOptions): Promise<string | undefined> {
   const { log, signal } = options;
-  const env = { ...foreignEnvironment(options.env), HOME: options.env.HOME ?? cache };
+  const env = { ...cleanEnvironment(options.env), HOME: options.env.HOME ?? cache };
   for (const name of readdirSync(cache)) if (!name.startsWith('lock')) rmSync(join(cache, name), DELETE);
   const failures: string[] = [];
   for (const { name, unpack } of sources) {

@@ -115,7 +115,7 @@ export async function tryPrivateNode(
     const ports = { ...free, epmd: cluster?.epmd ?? free.epmd };
     const link = plainLink(dataDir, options.env);
     const env = {
-      ...foreignEnvironment(options.env),
+      ...cleanEnvironment(options.env),
       ...nodeEnvironment(dataDir, nodeName, ports),
       RABBITMQ_MNESIA_BASE: join(link.path, 'mnesia'),
       ...(cluster && { RABBITMQ_ERLANG_COOKIE: cluster.cookie }),
@@ -212,7 +212,7 @@ ${nodes.join('')}`;
  * Returns `env` without the variables meant for another RabbitMQ or Erlang, and without the locale. Under a
  * UTF-8 locale, the server does not boot in a folder whose path is not ASCII.
  */
-export function foreignEnvironment(env: Environment): Environment {
+export function cleanEnvironment(env: Environment): Environment {
   const unwanted = /^(RABBITMQ_|ERL_|ERLANG_|XDG_|LC_|LANG$|LANGUAGE$|NOTIFY_SOCKET$|SYS_PREFIX$)/;
   return Object.fromEntries(Object.entries(env).filter(([name]) => !unwanted.test(name)));
 }

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
+  cleanEnvironment,
   findServer,
-  foreignEnvironment,
   nodeEnvironment,
   renderConf,
   tryPrivateNode,
@@ -30,11 +30,11 @@ describe('a private node', () => {
 
   it('drops what the environment says about another RabbitMQ, and keeps the rest', () => {
     const env = { PATH: '/bin', RABBITMQ_SERVER_START_ARGS: '-x', ERL_FLAGS: '-y', AMQP_URL: 'amqp://x' };
-    expect(foreignEnvironment(env)).toEqual({ PATH: '/bin', AMQP_URL: 'amqp://x' });
+    expect(cleanEnvironment(env)).toEqual({ PATH: '/bin', AMQP_URL: 'amqp://x' });
   });
 
   it('does not inherit the locale, under which it would not boot below a folder with Cyrillic letters', () => {
-    expect(foreignEnvironment({ LANG: 'uk_UA.UTF-8', LC_ALL: 'C.UTF-8', LANGUAGE: 'uk' })).toEqual({});
+    expect(cleanEnvironment({ LANG: 'uk_UA.UTF-8', LC_ALL: 'C.UTF-8', LANGUAGE: 'uk' })).toEqual({});
   });
 
   it('listens on loopback only, and on no default port', () => {
