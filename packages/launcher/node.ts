@@ -50,8 +50,9 @@ const COMPILE_CACHE = join(__dirname, '../../.compile-cache');
 const HOPELESS: readonly (number | null)[] = [EXIT.config, EXIT.unavailable];
 
 /**
- * Returns the backoff before a restart, given the number of consecutive crashes. Even the shortest backoff
- * leaves the master time to report a crashed secondary as Unhealthy, which takes 3 s by default.
+ * Returns the backoff before a restart, given the number of consecutive crashes. Even the shortest backoff is
+ * long enough for the user to watch the failure: by default, the master takes 3 s to report a silent
+ * secondary as Unhealthy.
  */
 export function restartDelayMs(crashes: number): number {
   return Math.min(60_000, 10_000 * 2 ** (crashes - 1));
