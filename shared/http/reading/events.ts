@@ -27,7 +27,8 @@ export interface EventChunk {
   /** The seq of the last entry in `bytes`, or 0 if there is none. */
   readonly last: number;
   /**
-   * The extent of the scan, which includes omitted entries. If it is absent, the scan has ended at `last`.
+   * How far the log was scanned, including the entries that the tail omits. It is absent if the tail omits
+   * nothing, so that the scan ends at `last`.
    */
   readonly scanned?: Progress;
 }
@@ -134,8 +135,8 @@ export interface Reset {
  * client therefore resumes at `from` on any node. If `from` is 1, the id is a token with seq 0. Unlike an
  * empty id, that token takes precedence over the `from` of the query.
  *
- * A client that has resumed with a bare seq may keep an entry that this node lacks. The id is then only the
- * seq of that entry.
+ * A client that has resumed with a plain seq instead of a token may keep an entry that this node lacks. The
+ * id is then only the seq of that entry.
  */
 export function resetEvent({ reason, from }: Reset, reader: LogReader): string {
   const position = reader.position();
@@ -164,7 +165,7 @@ export function errorEvent(problem: Problem): string {
   return `event: error\ndata: ${problemBody(problem)}\n\n`;
 }
 
-/** Returns the part of an event's id after the seq, which is the same for all entries of the run. */
+/** Returns the part of an event's id after the seq. All entries that one reign wrote share that part. */
 function restOf({ epoch, reign }: ReignRun, { commit, log }: ReaderPosition): string {
   return tokenRest({ epoch, reign, commit, log: log ?? '' });
 }

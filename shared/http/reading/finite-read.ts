@@ -102,7 +102,7 @@ async function permitLookup(ctx: Context, seq: number, isIntact: Pin, lookups: E
   return true;
 }
 
-/** The state of the log at the moment at which a finite read begins. */
+/** The resolved query of a finite read, and the state of the log at the moment at which the read begins. */
 interface View {
   /** The query, in which `fromVersion` and `fromTime` have been resolved to a `from`. */
   readonly query: ReadingQuery;
@@ -144,8 +144,8 @@ interface Selection {
 }
 
 /**
- * Selects the candidates that match the filter. Returns null if their entries were dropped or truncated
- * during the scan.
+ * Scans the `candidates` (the range of the read, before filtering), and selects the entries that match the
+ * filter. Returns null if entries were dropped or truncated during the scan.
  */
 async function filtered(
   ctx: Context,
@@ -201,8 +201,10 @@ function pageHeaders(ctx: Context, page: Page, view: View, reader: LogReader): s
 }
 
 /**
- * Returns the highest seq on which the response depends, or null if there is none. A filtered response also
- * depends on the entries that were scanned and omitted.
+ * Returns the highest seq on which the response depends, or null if there is none.
+ * - With a filter, that is the highest seq that was scanned, whether it matched or not.
+ * - Without a filter, it is the newest entry in the response.
+ * - For an empty page of a stream, it is the stream's last entry, but at most the commit.
  */
 function newestSeen({ count, to, next }: Page, { query, filter, position, window, streamHead }: View): number | null {
   if (filter !== null && query.order === 'desc') return Math.min(query.from ?? window.end, window.end);

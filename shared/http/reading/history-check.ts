@@ -29,8 +29,11 @@ type PositionCheck =
   | { readonly presence: Exclude<Presence, 'held'>; readonly seq: number };
 
 /**
- * Checks whether the log holds all positions. A lost position takes precedence over a pending one. The check
- * starts again if the history changes meanwhile. Rejects with a `StorageError`.
+ * Checks whether the log holds all positions. A position that is not held is `lost` if the log has continued
+ * without its entry, and `pending` if the entry may still arrive. If there are both kinds, a lost position is
+ * reported.
+ *
+ * The check starts again if the history changes meanwhile. Rejects with a `StorageError`.
  */
 export async function checkPositions(reader: EntryLookups, positions: readonly Position[]): Promise<PositionCheck> {
   const here = reader.position();

@@ -20,8 +20,8 @@ export interface ReaderPosition {
    */
   readonly first: number;
   /**
-   * The highest trimmed seq that may have been a consumer's input rather than bookkeeping, or 0 if there is
-   * none.
+   * The highest trimmed seq that may have been a consumer's input, or 0 if there is none. The trimmed entries
+   * above it were *bookkeeping*: the positions and fences of consumers.
    */
   readonly lastInput: number;
   /** The highest seq that is visible on this node, or 0 if there is none. */
@@ -89,8 +89,9 @@ export interface LogReader {
 
   /**
    * Reads the JSON bytes of the entries `from` to `to`, inclusive and in order. The read stops at the head,
-   * and at the latest after the entry that exceeds `maxBytes`. The result is empty only if `from` is above
-   * the head or the store has dropped that entry. Rejects with a `StorageError`.
+   * and at the latest after the entry that exceeds `maxBytes`. It includes at least the entry `from`, unless
+   * that entry is above the head or the store has dropped it. The result is then empty. Rejects with a
+   * `StorageError`.
    */
   read(range: ReadRange): Promise<readonly Uint8Array[]>;
 

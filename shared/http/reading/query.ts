@@ -170,7 +170,7 @@ export const STREAM_PAGES_QUERY = STREAM_QUERY.extend({
 /** The path of `GET /streams/:name`. */
 export const STREAM_PATH = z.strictObject({ name: streamField.describe('The name of the stream.') });
 
-/** The query of a route that reports on one entry. */
+/** The query of `GET /messages/:seq/history`. The query of `GET /messages/:seq/replication` includes it. */
 export const HOLDS_QUERY = READING_QUERY.pick({ holds: true });
 
 export type ReadingQuery = Readonly<z.output<typeof READING_QUERY>>;

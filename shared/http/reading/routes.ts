@@ -82,7 +82,9 @@ const CONTENT_TYPES = [...FORMATS.map(({ mediaType }) => mediaType), EVENT_STREA
 /** The content types without their charset, which is how most clients ask for them. */
 const MEDIA_TYPES = CONTENT_TYPES.map((type) => type.replace(/;.*/, ''));
 
-/** Adds the routes. Returns the limits of the tails, which backups share. */
+/**
+ * Adds the routes. Returns the load limits of the tails, so that the caller can apply them to backups too.
+ */
 export function addReadingRoutes(router: Router, options: ReadingOptions): Reads {
   const limits = { ...CLIENT_LIMITS, ...options };
   const { waits = waitingLimit(limits.readersMax), linearize = refuseLinearizable } = options;
@@ -246,8 +248,9 @@ function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean
   const query = resume === null ? withStart(request.query, position, reader) : request.query;
   const from = query.from ?? (query.stream === null ? position.first : 1);
   if (resume === null) checkedStart({ ...request, query }, position, reader);
-  // A client without a token gets the token of the entry before its start, if that entry is committed. When
-  // it resumes with that token, it notices another history even if it has not received any event.
+  // `Rlog-Position` gives a client without a token one to resume with, so that it notices another history
+  // even if it has received no event. A new client gets the token of the last committed entry before its
+  // start. A client that resumes with a plain seq gets the token of that seq, if the seq is committed.
   const bareSeq = resume?.kind === 'seq' ? resume.seq : null;
   const seq = resume === null ? Math.min(from - 1, position.commit) : bareSeq;
   const before = seq === null || seq > position.commit ? null : tokenAt(seq, position, reader.outline);
@@ -317,6 +320,7 @@ async function sendEntry(ctx: Context, reading: Reading, seq: number): Promise<v
     setStaleness(ctx, reader);
     return { isIntact: pinHistory(reader, seq), position: reader.position(), entry: await entryAt(reader, seq) };
   };
+  // `step` makes the read wait its turn among the other readers, and `hold` accounts for the entry's memory.
   const { isIntact, position, entry } = await read.hold(
     () => read.step(work, (found) => found.entry?.length ?? 0),
     (found) => new Charge(found.entry?.length ?? 0),

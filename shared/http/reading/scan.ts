@@ -6,7 +6,10 @@ import type { LogRecord } from '#protocol/record';
 import type { StreamRange } from '#protocol/stream-index';
 import type { LogReader, ReadRange } from './log-reader';
 
-/** The maximum number of seqs that are looked up at a time. So many small entries fill about one chunk. */
+/**
+ * The maximum number of seqs that are looked up at a time. If the entries are small, this many fill about one
+ * chunk.
+ */
 const LOOKUPS_MAX = 1_024;
 
 /** Selects the first `limit` entries, in `order`, among the seqs `from` to `to`. */

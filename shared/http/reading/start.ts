@@ -26,8 +26,9 @@ export interface ReadRequest extends Pick<TailQuery, 'early'> {
  * Resolves the request's `fromTime` to a `from`. Rejects if a read of an entry fails.
  *
  * A tail outlives failovers, which can replace uncommitted entries by entries with later times. A tail
- * therefore searches only the committed entries. If they are all too early, it starts after the commit, and
- * `early` makes it omit the uncommitted entries that are too early as well.
+ * therefore searches only the committed entries. If they are all too early, it starts after the commit.
+ * `early` then makes it check the time of each entry up to the current head, and omit those that are too
+ * early.
  */
 export async function withTimeStart(request: ReadRequest, isTail: boolean, reader: EntryLookups): Promise<ReadRequest> {
   const { asked, query, isStillHeld } = request;
@@ -43,7 +44,7 @@ export async function withTimeStart(request: ReadRequest, isTail: boolean, reade
   };
 }
 
-/** Returns the query with `from` set to the seq of its `fromVersion`, if it has one. */
+/** Resolves the query's `fromVersion`, if it has one, to a `from` (see `StreamLookup.startOf`). */
 export function withStart(query: ReadingQuery, position: ReaderPosition, reader: LogReader): ReadingQuery {
   const { stream, fromVersion } = query;
   if (stream === null || fromVersion === null) return query;
@@ -51,8 +52,8 @@ export function withStart(query: ReadingQuery, position: ReaderPosition, reader:
 }
 
 /**
- * Moves the start of an ascending query past the trimmed entries, if they are all bookkeeping that the query
- * omits anyway.
+ * Moves the start of an ascending query past the trimmed entries, if the query omits them anyway. That is the
+ * case if it has `positions=false`, and they were all positions and fences of consumers.
  */
 export function pastBookkeeping(query: ReadingQuery, position: ReaderPosition): ReadingQuery {
   const { from, order } = query;
@@ -61,8 +62,8 @@ export function pastBookkeeping(query: ReadingQuery, position: ReaderPosition): 
 }
 
 /**
- * Throws a `ProblemError` (410) if the read would begin with a trimmed entry. For a stream, the check selects
- * the page, which is returned. Without a stream, the result is null.
+ * Throws a `ProblemError` (410) if the read would begin with a trimmed entry. Checking a stream requires
+ * selecting its page, so that page is returned for reuse. Returns null if the query names no stream.
  */
 export function checkedStart({ asked, query }: ReadRequest, position: ReaderPosition, reader: LogReader): Page | null {
   const filter = filterOf(query);

@@ -30,8 +30,8 @@ export class StoreReader implements LogReader {
   readonly streams: StreamLookup;
   private readonly waiters = new Set<Waiter>();
   /**
-   * The lowest seq that a call of `whenVisible` may still wait for, or infinity. It saves `moved` needless
-   * scans.
+   * A lower bound of the seqs in `waiters`, or infinity. While the head is below it, `moved` need not go
+   * through the waiters.
    */
   private lowestAwaited = Number.POSITIVE_INFINITY;
   private readonly watchers: (() => void)[] = [];
@@ -144,8 +144,8 @@ export class StoreReader implements LogReader {
   }
 
   /**
-   * Awaits a read, and reports damage that it meets. Returns `trimmed` if the store has dropped the first
-   * record.
+   * Awaits a read, and reports damage that it meets. If the store has dropped the first record, returns the
+   * fallback value `trimmed` instead of rejecting.
    */
   private async awaitRead<T>(reading: Promise<T>, trimmed: T): Promise<T> {
     try {
@@ -163,8 +163,8 @@ export class StoreReader implements LogReader {
 
   async findId(id: string): Promise<number | null> {
     const seq = this.reportingDamage(() => this.store.seqOfId(id));
-    // The id index can return the seq of an entry with another id, so the entry is read and compared. A
-    // trimmed entry cannot be compared.
+    // For an id in the generated format, the store only derives the seq from the id. The entry at that seq
+    // may have another id, so it is read and compared. A trimmed entry cannot be compared.
     if (seq === null || seq < this.look().first) return seq;
     const [entry] = await this.read({ from: seq, to: seq, maxBytes: 1 });
     return entry !== undefined && entryOf(entry).id === id ? seq : null;

@@ -29,8 +29,8 @@ import { staleNode } from './staleness';
  */
 const ENTRIES_MAX = 8_192;
 /**
- * The bytes of a response, counted in the chunks of an ordinary read and divided equally among its streams.
- * That is 2 MiB, unless the node is short of memory. Each of 32 streams then has room for 200 small events.
+ * The size of a response as a multiple of `Read.chunkBytes`: 2 MiB, unless the node is short of memory. It is
+ * divided equally among the streams, so each of 32 streams has room for 200 small events.
  */
 const CHUNKS_MAX = 8;
 /** Once the first page is ready, the response waits this long for the other pages. */
@@ -78,8 +78,8 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
   const isIntact = pinHistory(reader, position.commit);
   const read = reads.of(ctx);
   read.admit(starts.length);
-  // All pages are read in one step. A stream with a step of its own could wait in the queue, and be dropped
-  // as a straggler although it is not slow.
+  // All pages are read in one step of the read queue (limits/step-queue.ts). A stream with a step of its own
+  // could wait in that queue, and be dropped as a straggler although it is not slow.
   const work = async () =>
     at === null && isOvertaken(position, reader)
       ? null

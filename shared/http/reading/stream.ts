@@ -88,8 +88,8 @@ interface BodyChunk extends Chunk {
 }
 
 /**
- * Streams the chunks of the scan. A generator would keep its last chunk in memory while it waits for the next
- * one.
+ * Streams the chunks of the scan. This is not written as a generator, because a generator would keep its last
+ * chunk in memory while it waits for the next one.
  */
 function streamOf(scan: EntryScan, parts: BodyParts, isIntact: Pin): Readable {
   const { from, to } = scan;
@@ -127,8 +127,8 @@ function nextChunk(
   selected?: readonly number[],
 ): Promise<BodyChunk> {
   const { reader, format, read } = parts;
-  // A filter may have to scan for its next matches. That scan takes steps of its own, so it must not run
-  // inside the step below.
+  // A filter may have to scan for its next matches. That scan queues its own steps (limits/reads.ts), and
+  // steps must not be nested. So it runs before the step below.
   if (scan.select !== undefined && selected === undefined)
     return scan.select(scan).then((seqs) => nextChunk(scan, parts, prefix, seqs.slice(0, lookupsOf(scan))));
   const work = async (): Promise<BodyChunk> => {

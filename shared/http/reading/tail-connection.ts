@@ -84,7 +84,7 @@ export interface Wanted {
 interface TailParts {
   readonly read: Read;
   readonly stalledMs: number;
-  /** The time for which a reset is delayed if the client has resumed with a bare seq. See `mayReset`. */
+  /** The time for which a reset is delayed if the client has resumed with a plain seq. See `mayReset`. */
   readonly seqGraceMs: number;
   /** Returns the seq of the last entry in the query's stream, or in the log if the query names no stream. */
   readonly endOf: (query: TailQuery) => number;
@@ -95,9 +95,11 @@ interface TailParts {
   readonly isTrimmedFrom: (from: number, query: TailQuery) => boolean;
   /** Whether the query would omit all trimmed entries from this seq on. */
   readonly omitsTrimmed: (from: number, query: TailQuery) => boolean;
+  /** Reads the first events of the scan. Resolves with null if the log was truncated meanwhile. */
   readonly nextChunk: (scan: EntryScan, wanted: Wanted) => Promise<EventChunk | null>;
   /** Paces a filtered scan between two slices. `sent` is the number of matches in the last slice. */
   readonly pause: (sent: number) => Promise<void>;
+  /** Decides whether a resuming client continues, is reset or has to wait. */
   readonly judge: (point: ResumePoint, query: TailQuery) => ResumeVerdict;
   readonly resetText: (reset: Reset) => string;
   readonly progressText: (progress: Progress) => string;
@@ -121,6 +123,7 @@ export class Tail {
   private isOver = false;
   /** The timer that cuts off a slow client. It is set only while the tail waits for the response to drain. */
   private stallTimer: NodeJS.Timeout | null = null;
+  /** The timer for `seqGraceMs`. It is null until `mayReset` starts it, and `over` once it has fired. */
   private grace: NodeJS.Timeout | 'over' | null = null;
 
   constructor(
@@ -155,9 +158,11 @@ export class Tail {
   }
 
   /**
-   * Schedules a reset if a truncation from `before` to `head` has removed entries that the tail has passed. A
-   * tail that waits for an entry beyond `before` + 1 has sent none of them. For a tail that is still
-   * resuming, `hasResumed` overwrites the outcome.
+   * Handles a truncation that has lowered the log's head from `before` to `head`. Schedules a reset if the
+   * tail has already passed one of the removed entries.
+   *
+   * If `next` is above `before` + 1, the client has asked to start beyond the old head, and the tail has sent
+   * none of the removed entries. For a tail that is still resuming, `hasResumed` overwrites the outcome.
    */
   recordTruncation({ before, head }: { readonly before: number; readonly head: number }): void {
     if (this.next <= head + 1 || this.next > before + 1) return;
@@ -226,8 +231,8 @@ export class Tail {
 
   /**
    * Sends the first chunk of the scan, and resolves with whether the tail should look for more. This is a
-   * separate method, because the loop in `send` would keep each chunk in memory while the next one waits for
-   * its step.
+   * separate method, because the loop in `send` would keep each chunk in memory while the read of the next
+   * one waits in the queue.
    */
   private async sendFrom(scan: EntryScan): Promise<boolean> {
     const { query, left, parts } = this;
@@ -285,9 +290,9 @@ export class Tail {
   }
 
   /**
-   * Whether a resuming client may be reset now. A client with a bare seq is reset only after `seqGraceMs`. It
-   * may have read that entry at the master, and a secondary's knowledge of the master's head may be out of
-   * date.
+   * Whether a resuming client may be reset now. A client that has sent a plain seq instead of a token is
+   * reset only after `seqGraceMs`. It may have read that entry at the master, and a secondary's knowledge of
+   * the master's head may be out of date.
    */
   private mayReset({ kind }: ResumePoint): boolean {
     if (kind === 'token' || this.grace === 'over') return true;

@@ -6,7 +6,8 @@
  *
  * Each tail runs at its client's pace: the next chunk is read when the connection has taken the previous one.
  * Tails at the same position, such as all tails at the head, share a chunk, which is read and formatted only
- * once. Filtered tails share the slice from which each takes its matches.
+ * once. Filtered tails share a *slice* instead: a chunk of decoded entries, from which each takes its
+ * matches.
  */
 import type { ServerResponse } from 'node:http';
 import { CLIENT_LIMITS } from '#process/node-settings';
@@ -49,9 +50,6 @@ const CHUNKS_KEPT = 4;
 /** Content type of server-sent events. Without the charset, Python's requests decodes them as Latin-1. */
 export const EVENT_STREAM = 'text/event-stream; charset=utf-8';
 
-/**
- * Dependencies of the tails of a node. The optional fields replace the defaults.
- */
 export interface EntryTailsOptions {
   readonly reader: LogReader;
   /** Aborts when the server stops. */

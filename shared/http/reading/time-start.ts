@@ -40,8 +40,8 @@ export async function startAtTime(
   // exist yet.
   let low = first;
   let high = Math.max(first, end + 1);
-  // This says whether the entry before `low` is known to be earlier than `ms`. The times of trimmed entries
-  // are not known, but none of them lies in the future.
+  // `isAfterEarlier` is true if the entry before `low` is known to be earlier than `ms`. The times of trimmed
+  // entries are not known, so the flag starts as true only if no entry is retained and `ms` is in the future.
   let isAfterEarlier = first > end && ms > Date.now();
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
@@ -54,7 +54,8 @@ export async function startAtTime(
       continue;
     }
     const { ts, part: [at, count] = [1, 1] } = stamp;
-    // The bounds move past whole units, so that a read never starts inside an atomic append.
+    // The entry is number `at` of the `count` entries of its unit. The bounds move past whole units, so that
+    // a read never starts inside an atomic append.
     if (Date.parse(ts) < ms) {
       low = middle + count - at + 1;
       isAfterEarlier = true;

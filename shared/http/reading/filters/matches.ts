@@ -12,10 +12,9 @@ import type { Slice, Slices } from './slices';
 
 /** The maximum number of seqs that one read remembers. They take half as much memory as a chunk. */
 const KNOWN_MAX = 16_384;
-/**
- * A read with `partial=true` ends after the slice in which it exceeds this time, or this size of its matches.
- */
+/** A read with `partial=true` scans no further slice after this time. */
 const PARTIAL_MS_MAX = 250;
+/** A read with `partial=true` scans no further slice once its matches have this total size. */
 const PARTIAL_BYTES_MAX = 1024 * 1024;
 
 interface Search {
@@ -56,8 +55,8 @@ interface Finding {
 }
 
 /**
- * Scans for matches, with one step for each slice. Returns null if entries of the scan are gone, or if
- * `mayContinue` returns false. Rejects if a read fails or the client leaves.
+ * Scans for matches. Each slice waits its turn in the read queue. Returns null if entries of the scan are
+ * gone, or if `mayContinue` returns false. Rejects if a read fails or the client leaves.
  */
 export async function findMatches(scan: EntryScan, search: Search, bounds: Bounds): Promise<Found | null> {
   const deadlineMs = performance.now() + PARTIAL_MS_MAX;
@@ -113,7 +112,8 @@ export function matchesOf(scan: EntryScan, found: Found, search: Search): { page
     const sent = count - unsent.limit;
     if (sent === knownFrom + known.length) {
       const limit = Math.min(unsent.limit, KNOWN_MAX);
-      // The last match ends this scan, so the number of candidates need not be exact.
+      // For a stream, this `limit` overstates the number of candidates. That is harmless, because the search
+      // stops once it has found the matches that it needs.
       const candidates = { ...scan, from: unsent.from, to: unsent.to, limit: unsent.to - unsent.from + 1 };
       known = (await findMatches(candidates, search, { limit, isPartial: false }))?.known ?? [];
       knownFrom = sent;

@@ -13,7 +13,10 @@ const SCANNING_MS = 1_000;
 export interface Progress {
   /** Every match up to this seq has been sent. */
   readonly seq: number;
-  /** The highest seq that was scanned on this connection and is not bookkeeping, or 0 if there is none. */
+  /**
+   * The highest seq that was scanned on this connection, or 0 if there is none. The positions and fences of
+   * consumers do not count.
+   */
   readonly input: number;
 }
 

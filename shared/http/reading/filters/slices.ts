@@ -3,8 +3,8 @@
  * fields decoded. Filters and the lists need such scans, because no index serves them.
  *
  * While entries are being appended, all scans of a node together get only a small share of its time. Each
- * slice then books a pause in proportion to its decoding time, and the pauses of all scans add up. Without
- * appends, a scan only yields to the event loop between slices.
+ * slice then *books* a pause in proportion to its decoding time: it postpones the time at which any scan may
+ * read its next slice. Without appends, a scan only yields to the event loop between slices.
  */
 import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
 import { type EntryFields, scanFields } from '#protocol/line/scanner';
@@ -16,8 +16,8 @@ import { Scratch } from './scratch';
 
 const LINE_FEED = 0x0a;
 /**
- * The milliseconds of pause for each millisecond of decoding. Reading a slice costs about as much as decoding
- * it.
+ * The milliseconds of pause for each millisecond of decoding. Only the decoding is timed, but reading a slice
+ * costs about as much again.
  */
 const PAUSE_FACTOR = 16;
 /** The longest pause that one slice can book, even if a garbage collection has prolonged its decoding. */
@@ -33,6 +33,7 @@ const BUSY_MS = 10;
  * The share of a slice that `readBack` aims to fill. The rest is a margin, because entries differ in size.
  */
 const FILL = 0.75;
+/** The value of `Slices.unpaid` when no slice has a pause left to book. */
 const PAID = { ms: 0, entries: 0 };
 
 /** An entry's fields, and the offsets of its line in the slice. */

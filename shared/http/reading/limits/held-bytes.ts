@@ -22,9 +22,9 @@ const ROOM_FACTOR = 1.25;
 const CAUGHT_UP_ROOM_FACTOR = 1.5;
 
 /**
- * The memory of one chunk, which counts once however many readers share the chunk. A Map of the chunks
- * themselves would keep them alive until the next full garbage collection, which costs small reads a quarter
- * more CPU.
+ * The memory of one chunk, which counts once however many readers share the chunk. The holders are counted
+ * here rather than in a Map keyed by the chunk. Such a Map would keep the chunks alive until the next full
+ * garbage collection, which costs small reads a quarter more CPU.
  */
 export class Charge {
   holders = 0;

@@ -1,6 +1,7 @@
 /**
- * Wraps a `LogReader`, so that each lookup of a single entry runs as a step of the request's `Read`. Lookups
- * such as those of a search by time thus wait in the same queue as all other reads.
+ * Wraps a `LogReader`, so that each lookup of a single entry runs as a step of the request's `Read`
+ * (reads.ts). Lookups such as those of a search by time thus wait in the same queue as the node's finite
+ * reads.
  */
 import type { EntryLookups, LogReader } from '../log-reader';
 import { CHUNK_BYTES } from './chunks';

@@ -3,11 +3,11 @@
  * the bytes that they have not taken yet (held-bytes.ts).
  *
  * Every route that sends or lists entries uses one `Read` for each response. It reads from the store in
- * *steps*, which wait in a queue. The queue is ordered by *tickets*: rising numbers that each `Read` draws
- * when it begins.
+ * *steps*, which wait in a queue. The queue is ordered by *tickets*: rising numbers that a `Read` draws when
+ * it begins, and again after every `stepsPerTicket` steps.
  *
- * Appends, their receipts, replication and retention bypass these limits, and so never wait in that queue.
- * The HTTP app, not this file, cuts off a client that takes nothing (`stalledMs`).
+ * Appends, their receipts, replication and retention bypass these limits, and so never wait in that queue. A
+ * client that takes nothing for `stalledMs` is cut off elsewhere: by the HTTP app, or by its `Tail`.
  */
 import type { ServerResponse } from 'node:http';
 import type { Context } from 'koa';
@@ -19,9 +19,9 @@ import { Charge, HeldBytes } from './held-bytes';
 import { type Disk, type Step, StepQueue } from './step-queue';
 
 /**
- * A finite read keeps its ticket for this many steps. Requests are thus served in their order of arrival, and
- * a client's hedged copy of a request is usually withdrawn before it has cost anything. A longer read then
- * draws a new ticket, so that it does not starve later requests.
+ * A finite read keeps its ticket, and with it its place in the queue, for this many steps. Short requests
+ * thus finish in their order of arrival, and a client's hedged copy of a request is usually withdrawn before
+ * it has cost anything. A longer read then draws a new ticket, so that it does not starve later requests.
  */
 const FINITE_STEPS_PER_TICKET = 16;
 /**
@@ -180,18 +180,20 @@ export class Read {
   }
 
   /**
-   * Releases the charges of all chunks but the newest `kept`. It is called when the client has taken those
-   * chunks, or has left.
+   * Releases the charges of the chunks that the client has taken, or of all chunks if the client has left.
+   * @param kept the number of newest chunks that stay charged
    */
   release(kept = 0): void {
     while (this.charges.length > kept) this.reads.held.release(this.charges.shift() as Charge);
   }
 
   /**
-   * Whether a page that may end early should end now. While other readers wait, most of the page's time
-   * passes in the queue, and the next page would have to queue again. The page then continues past its
-   * deadline until it has used half of its ticket's steps. The other half is left for sending what it has
+   * Whether a scan with a deadline (`partial=true`, or `GET /streams`) should stop and send what it has
    * found.
+   *
+   * While other readers wait, most of the time passes in the queue, and the request for the next page would
+   * have to queue again. The scan then continues past its deadline until it has used half of its ticket's
+   * steps. The other half is left for sending the page.
    */
   isPageOver(deadlineMs: number): boolean {
     const { queue, stepsPerTicket } = this.reads;

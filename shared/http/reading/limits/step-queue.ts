@@ -1,19 +1,20 @@
 /**
- * Bounds the work of reading for all readers together, so that it neither fills the memory nor blocks the
- * event loop. A *step* reads for one reader: usually one chunk of the log, and up to eight for
- * `/stream-pages`. `Read` in reads.ts starts and ends the steps.
+ * Bounds the work of reading for all readers of one kind (see `createReads`), so that it neither fills the
+ * memory nor blocks the event loop. A *step* reads for one reader: usually one chunk of the log, and up to
+ * eight for `/stream-pages`. `Read` in reads.ts starts and ends the steps.
  *
- * The steps share a budget of bytes. A running step reserves the bytes that it is expected to read. An ended
- * step is charged the bytes that it did read, until the budget is *refilled* in a later turn of the event
- * loop. Its reader is still working on those bytes, and a reader with only cache hits would otherwise never
- * yield. Steps wait while the budget is spent, and the step with the lowest ticket starts first.
+ * The steps share a budget of bytes. They wait while the budget is spent, and the step with the lowest ticket
+ * starts first. A running step reserves the bytes that it is expected to read. An ended step stays charged
+ * with the bytes that it did read, until the budget is *refilled* in a later turn of the event loop. The
+ * charge stays because the reader is still working on those bytes. Without it, a reader with only cache hits
+ * would also never yield to the event loop.
  *
  * A step that hangs on a bad sector, or awaits a repair, must not stop the others. So a step that makes no
  * progress is *written off*: it keeps running, but its reservation returns to the budget.
  */
 import { CHUNK_BYTES } from './chunks';
 
-/** Reading so many bytes of small entries takes about 50 ms. */
+/** The budget. Reading this many bytes of small entries takes about 50 ms. */
 const BUDGET_BYTES = 16 * CHUNK_BYTES;
 /** The minimum charge for a step, even if it reads nothing. It bounds the number of steps in one turn. */
 const STEP_BYTES_MIN = 8 * 1024;

@@ -2,10 +2,10 @@
  * Measures how far a consumer is behind the committed log, for `GET /consumers` and the metrics. The
  * *backlog* is the consumer's input after its position.
  *
- * The commit minus the position would overstate the backlog, because it includes bookkeeping and the entries
- * that the consumer filters out. The entries after the position are therefore read. One measurement reads
- * only a bounded part, and the next measurement continues from there. Until an entry has been read, it counts
- * as input.
+ * The commit minus the position would overstate the backlog. It includes the entries that the consumer
+ * filters out, and *bookkeeping* (the positions and fences of consumers). The entries after the position are
+ * therefore read. One measurement reads only a bounded part, and the next measurement continues from there.
+ * Until an entry has been read, it counts as input.
  */
 import { isBookkeeping, isRetirement } from '#protocol/bookkeeping';
 import { type ConsumerInput, consumerInputIn, isInputOf } from '#protocol/consumer-input';
@@ -33,6 +33,7 @@ export interface Backlog {
   readonly position: number | null;
   /** The consumer's filter, or null if it is not known. The whole log then counts as input. */
   readonly input: ConsumerInput | null;
+  /** Whether the last entry in the consumer's stream is the fence of `rlog consumer retire`. */
   readonly isRetired: boolean;
   /** First seq that has not been examined. */
   readonly next: number;
@@ -177,6 +178,8 @@ function counted(
       next,
       count: backlog.count + lost,
       unread: Math.max(0, unread),
+      // An input stream that stores no position is taken to have no bookkeeping, so the index counts it
+      // exactly.
       isCounted: unread <= 0 || (isUnfiltered && source?.position === null),
       oldestMs,
       isTrimmed: position !== null && isLostFrom(position + 1 === seq ? seq + 1 : position + 1),

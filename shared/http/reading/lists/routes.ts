@@ -28,7 +28,8 @@ import { StreamLists } from './streams';
  */
 const SEARCH_WAIT_MS = 500;
 /**
- * The maximum number of attempts for a first page of streams, or a list of consumers, that a trim overtakes.
+ * A list starts again if a trim overtakes it, up to this many attempts. For `GET /streams`, only the first
+ * page does.
  */
 const ATTEMPTS_MAX = 3;
 /**
@@ -83,6 +84,7 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
   const position = await parts.shown(ctx, { ...EVERYTHING, ...asked, minSeq });
   const at = asked.at ?? position.commit;
   const from = Math.min(asked.from ?? at, at);
+  // A request with `from` or `at` continues a listing, as the `Link` of its previous page does.
   const isContinued = (asked.from ?? asked.at) !== null;
   if (isContinued && from > 0 && from < position.first) throw trimmed(from, position);
   const token = tokenAt(at, { ...position, commit: at }, reader.outline);

@@ -19,9 +19,9 @@ const PAGE_MS_MAX = 1_000;
 /** The maximum number of names that a node remembers for all listings together. They take about 25 MB. */
 const NAMES_MAX = 250_000;
 const LISTINGS_MAX = 8;
-/** All remembered listings are forgotten once none has been paused for this long. */
+/** All remembered listings are forgotten this long after the node last remembered one. */
 const IDLE_MS = 60_000;
-/** Looking a stream up takes about as long as scanning so many bytes. */
+/** Looking a stream up takes about as long as scanning this many bytes. */
 const LOOKUP_COST_BYTES = 1024;
 
 type Pacing = Pick<Read, 'step' | 'isPageOver'>;
@@ -109,8 +109,8 @@ export class StreamLists {
       streams.push(...found.streams);
       await slices.pause();
       const after = found.next ?? next;
-      // A slice that has reached the first retained entry completes the listing. A trim then overtakes the
-      // listing only if it has passed that whole slice.
+      // A trim overtakes the listing if it has passed the cursor. After the last slice, the cursor is below
+      // `first` anyway, so the newest seq of that slice is checked instead.
       const cursor = after < first ? next : after;
       ({ first } = reader.position());
       if (cursor < first) return 'overtaken';
