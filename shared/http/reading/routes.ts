@@ -251,8 +251,8 @@ function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean
   // `Rlog-Position` gives a client without a token one to resume with, so that it notices another history
   // even if it has received no event. A new client gets the token of the last committed entry before its
   // start. A client that resumes with a plain seq gets the token of that seq, if the seq is committed.
-  const bareSeq = resume?.kind === 'seq' ? resume.seq : null;
-  const seq = resume === null ? Math.min(from - 1, position.commit) : bareSeq;
+  const plainSeq = resume?.kind === 'seq' ? resume.seq : null;
+  const seq = resume === null ? Math.min(from - 1, position.commit) : plainSeq;
   const before = seq === null || seq > position.commit ? null : tokenAt(seq, position, reader.outline);
   if (before !== null) ctx.set('Rlog-Position', tokenText(before));
   setPosition(ctx, position);

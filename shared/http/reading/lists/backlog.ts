@@ -129,16 +129,17 @@ async function factsOf(
   { stream, seq }: StreamSummary,
   { first }: ReadWindow,
 ): Promise<Pick<Backlog, 'input' | 'isRetired'>> {
-  const kept = reader.consumers.factsOf(stream, seq);
-  if (seq === 0) return kept;
+  const stored = reader.consumers.factsOf(stream, seq);
+  if (seq === 0) return stored;
   let records = await reader.readAt([seq], 1);
   if (records[0]?.position === undefined && seq >= first)
     records = await readScan(reader, { stream, from: first, to: seq, limit: SEARCHED_MAX, order: 'desc' }, CHUNK_BYTES);
   const entries = records.map(({ bytes }) => entryWithoutHeadersOf(bytes));
-  if (entries[0] === undefined) return kept;
-  const fence = kept.input === null ? entries.find((entry) => isBookkeeping(entry) && !isRetirement(entry)) : undefined;
-  const naming = entries.find(({ position }) => position !== undefined) ?? fence;
-  const named = naming === undefined ? kept.input : consumerInputIn(naming.message);
+  if (entries[0] === undefined) return stored;
+  const fence =
+    stored.input === null ? entries.find((entry) => isBookkeeping(entry) && !isRetirement(entry)) : undefined;
+  const namingEntry = entries.find(({ position }) => position !== undefined) ?? fence;
+  const named = namingEntry === undefined ? stored.input : consumerInputIn(namingEntry.message);
   const input = JSON.stringify(named).length > POSITION_BYTES_MAX ? null : named;
   const isRetired = isRetirement(entries[0]);
   // The facts are saved in the store's list. That list has only the name if it comes from a search
