@@ -19,8 +19,8 @@ import { Charge, HeldBytes } from './held-bytes';
 import { type Disk, type Step, StepQueue } from './step-queue';
 
 /**
- * A finite read keeps its ticket, and with it its place in the queue, for this many steps. Short requests
- * thus finish in their order of arrival, and a client's hedged copy of a request is usually withdrawn before
+ * A finite read keeps its ticket, and with it its place in the queue, for this many steps. Short requests are
+ * thus served in their order of arrival, and a client's hedged copy of a request is usually withdrawn before
  * it has cost anything. A longer read then draws a new ticket, so that it does not starve later requests.
  */
 const FINITE_STEPS_PER_TICKET = 16;
