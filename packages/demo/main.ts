@@ -1,6 +1,7 @@
 /**
- * Implements `npm run demo` and `rlog demo`. The demo plays the requirements of the replicated log exercise
- * (docs/tutorial.md) as a series of steps on real processes, and stops at the first step that fails.
+ * Implements `npm run demo` and `rlog demo`. The demo follows the exercise in docs/tutorial.md, which builds
+ * a replicated log in iterations. Each step of the demo checks one requirement of that exercise on real
+ * processes. The demo stops at the first step that fails.
  */
 import { constants } from 'node:os';
 import { createInterface } from 'node:readline';

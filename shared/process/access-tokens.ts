@@ -67,7 +67,7 @@ export const TOKEN_RELATIONS: readonly SettingRelation<TokenFields>[] = [
   },
 ];
 
-/** Checks that no grant reuses the token of a right, and that API_TOKEN is set together with GRANTS_FILE. */
+/** If GRANTS_FILE is set, checks that API_TOKEN is set too, and that no grant reuses the token of a right. */
 function grantsFault(values: SettingValues<TokenFields>): string | null {
   if (values.GRANTS_FILE === null) return null;
   const tokens = accessTokens(values);

@@ -23,8 +23,8 @@ export interface ServerCertificateFiles {
    */
   readonly clientCa: string | null;
   /**
-   * The client certificate that this node presents when it calls other nodes, and the CAs of their server
-   * certificates. It is absent without mutual TLS.
+   * The credentials for this node's calls to other nodes: its client certificate and key, and the CAs that it
+   * trusts for their server certificates. The field is absent without mutual TLS.
    */
   readonly peer?: CredentialFile<ServerCertificate>;
 }
@@ -62,6 +62,7 @@ function readPem(file: string): Buffer {
   return pem;
 }
 
+/** Returns the result of `check`. If `check` throws, this throws an `Error` that names `what` as unusable. */
 function checked<Result>(what: string, check: () => Result): Result {
   try {
     return check();
@@ -127,6 +128,8 @@ export function serverCertificateFiles(values: Values): ServerCertificateFiles |
   const { HTTP_TLS_CERT_FILE: cert, HTTP_TLS_KEY_FILE: key, HTTP_TLS_CLIENT_CA_FILE: clientCa } = values;
   if (cert === null || key === null) return null;
   if (clientCa === null) return Object.freeze({ cert, key, clientCa });
+  // The peer files are read like the server's own. Here `clientCa` thus holds the CAs of the other nodes'
+  // servers.
   const files = {
     cert: values.HTTP_TLS_PEER_CERT_FILE ?? cert,
     key: values.HTTP_TLS_PEER_KEY_FILE ?? key,

@@ -16,8 +16,9 @@ export function mayBeAccepted(
   chain: readonly X509Certificate[],
   { authorities, purpose }: { authorities: readonly X509Certificate[]; purpose: keyof typeof PURPOSES },
 ): boolean {
-  // Nodes with self-signed certificates may each list only the certificates of the other nodes. So if the
-  // list holds any host certificate, a self-signed certificate passes even though this node's list lacks it.
+  // Nodes with self-signed certificates may each list the other nodes as authorities, but not themselves. A
+  // peer may then trust a certificate that this node's own list lacks. So any self-signed certificate passes
+  // if the list holds the certificate of a host, which is recognised by its subject alternative name.
   const listsHosts = authorities.some(({ subjectAltName }) => subjectAltName !== undefined);
   const leadsToRoot = (certificate: X509Certificate, issuers: readonly X509Certificate[]): boolean => {
     // Despite its name, `keyUsage` is the extended key usage. It is undefined for an unrestricted

@@ -2,8 +2,9 @@
  * Counts observed numbers in buckets, like a Prometheus histogram. An observation allocates nothing and costs
  * only a few comparisons and additions, so it can be made for every request and every group of records.
  *
- * prom-client only renders these counts. Its own Histogram has no weighted observation, which the lines of a
- * bulk append need, and it would tie the store to a registry.
+ * prom-client only renders these counts. Its own Histogram cannot count one value many times in a single
+ * call, as is needed for the duration that all entries of a bulk append share. It would also make the store
+ * depend on a metrics registry.
  */
 
 /**

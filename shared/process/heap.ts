@@ -19,9 +19,9 @@ const GROWTH_PERCENT = { master: 70, secondary: 150 } as const;
 
 /** Sets V8's garbage collection flags for a role. Call it whenever the process takes a role. */
 export function steadyHeapGrowth(role: keyof typeof GROWTH_PERCENT): void {
-  // With pretenuring, V8 allocates entries in the old generation once a few collections have found entries
-  // alive. Most entries die within milliseconds, but there they would retain their messages until a full
-  // collection.
+  // Once a few collections have found entries alive, V8's pretenuring allocates new entries directly in the
+  // old generation. An entry is garbage within milliseconds, but in the old generation it and its message
+  // would stay in memory until a full collection.
   setFlagsFromString('--no-allocation-site-pretenuring');
   if (!process.execArgv.some((flag) => /^--heap.growing.percent/.test(flag)))
     setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT[role]}`);

@@ -25,8 +25,9 @@ export interface TimeRules {
 }
 
 /**
- * Returns the time in milliseconds since 1970, or a fault that is worded to follow the name of the field.
- * Returns null if the text does not have the form of an ISO 8601 time.
+ * Returns the time in milliseconds since 1970, or null if the text does not have the form of an ISO 8601
+ * time. For a time that has this form but is invalid, returns a `fault`: an error message such as "must have
+ * …", which the caller prefixes with the name of the field.
  */
 export function isoTimeOf(
   text: string,

@@ -156,8 +156,8 @@ class Lifecycle implements ProcessHandle {
   }
 
   /**
-   * Waits until the pending log lines are written. Lines are written asynchronously, and an exit during a
-   * write would put the following lines before the one that is being written.
+   * Waits until the pending log lines are written. pino writes its buffer synchronously at exit, so without
+   * this wait the last lines could overtake a line whose asynchronous write is still in progress.
    */
   private async flushLog(): Promise<void> {
     const { logger } = this;

@@ -13,8 +13,8 @@ import type { LogLevel } from './node-settings';
 /** New lines are dropped while this many bytes are waiting to be written. */
 const BUFFERED_BYTES_MAX = 16 * 2 ** 20;
 /**
- * A minimum of one byte still writes each line at once. With pino's default of 0, `flush` would not wait for
- * a write in progress.
+ * The number of bytes that pino buffers before it writes. With 1, each line is still written at once. With
+ * pino's default of 0, `flush` would not wait for a write in progress.
  */
 const WRITTEN_BYTES_MIN = 1;
 

@@ -62,8 +62,8 @@ export const TICK_MS = 20;
  */
 const HEARTBEAT_MS = 500;
 /**
- * The shortest election timeout. It must span enough ticks, because the master announces itself at least
- * eight times per timeout, and only at a tick.
+ * The shortest election timeout. The master announces itself at least eight times per timeout, and only at a
+ * tick, so the timeout must be at least that many ticks long.
  */
 const ELECTION_MS_MIN = 10 * TICK_MS;
 
@@ -76,17 +76,14 @@ export interface ClientLimits {
   readonly readersMax: number;
   /** New reads are refused while this many bytes are buffered for readers that have not yet received them. */
   readonly readBytesMax: number;
-  /**
-   * The longest time that a request may wait for a seq, or for the replication of an entry that is in the
-   * log.
-   */
+  /** The longest time that a request may wait for a seq to appear, or for a stored entry to be replicated. */
   readonly waitMsMax: number;
   /** A client is disconnected if it reads none of its response, or sends none of its body, for this long. */
   readonly stalledMs: number;
   /**
-   * The time that a tail waits before it resets a client that resumes from a plain seq (not a resume token)
-   * beyond the end of the log. A secondary's knowledge of the master's head may be stale, and the client may
-   * have read that entry from the master.
+   * The grace period for a client that resumes following the log at a bare seq (not a resume token) beyond
+   * the head. The node waits this long before it sends the client a reset. The client may have read that
+   * entry at the master, and a secondary's knowledge of the master's head may be stale.
    */
   readonly seqGraceMs: number;
 }
@@ -166,8 +163,8 @@ export interface NodeSettings {
   /** The prefix of the names of all exchanges and queues. */
   readonly logName: string;
   /**
-   * The id of the log that this node follows, or `auto` or `new` to accept any log. Those two differ only in
-   * when a master may bootstrap a log.
+   * The id of the log that this node follows, or `auto` or `new` to accept any log. With `new`, a master with
+   * an empty folder bootstraps under weaker conditions than with `auto` (docs/operations/recovery.md).
    */
   readonly logId: string;
   /** Whether this node can change its role between secondary and master. */
@@ -182,6 +179,7 @@ export interface NodeSettings {
   readonly heartbeatIntervalMs: number;
   /** If this setting is absent, the timeout is derived from the heartbeat interval. */
   readonly electionTimeoutMs?: number | undefined;
+  /** The time that a secondary waits for a gap in the received records to fill, before it fetches them. */
   readonly gapTimeoutMs: number;
   readonly watchedConsumers: readonly WatchedConsumer[];
   /** The environment variables that are probably misspelt names of settings. */
@@ -260,6 +258,7 @@ export const NODE_RELATIONS: readonly SettingRelation<ReturnType<typeof nodeFiel
     variable: 'FORWARD_TO_MASTER',
     needs: ['PEER_URLS', ...HTTP_TLS_VARIABLES],
     fault: (of) => {
+      // A node that forwards over plain HTTP needs no client certificate, so the check is skipped for it.
       const hasPlainPeer = Object.values(of.PEER_URLS).some((url) => url.startsWith('http:'));
       return of.FORWARD_TO_MASTER && !hasPlainPeer ? peerFault(of) : null;
     },

@@ -18,7 +18,9 @@ import { nearestName } from './nearest';
 /** Environment variables by name, usually `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** A problem with one variable. `message` is worded to follow the name of the variable. */
+/**
+ * A problem with one variable. `message`, such as "must be set", is printed after the name of the variable.
+ */
 export interface SettingFault {
   readonly variable: string;
   readonly message: string;

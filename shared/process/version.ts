@@ -3,8 +3,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 /**
- * The version in the nearest package.json that has one. The file in `dist` has none, so the search continues
- * in the folders above it.
+ * The version in the nearest package.json that has one. dist/package.json has no version, so for compiled
+ * files the search continues above `dist`.
  */
 export const VERSION = versionAbove(__dirname);
 

@@ -46,8 +46,8 @@ interface UntypedProgram {
   /** The rules for positional arguments. If this is absent, the program accepts none. */
   readonly operands?: Operands;
   /**
-   * The text that is appended to the fault for a positional argument, if the program accepts none. The
-   * default is `NPM_ADVICE`.
+   * The advice that follows the fault "… is not an option", which a program without operands reports for a
+   * positional argument. The default is `NPM_ADVICE`.
    */
   readonly strayAdvice?: string;
   /** The text below the options in the usage. */
@@ -236,8 +236,8 @@ function splitArguments(program: UntypedProgram, args: readonly string[]) {
     if (fault !== null) faults.push({ variable: token.rawName, message: fault });
     else given.set(name, before === undefined ? value : `${before}${separator}${value}`);
   }
-  // The value of an unknown option looks like an operand. If the program takes no operands, that value would
-  // be reported as a second fault.
+  // The value of an unknown option looks like an operand. A program without operands would report that value
+  // as a second fault, so its operands are checked only if all options are known.
   if (program.operands !== undefined || !faults.some(({ message }) => message.startsWith(UNKNOWN)))
     faults.push(...operandFaults(program, operands));
   return { given, operands, rest, faults, isHelp };

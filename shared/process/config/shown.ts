@@ -12,9 +12,9 @@ const MASK = '***';
 const SECRET = /(?:TOKEN|PASSWORD|SECRET)$/;
 
 /**
- * Prints the settings and returns true if the arguments ask for that. The caller must then not start the
- * node. Throws a `ConfigError` for any other argument, because a node would otherwise start in response to
- * `--help`.
+ * If `--print-config` is given, prints the settings and returns true. The caller must then not start the
+ * node. Throws a `ConfigError` for any other argument. If such arguments were ignored, `--help` would start a
+ * node.
  *
  * @param values returns the settings by variable, and throws a `ConfigError` if they are invalid
  * @param given the arguments of the process

@@ -98,6 +98,7 @@ function contentDigestOf(byDigest: ReadonlyMap<string, Grant>, byUser: Grants['b
  */
 function shortestOf(prefixes: readonly string[]): readonly string[] {
   const kept: string[] = [];
+  // In sorted order, only the last prefix that was kept can cover the next one.
   for (const prefix of prefixes.toSorted()) if (!covers(kept.slice(-1), prefix)) kept.push(prefix);
   return kept;
 }

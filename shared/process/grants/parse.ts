@@ -24,8 +24,8 @@ export interface Grants {
 
 const MEMBERS = ['tokens', 'append', 'read', 'amqpDefault'];
 /**
- * An error does not quote a longer key, because some people mistakenly use tokens as the keys of the file.
- * Generated tokens exceed this length.
+ * The length up to which an error quotes a key that might be a token. Some people mistakenly use tokens as
+ * the keys of the file, and generated tokens are longer than this.
  */
 const QUOTED_LENGTH_MAX = 15;
 const CHARACTERS = 'a letter or digit, then A-Z a-z 0-9 . _ : @ -';
@@ -76,6 +76,7 @@ function treeOf(text: string, refuse: Refuse): Node {
 function grantIn(node: Node, name: string, refuse: Refuse): { grant: Grant; tokens: string[]; isAmqpDefault: boolean } {
   const members = membersOf(node, refuse);
   for (const [member, at] of members) {
+    // The key might be a misplaced token, so it is quoted only if it is a short word.
     const shown = /^[A-Za-z]{1,12}$/.test(member) ? ` "${member}"` : '';
     if (!MEMBERS.includes(member)) refuse(at, `unknown member${shown}: use ${MEMBERS.join(', ')}`);
   }
