@@ -53,26 +53,25 @@ async function main({ values, operands }: Arguments<ValuesOf<typeof PROGRAM>>): 
   }
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => interruption.abort(name));
   const chosen = ALL.filter(({ id }) => operands.length === 0 || operands.includes(id));
-  const keys = values['--step'] ? createInterface({ input: process.stdin, terminal: false, signal }) : null;
+  const stdinLines = values['--step'] ? createInterface({ input: process.stdin, terminal: false, signal }) : null;
   try {
-    await playAll(chosen, keys?.[Symbol.asyncIterator]() ?? null);
+    await playAll(chosen, stdinLines?.[Symbol.asyncIterator]() ?? null);
     return 0;
   } catch (error) {
     if (signal.aborted) return 128 + constants.signals[signal.reason as NodeJS.Signals];
     process.stderr.write(`\n${messageOf(error)}\n`);
     return 1;
   } finally {
-    keys?.close();
+    stdinLines?.close();
   }
 }
 
 /**
  * Provides a broker, and plays the chosen steps in order.
  *
- * @param keys the lines of stdin. Each step waits for one line, until stdin ends. If this is null, no step
- * waits.
+ * @param stdinLines Each step waits for one of these lines, until stdin ends. If this is null, no step waits.
  */
-async function playAll(chosen: readonly Requirement[], keys: AsyncIterator<string> | null): Promise<void> {
+async function playAll(chosen: readonly Requirement[], stdinLines: AsyncIterator<string> | null): Promise<void> {
   const startedAt = performance.now();
   const settings = PASSED_VARIABLES.flatMap((name) => (process.env[name] ? [[name, process.env[name]] as const] : []));
   screen.say('The replicated log exercise: a master and two secondaries, replicated through RabbitMQ', 'bold');
@@ -85,8 +84,8 @@ async function playAll(chosen: readonly Requirement[], keys: AsyncIterator<strin
       const name = `Step ${at + 1} of ${chosen.length}: ${requirement.title}`;
       screen.say(`\n${name} (iteration ${requirement.iteration})`, 'bold');
       screen.say(`${requirement.asks}\n`);
-      if (keys !== null) screen.say('Press Enter to run it.', 'dim');
-      await keys?.next();
+      if (stdinLines !== null) screen.say('Press Enter to run it.', 'dim');
+      await stdinLines?.next();
       signal.throwIfAborted();
       const step = STEPS.find((each) => each === requirement);
       await (step === undefined ? playEcho(screen, signal) : play(step, venue)).catch((cause: unknown) => {

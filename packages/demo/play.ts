@@ -26,12 +26,12 @@ export async function play(step: Step, { screen, ...venue }: Venue): Promise<voi
   const stepEnd = new AbortController();
   const signal = AbortSignal.any([venue.signal, stepEnd.signal]);
   const errorLines: string[] = [];
-  const say = (text: string): void => {
+  const collectErrors = (text: string): void => {
     if (/ERROR|FATAL|killed by|exit code [1-9]/.test(text)) errorLines.push(text);
   };
   try {
     const env = { ...venue.env, ...SETTINGS, ...step.env };
-    const log = await launchLog({ ...venue, env, absent, signal }, say, cleanup);
+    const log = await launchLog({ ...venue, env, absent, signal }, collectErrors, cleanup);
     for (const name of NODES.filter((each) => !absent.includes(each))) {
       const notReady = await awaitReady(log.launcher.node(name), 0, signal);
       check(notReady === null, `${name} is not ready: ${notReady}`);

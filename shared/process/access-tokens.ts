@@ -7,7 +7,7 @@
 import { hash } from 'node:crypto';
 import { decodeText } from './credential-file';
 import { readNamedFile } from './file-error';
-import { GrantsFile, sharedToken } from './grants/file';
+import { GrantsFile, sharedTokenFault } from './grants/file';
 import { tokenField, tokenIn } from './setting-fields';
 import { type ReadText, type SettingFields, type SettingRelation, type SettingValues, settingField } from './settings';
 
@@ -52,8 +52,8 @@ export const TOKEN_VARIABLES = {
 const VARIABLE_OR_FILE: readonly SettingRelation<TokenFields>[] = Object.values(TOKEN_VARIABLES).map((variable) => ({
   variable: `${variable}_FILE`,
   needs: [variable],
-  fault: (of) =>
-    of[variable] === null || of[`${variable}_FILE`] === null
+  fault: (values) =>
+    values[variable] === null || values[`${variable}_FILE`] === null
       ? null
       : `must not be set together with ${variable}: keep one`,
 }));
@@ -73,7 +73,7 @@ function grantsFault(values: SettingValues<TokenFields>): string | null {
   const tokens = accessTokens(values);
   for (const { right, token } of tokens) {
     const grant = values.GRANTS_FILE.ofDigest(hash('sha256', token));
-    if (grant !== undefined) return sharedToken(grant, TOKEN_VARIABLES[right]);
+    if (grant !== undefined) return sharedTokenFault(grant, TOKEN_VARIABLES[right]);
   }
   if (tokens.some(({ right }) => right === 'operate')) return null;
   return 'needs API_TOKEN or API_TOKEN_FILE: earlier releases ignore the file, and would serve everybody';

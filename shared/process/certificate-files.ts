@@ -95,8 +95,8 @@ export const CERTIFICATE_RELATIONS: readonly SettingRelation<ReturnType<typeof c
   {
     variable: 'HTTP_TLS_CERT_FILE',
     needs: ['HTTP_TLS_KEY_FILE', 'HTTP_TLS_CLIENT_CA_FILE'],
-    fault: (of) => {
-      const { HTTP_TLS_CERT_FILE: cert, HTTP_TLS_KEY_FILE: key, HTTP_TLS_CLIENT_CA_FILE: clientCa } = of;
+    fault: (values) => {
+      const { HTTP_TLS_CERT_FILE: cert, HTTP_TLS_KEY_FILE: key, HTTP_TLS_CLIENT_CA_FILE: clientCa } = values;
       if (cert === null && key === null && clientCa === null) return null;
       if (cert === null || key === null) return 'must be set together with HTTP_TLS_KEY_FILE';
       return faultOf(() => readServerCertificate({ cert, key, clientCa }));
@@ -105,12 +105,12 @@ export const CERTIFICATE_RELATIONS: readonly SettingRelation<ReturnType<typeof c
   {
     variable: 'HTTP_TLS_PEER_CERT_FILE',
     needs: HTTP_TLS_VARIABLES,
-    fault: (of) => {
-      const { HTTP_TLS_PEER_CERT_FILE: cert, HTTP_TLS_PEER_KEY_FILE: key, HTTP_TLS_PEER_CA_FILE: ca } = of;
+    fault: (values) => {
+      const { HTTP_TLS_PEER_CERT_FILE: cert, HTTP_TLS_PEER_KEY_FILE: key, HTTP_TLS_PEER_CA_FILE: ca } = values;
       if (cert === null && key === null && ca === null) return null;
-      if (of.HTTP_TLS_CLIENT_CA_FILE === null) return 'and HTTP_TLS_PEER_CA_FILE need HTTP_TLS_CLIENT_CA_FILE';
+      if (values.HTTP_TLS_CLIENT_CA_FILE === null) return 'and HTTP_TLS_PEER_CA_FILE need HTTP_TLS_CLIENT_CA_FILE';
       if ((cert === null) !== (key === null)) return 'must be set together with HTTP_TLS_PEER_KEY_FILE';
-      return faultOf(() => serverCertificateFiles(of));
+      return faultOf(() => serverCertificateFiles(values));
     },
   },
   {

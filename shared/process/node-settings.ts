@@ -257,10 +257,10 @@ export const NODE_RELATIONS: readonly SettingRelation<ReturnType<typeof nodeFiel
   {
     variable: 'FORWARD_TO_MASTER',
     needs: ['PEER_URLS', ...HTTP_TLS_VARIABLES],
-    fault: (of) => {
+    fault: (values) => {
       // A node that forwards over plain HTTP needs no client certificate, so the check is skipped for it.
-      const hasPlainPeer = Object.values(of.PEER_URLS).some((url) => url.startsWith('http:'));
-      return of.FORWARD_TO_MASTER && !hasPlainPeer ? peerFault(of) : null;
+      const hasPlainPeer = Object.values(values.PEER_URLS).some((url) => url.startsWith('http:'));
+      return values.FORWARD_TO_MASTER && !hasPlainPeer ? peerFault(values) : null;
     },
   },
 ];

@@ -214,19 +214,19 @@ function splitArguments(program: UntypedProgram, args: readonly string[]) {
   const terminatorIndex = tokens.find(({ kind }) => kind === 'option-terminator')?.index ?? args.length;
   // parseArgs splits "-100" or "-hello" into single-letter options, one of which may even be -h. An argument
   // with an unknown letter is therefore reported once as a whole, and its letters are skipped below.
-  const dashed = new Set(
+  const unknownLetterIndexes = new Set(
     tokens
       .filter((token) => token.kind === 'option' && isUnknownLetter(program, token.rawName))
       .map(({ index }) => index),
   );
-  for (const index of dashed) faults.push(dashedFault(program, args[index] ?? ''));
+  for (const index of unknownLetterIndexes) faults.push(unknownLetterFault(program, args[index] ?? ''));
   let isHelp = false;
   for (const token of tokens) {
     if (token.kind === 'positional') {
       const isRest = program.operands?.hasRest && token.index > terminatorIndex;
       (isRest ? rest : operands).push(token.value);
     }
-    if (token.kind !== 'option' || dashed.has(token.index)) continue;
+    if (token.kind !== 'option' || unknownLetterIndexes.has(token.index)) continue;
     const name = fullNameOf(program.options, token.rawName);
     if (name === HELP.name && token.value === undefined) isHelp = true;
     const fault = faultOf(program, name, token) ?? conflictOf(optionOf(program, name), given.get(name), token);
@@ -296,7 +296,7 @@ function isUnknownLetter({ options }: UntypedProgram, rawName: string): boolean 
 }
 
 /** Returns the fault for an argument such as `-x` or `-100`, which has one dash and an unknown letter. */
-function dashedFault(program: UntypedProgram, word: string): SettingFault {
+function unknownLetterFault(program: UntypedProgram, word: string): SettingFault {
   const isOperandLike = program.operands !== undefined && /^-(?:\d|..)/s.test(word);
   const fault = faultOf(program, word, { rawName: word }) ?? UNKNOWN;
   const advice = ' (if it is not an option, move it to the end and put -- before it)';

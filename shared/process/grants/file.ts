@@ -67,7 +67,7 @@ export class GrantsFile {
       const { byToken, byUser, placeholders } = parseGrants(decodeText(readNamedFile(this.file)));
       const byDigest = new Map([...byToken].map(([token, grant]) => [hash('sha256', token), grant]));
       for (const [digest, variable] of reserved)
-        if (byDigest.has(digest)) throw new Error(sharedToken(byDigest.get(digest) as Grant, variable));
+        if (byDigest.has(digest)) throw new Error(sharedTokenFault(byDigest.get(digest) as Grant, variable));
       this.#byDigest = byDigest;
       this.#byUser = byUser;
       this.#placeholders = placeholders;
@@ -87,7 +87,12 @@ export class GrantsFile {
 
 function contentDigestOf(byDigest: ReadonlyMap<string, Grant>, byUser: Grants['byUser']): string {
   const rights = [...byUser].map(([user, { name, append, read }]) =>
-    JSON.stringify([user === undefined ? 'amqpDefault' : 'grant', name, shortestOf(append), shortestOf(read)]),
+    JSON.stringify([
+      user === undefined ? 'amqpDefault' : 'grant',
+      name,
+      minimalPrefixes(append),
+      minimalPrefixes(read),
+    ]),
   );
   const tokens = [...byDigest].map(([digest, { name }]) => JSON.stringify(['token', name, digest]));
   return hash('sha256', [...rights, ...tokens].sort().join('\n'));
@@ -96,7 +101,7 @@ function contentDigestOf(byDigest: ReadonlyMap<string, Grant>, byUser: Grants['b
 /**
  * Returns the prefixes in sorted order, without those that a shorter prefix or a duplicate already covers.
  */
-function shortestOf(prefixes: readonly string[]): readonly string[] {
+function minimalPrefixes(prefixes: readonly string[]): readonly string[] {
   const kept: string[] = [];
   // In sorted order, only the last prefix that was kept can cover the next one.
   for (const prefix of prefixes.toSorted()) if (!covers(kept.slice(-1), prefix)) kept.push(prefix);
@@ -107,6 +112,6 @@ function shortestOf(prefixes: readonly string[]): readonly string[] {
  * Returns the fault for a grant that has the same token as `variable`. That token would have two sets of
  * rights.
  */
-export function sharedToken({ name }: Grant, variable: string): string {
+export function sharedTokenFault({ name }: Grant, variable: string): string {
   return `grant "${name}": shares a token with ${variable}`;
 }
