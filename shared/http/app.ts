@@ -54,8 +54,9 @@ export interface HttpAdapterSettings extends Partial<Address> {
 }
 
 /**
- * Forwards a request that has passed the guard to another node, or returns null if the app's own routes serve
- * it. `route` is the template of the request's route, and `answered` settles when the forwarding is done.
+ * Forwards a request to another node, or returns null if the app's own routes serve the request. It is called
+ * only after the guard has accepted the request. `route` is the template of the request's route, and
+ * `answered` settles when the forwarding is done.
  */
 export type Forward = (ctx: Context) => { readonly route: string; readonly answered: Promise<void> } | null;
 
@@ -145,8 +146,8 @@ const APPEND_URL = /^\/messages(?:\?|$)/;
  * Returns the handler of `/messages` for `method`, so that the app can call it directly. Only this hot path
  * bypasses the router, which tries every route and composes a middleware chain for each request.
  *
- * Returns undefined if there is no such route, or if the bypass would skip middleware. That includes
- * `refuseQueries`, so the handler must check its own query.
+ * Returns undefined if there is no such route, or if the route has middleware that the bypass would skip. The
+ * bypass also skips `refuseQueries`, so the handler must be marked as validating its own query.
  */
 function directHandler(router: Router, method: 'GET' | 'POST'): Middleware | undefined {
   const { route, pathAndMethod } = router.match(APPEND_PATH, method);
@@ -161,7 +162,8 @@ export function requestIdOf(ctx: Context): string {
 
 /**
  * Sets the headers that every response has. A response that Koa writes needs this call, and so does an event
- * stream that writes its own headers. A text response gets the same headers from `writeText`.
+ * stream that writes its own headers. A text response (text-response.ts) gets the same headers from
+ * `writeText`.
  */
 export function setCommonHeaders(ctx: Context): void {
   const common = ctx.state.common as readonly string[];
@@ -225,7 +227,7 @@ function send({ stopping, stalledMs, basePath }: HttpAdapter, ctx: Context): voi
   const text = textResponseOf(ctx);
   if (text === undefined) setCommonHeaders(ctx);
   else writeText(ctx, text, requestIdOf(ctx), ctx.state.common as readonly string[]);
-  // A text that the socket has taken in full cannot stall, so it needs no timer.
+  // A text response needs no stall timer if none of its bytes are still buffered.
   if (text === undefined || ctx.res.writableLength > 0) cutOffStalled(ctx, stalledMs);
 }
 

@@ -9,8 +9,8 @@ export class ConcurrencyLimit {
   private taken = 0;
 
   /**
-   * @param what names the requests in the error message "<max> <what> already", as in "backups are being
-   * sent"
+   * @param what describes the requests in the 503's message. With "backups are being sent", the message
+   * begins "<max> backups are being sent already".
    */
   constructor(
     private readonly max: number,
@@ -45,7 +45,10 @@ export class ConcurrencyLimit {
   }
 }
 
-/** Creates the node-wide limit on requests that wait for a seq, for replication or for the members. */
+/**
+ * Creates the node-wide limit on waiting requests. These include reads that wait for a seq or a read round,
+ * requests for an entry's replication, membership changes, trims and upgrades. Appends do not count.
+ */
 export function waitingLimit(max: number): ConcurrencyLimit {
   return new ConcurrencyLimit(max, 'requests wait here');
 }

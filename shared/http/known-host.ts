@@ -23,7 +23,10 @@ export function isLoopback(host: string): boolean {
   return /^(?:::ffff:)?127(?:\.[0-9]{1,3}){3}$/.test(name);
 }
 
-/** Returns whether the value of a `Host` header, with or without a port, names loopback. */
+/**
+ * Returns whether the value of a `Host` header names loopback. Unlike `isLoopback`, this function accepts a
+ * port and brackets, as in `[::1]:8080`.
+ */
 export function isOnLoopback(host: string): boolean {
   return isLoopback(nameIn(host));
 }

@@ -53,8 +53,8 @@ export function sendProblem(ctx: Context, problem: Problem): void {
 export const PROBLEM_EVENT = 'problem';
 
 /**
- * Emits `PROBLEM_EVENT` without answering the request, so that the refusal of a single line can be logged
- * too.
+ * Emits `PROBLEM_EVENT` without answering the request. A bulk append can refuse some of its lines without
+ * sending a problem response, and this function lets the app log those refusals too.
  */
 export function reportProblem(ctx: Context, problem: Problem): void {
   ctx.app.emit(PROBLEM_EVENT, ctx, problem);
@@ -100,8 +100,8 @@ export function problemOf(error: unknown): Problem | null {
 }
 
 /**
- * Returns the status and message that an HTTP library has put on its error. An error without a status gets
- * 500.
+ * Returns the status and message that an HTTP library has put on its error. Such a message may be shown to
+ * the client. An error without a status gets 500.
  */
 function httpErrorOf(error: unknown): { readonly status: number; readonly message: string } {
   const { status, message } = (typeof error === 'object' && error !== null ? error : {}) as Record<string, unknown>;

@@ -86,6 +86,7 @@ export function readsQuery(handler: Middleware): Middleware {
   return handler;
 }
 
+/** Returns whether `handler` was marked with `readsQuery`. */
 export function isQueryReader(handler: Middleware): boolean {
   return readers.has(handler);
 }

@@ -2,9 +2,9 @@
  * Answers a request that is refused before it reaches the log, for example with 401. For an append, the
  * problem also gets the field `stored`, which tells the client whether its entry is in the log.
  *
- * The refused request itself stores nothing. But an append with an id may be a retry, and only the master's
- * lookup can rule out that an earlier attempt stored the entry. So `stored` is `false` only if the append has
- * no id, or if it is invalid in every attempt. Otherwise `stored` is "unknown".
+ * The refused request itself stores nothing. But an append with an id may be a retry, and an earlier attempt
+ * may have stored the entry. Only the master can rule that out, by looking up the id. So `stored` is
+ * "unknown", unless the append has no id or is invalid. In those two cases it is `false`.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';

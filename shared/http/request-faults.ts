@@ -35,6 +35,7 @@ export function parseBody<Schema extends z.ZodObject>(
 
 function isOptional(name: string, schema: z.ZodObject): boolean {
   if (!namesOf(schema).includes(name)) return false;
+  // A field is optional unless parsing an empty object reports an issue for that field.
   return schema.safeParse({}).error?.issues.some(({ path }) => path[0] === name) !== true;
 }
 

@@ -12,7 +12,7 @@
  *
  * 1. The server accepts no new connections, and responses carry `Connection: close`.
  * 2. Idle connections are closed.
- * 3. The caller answers the requests that are still waiting.
+ * 3. The caller of `close` answers the requests that are still waiting.
  * 4. Each connection is closed after its last response.
  * 5. The connections that remain at the time limit are destroyed.
  *
@@ -124,9 +124,10 @@ export class HttpServer {
    */
   private isFull = false;
   /**
-   * The names that the open requests carry in `Rlog-Call`. A client can ask for such names in
-   * `Rlog-Roll-Call`, and `Rlog-Calls` answers with those that are open here. A client behind a load balancer
-   * thus learns that the node with its request is alive. Only the client of release 0.6.0 uses these headers.
+   * The `Rlog-Call` headers of the open requests. With that header a client gives its request a name. The
+   * client can later list such names in `Rlog-Roll-Call`, and the response's `Rlog-Calls` tells which of
+   * those requests are open here. A client behind a load balancer thus learns that the node with its request
+   * is alive. Only the client of release 0.6.0 uses these headers.
    */
   private readonly calls = new Set<string>();
 

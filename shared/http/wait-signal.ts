@@ -1,7 +1,7 @@
 /**
- * Tells code that waits on behalf of a client when to give up. `waitSignal` returns an AbortSignal for
- * general use. `WaitingClient` is a cheaper substitute for appends, which the HTTP and AMQP adapters both
- * implement.
+ * Tells code that waits on behalf of a client when to give up. Most waits use the AbortSignal that
+ * `waitSignal` returns. Appends use the cheaper interface `WaitingClient`, which the HTTP and AMQP adapters
+ * both implement.
  */
 import type { ServerResponse } from 'node:http';
 import { onClose } from './on-close';
@@ -39,13 +39,16 @@ export interface WaitingClient {
   /** Describes the transport in OpenTelemetry's semantic conventions. Called only when tracing. */
   spanAttributes?(): Readonly<Record<string, string>>;
   /**
-   * Present if the client keeps its appends in order by taking turns, as the AMQP intake does. Such a client
-   * submits an append only after the previous append has passed the turn.
+   * Present if the client submits its appends one at a time to keep them in order, as the AMQP intake does.
+   * The append that is being submitted has the *turn*, and the client's next append waits for that turn.
    */
   readonly turn?: {
     /** Returns true if an earlier append may have been lost. This append must then not be submitted. */
     isLost(): boolean;
-    /** Passes the turn. Called when the append has its position in the log and waits for its response. */
+    /**
+     * Lets the client submit its next append. Called when this append has its position in the log and waits
+     * for its response.
+     */
     pass(): void;
   };
   /**

@@ -95,6 +95,7 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
   return new Promise((resolve) => {
     let chunks: Buffer[] = [];
     let size = 0;
+    // The bytes that have been accepted and taken from the budget. `size` also counts a refused chunk.
     let taken = 0;
     // Set to null once settled, so that the closure does not keep the body alive.
     let settle: ((result: RawBody) => void) | null = resolve;
@@ -134,7 +135,7 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
       if (settle !== null) end({ bytes: joined(chunks) });
     });
     body.on('error', fail).on('close', fail);
-    // The client may have left while a change of role held its request.
+    // A request is put on hold while the node changes its role, and its client may have left in that time.
     if (request.destroyed) return fail();
     if (body === request) return;
     request.once('error', fail).once('close', () => {
@@ -154,7 +155,8 @@ function minProgressBytes(size: number, ms: number): number {
 
 const SLOW_BODY_BYTES = 64 * 1024;
 /**
- * The minimum rate for a body of `SLOW_BODY_BYTES` or more. It is slower than any line that people still use.
+ * The minimum rate for a body of `SLOW_BODY_BYTES` or more. It is slower than any network link that people
+ * still use.
  */
 const SLOW_BYTES_PER_S = 1024;
 

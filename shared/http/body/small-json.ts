@@ -1,6 +1,6 @@
 /**
- * Reads the JSON bodies of the routes other than appends, which hold only a few names and numbers. It parses
- * them with koa-bodyparser, and translates that library's errors into the problems that appends get from
+ * Reads the JSON bodies of all routes except appends. These bodies hold only a few names and numbers. They
+ * are parsed with koa-bodyparser, whose errors are translated into the problems that appends get from
  * json.ts.
  *
  * Long, chunked and compressed bodies go to json.ts instead, for two reasons. koa-bodyparser does not limit
@@ -42,7 +42,8 @@ export function createSmallBodyReader(bounds: Partial<Omit<BodyBounds, 'budget'>
     }
     const { rawBody, body } = ctx.request;
     if (rawBody === '') return invalidBody('empty');
-    // The parser replaces invalid bytes with U+FFFD, which no valid name contains.
+    // The parser replaces invalid bytes with U+FFFD. The names in these bodies never contain that character
+    // if they are valid.
     return String(rawBody).includes('\uFFFD') ? invalidBody('not UTF-8') : { value: body };
   };
   return async (ctx) => {

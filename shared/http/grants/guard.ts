@@ -49,8 +49,8 @@ export class GrantGuard {
   /**
    * Reloads GRANTS_FILE, and disconnects the requests whose token is gone or whose grant was narrowed or
    * renamed. If the file is invalid, this method throws and the previous grants still apply.
-   * @param reserved the variable names of the other tokens, by hex digest. No grant may use one of those
-   * tokens.
+   * @param reserved maps the hex digest of each token setting to its name, such as API_TOKEN. No grant may
+   * use one of those tokens.
    */
   reload(reserved: ReadonlyMap<string, string>): void {
     this.grants.reload(reserved);

@@ -14,7 +14,8 @@ export const INSUFFICIENT_SCOPE = { 'WWW-Authenticate': 'Bearer error="insuffici
 
 /**
  * Returns the caller's grant. Returns undefined without GRANTS_FILE, for API_TOKEN, and for a request without
- * a valid token. With GRANTS_FILE, APPEND_TOKEN and READ_TOKEN get `UNNAMED`, except on probes.
+ * a valid token. With GRANTS_FILE, APPEND_TOKEN and READ_TOKEN get a nameless grant for all streams
+ * (`UNNAMED`), except on probes.
  */
 export function grantOf(ctx: Context): Grant | undefined {
   return ctx.state.grant as Grant | undefined;

@@ -22,8 +22,8 @@ const OPTIONAL_PATHS: ReadonlySet<string> = new Set(['/metrics', '/state']);
 
 export class RefusalLog {
   /**
-   * The tally of each problem and grant. The names that GRANTS_FILE has had during this app's life bound its
-   * size.
+   * The tally of each pair of problem and grant. Tallies are never removed, but their number is bounded by
+   * the grant names that GRANTS_FILE has had since this app was built.
    */
   private readonly tallies = new Map<string, { total: number; loggedAt: number }>();
 
@@ -33,8 +33,8 @@ export class RefusalLog {
   ) {}
 
   /**
-   * Counts a refusal, and logs it if a line is due. A request counts once, even if several of its lines are
-   * refused.
+   * Counts a refusal, and logs it at most once per `INTERVAL_MS` for each problem and grant. A bulk append
+   * counts once, even if several of its lines are refused.
    */
   record(ctx: Context, { kind }: Problem): void {
     const isOverload = kind === PROBLEM_KINDS.overloaded;

@@ -169,10 +169,10 @@ function responseOf({ description, content, headers }: DescribedResponse, schema
  * OpenAPI 3.1 cannot describe the single lines of NDJSON. The schema of a line therefore goes into
  * `x-itemSchema`, which is named after `itemSchema` of OpenAPI 3.2.
  *
- * Client generators build a union of the types of a response's media types, and a string in that union makes
- * the JSON type unusable. So a streamed alternative to a JSON response is described by its decoded data. If
- * the JSON response is a list, the stream gets the schema of that list. Otherwise NDJSON gets the schema of
- * one line.
+ * A response may be available both as JSON and as a stream. If the stream were described as a string, a
+ * generated client would return the union of the JSON type and string, which is unusable. So the stream is
+ * described by its decoded data. If the JSON response is a list, the stream gets the schema of that list.
+ * Otherwise NDJSON gets the schema of one line.
  */
 function contentOf(contents: Contents, io: 'input' | 'output', schemas: Record<string, Json>): Json {
   const jsonBody = io === 'output' ? contents['application/json'] : undefined;

@@ -2,14 +2,11 @@
  * Lists the operations in the order of the OpenAPI document, grouped by tag, each with an example request.
  *
  * If they are sent in this order, the examples succeed at every node of a fresh `npm start` and leave the
- * cluster intact. A read follows the append of its entry, and the next request brings back a removed or
- * stopped node. No example deletes an entry. tests/integration/api-examples.test.ts sends the examples.
+ * cluster intact. An entry is appended before any example reads it. If an example removes or stops a node,
+ * the next example brings that node back. No example deletes an entry. tests/integration/api-examples.test.ts
+ * sends the examples.
  */
 
-/**
- * An example request. Its parameters and bodies are separate, because the document shows them in separate
- * places.
- */
 export interface Example {
   /** The values of the path and query parameters, by name. */
   readonly parameters?: Readonly<Record<string, string | number>>;

@@ -10,9 +10,7 @@ import { ACKS, MISSING_NODE, WHOLE } from './schemas';
 const LINES = z.array(z.int().min(1)).optional().describe('The affected line numbers, from 1.');
 const FAULT = z.strictObject({ path: z.string(), message: z.string(), line: z.int().min(1).optional() });
 
-/**
- * The fields of a request that the master refuses in its current state: the quorum, and the missing members.
- */
+/** The fields of a problem with which the master refuses a request because of its current state. */
 const REFUSED = {
   quorum: z.strictObject({ required: WHOLE, alive: WHOLE }).optional(),
   missing: z.array(MISSING_NODE).optional(),
