@@ -166,7 +166,7 @@ export function requestIdOf(ctx: Context): string {
  * `writeText`.
  */
 export function setCommonHeaders(ctx: Context): void {
-  const common = ctx.state.common as readonly string[];
+  const common = ctx.state.commonHeaders as readonly string[];
   for (let at = 0; at < common.length; at += 2) ctx.append(common[at] ?? '', common[at + 1] ?? '');
   ctx.set('X-Request-Id', requestIdOf(ctx));
 }
@@ -176,8 +176,8 @@ async function answer(adapter: HttpAdapter, ctx: Context, next: Next): Promise<v
   const { logger, basePath } = adapter;
   if (basePath !== '') enterBasePath(ctx, basePath, adapter.router);
   ctx.res.setMaxListeners(LISTENERS_MAX);
-  ctx.state.requestId = requestIdFor(ctx);
-  ctx.state.common = adapter.headers.for(ctx);
+  ctx.state.requestId = chooseRequestId(ctx);
+  ctx.state.commonHeaders = adapter.headers.for(ctx);
   if (logger.isLevelEnabled('debug')) logWhenDone(logger, ctx);
   try {
     await handle(adapter, ctx, next);
@@ -226,7 +226,7 @@ function send({ stopping, stalledMs, basePath }: HttpAdapter, ctx: Context): voi
   if (stopping.aborted) ctx.set('Connection', 'close');
   const text = textResponseOf(ctx);
   if (text === undefined) setCommonHeaders(ctx);
-  else writeText(ctx, text, requestIdOf(ctx), ctx.state.common as readonly string[]);
+  else writeText(ctx, text, requestIdOf(ctx), ctx.state.commonHeaders as readonly string[]);
   // A text response needs no stall timer if none of its bytes are still buffered.
   if (text === undefined || ctx.res.writableLength > 0) cutOffStalled(ctx, stalledMs);
 }
@@ -271,7 +271,7 @@ function logFieldsOf(ctx: Context): object {
 /**
  * Chooses the id of a new request: the client's X-Request-Id if it is acceptable, and otherwise a random id.
  */
-function requestIdFor(ctx: Context): string {
+function chooseRequestId(ctx: Context): string {
   const givenId = ctx.req.headers['x-request-id'];
   return typeof givenId === 'string' && REQUEST_ID_PATTERN.test(givenId) ? givenId : randomUUID();
 }

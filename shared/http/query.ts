@@ -75,20 +75,20 @@ function withoutCacheBuster(query: Query): Query {
   return rest;
 }
 
-const readers = new WeakSet<Middleware>();
+const queryReaders = new WeakSet<Middleware>();
 
 /**
  * Marks a route's handler as one that validates its own query, so that `refuseQueries` lets its requests
  * pass.
  */
 export function readsQuery(handler: Middleware): Middleware {
-  readers.add(handler);
+  queryReaders.add(handler);
   return handler;
 }
 
 /** Returns whether `handler` was marked with `readsQuery`. */
 export function isQueryReader(handler: Middleware): boolean {
-  return readers.has(handler);
+  return queryReaders.has(handler);
 }
 
 /**
@@ -101,7 +101,7 @@ export function refuseQueries(router: Router): Middleware {
     const { route, pathAndMethod } = router.match(ctx.path, ctx.method);
     if (!route) return next();
     const validatesOwnQuery = pathAndMethod.some(({ stack }) =>
-      stack.some((handler) => readers.has(handler as Middleware)),
+      stack.some((handler) => queryReaders.has(handler as Middleware)),
     );
     if (validatesOwnQuery) return next();
     const names = Object.keys(withoutCacheBuster(ctx.query));

@@ -150,15 +150,15 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
  * sending a byte now and then.
  */
 function minProgressBytes(size: number, ms: number): number {
-  return size < SLOW_BODY_BYTES ? 1 : (SLOW_BYTES_PER_S * ms) / 1_000;
+  return size < MIN_RATE_FROM_BYTES ? 1 : (MIN_RATE_BYTES_PER_S * ms) / 1_000;
 }
 
-const SLOW_BODY_BYTES = 64 * 1024;
+const MIN_RATE_FROM_BYTES = 64 * 1024;
 /**
- * The minimum rate for a body of `SLOW_BODY_BYTES` or more. It is slower than any network link that people
- * still use.
+ * The minimum rate for a body of at least `MIN_RATE_FROM_BYTES`. It is slower than any network link that
+ * people still use.
  */
-const SLOW_BYTES_PER_S = 1024;
+const MIN_RATE_BYTES_PER_S = 1024;
 
 function joined(chunks: readonly Buffer[]): Buffer {
   const [only] = chunks;

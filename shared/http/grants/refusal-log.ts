@@ -18,7 +18,7 @@ const INTERVAL_MS = 10_000;
  * The paths whose 403s are not logged. The CLI and the console try them with any token, and those refusals
  * would hide the ones that matter.
  */
-const OPTIONAL_PATHS: ReadonlySet<string> = new Set(['/metrics', '/state']);
+const UNLOGGED_PATHS: ReadonlySet<string> = new Set(['/metrics', '/state']);
 
 export class RefusalLog {
   /**
@@ -40,7 +40,7 @@ export class RefusalLog {
     const isOverload = kind === PROBLEM_KINDS.overloaded;
     const isRefusal = kind === PROBLEM_KINDS.notPermitted || isOverload;
     if (!isRefusal || ctx.state.isRefusalCounted === true) return;
-    if (!isOverload && OPTIONAL_PATHS.has(ctx.path)) return;
+    if (!isOverload && UNLOGGED_PATHS.has(ctx.path)) return;
     ctx.state.isRefusalCounted = true;
     const grant = grantOf(ctx)?.name ?? undefined;
     const key = `${kind.name} ${grant ?? ''}`;

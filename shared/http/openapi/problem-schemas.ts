@@ -1,6 +1,6 @@
 /**
  * Builds the schema of each kind of problem for the OpenAPI document. Every schema has the standard fields of
- * RFC 9457, and the optional fields `stored` and `appended`. `MEMBERS` lists the further fields of those
+ * RFC 9457, and the optional fields `stored` and `appended`. `EXTRA_FIELDS` lists the further fields of those
  * kinds that have any.
  */
 import { z } from 'zod';
@@ -34,7 +34,7 @@ const UNRESOLVED = {
 const POSITION = { minSeq: WHOLE.optional(), head: WHOLE.optional() };
 
 /** The fields that a problem has in addition to the common fields, by its key in `PROBLEM_KINDS`. */
-const MEMBERS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawShape } = {
+const EXTRA_FIELDS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawShape } = {
   invalidRequest: { errors: z.array(FAULT).describe('Every validation error, with its location.'), lines: LINES },
   unsatisfiable: { w: WHOLE, nodes: WHOLE },
   notFound: { log: z.string().nullable().optional() },
@@ -121,7 +121,7 @@ export function problemSchemas(): ReadonlyMap<string, z.ZodType> {
         title: z.string().meta({ examples: [title] }),
         status: z.literal(status),
         detail: z.string(),
-        ...(key === undefined ? {} : MEMBERS[key]),
+        ...(key === undefined ? {} : EXTRA_FIELDS[key]),
         stored: STORED,
         appended: APPENDED,
       });
