@@ -83,8 +83,8 @@ export class ElectionView {
    * Whether enough voters are up to commit a new entry. It is true if this node does not lead, and with
    * QUORUM_APPEND=false.
    */
-  get hasVoters(): boolean {
-    return this.raft.leader === null || this.state.membership.hasVoters;
+  get hasEnoughVoters(): boolean {
+    return this.raft.leader === null || this.state.membership.hasEnoughVoters;
   }
 
   /** Whether a majority of the voters may be missing, so that an operator may force a configuration. */

@@ -11,7 +11,7 @@ import { electionTimeoutMs } from '#protocol/election-timeout';
 import { isForeign } from '#protocol/identity';
 import type { OutlineView } from '#protocol/log/outline';
 import { trace } from '#protocol/trace';
-import { Admission, type Moment } from './admission/admission';
+import { Admission, type AdmissionStep } from './admission/admission';
 import type { EventOf, MasterEffect, MasterEvent, Step } from './events';
 import { takeForce } from './forced-recovery';
 import { receive } from './peers';
@@ -92,9 +92,9 @@ export class MasterMachine {
     switch (event.type) {
       case 'append':
       case 'await':
-        return admission.ask(event, this.momentOf(step));
+        return admission.ask(event, this.admissionStepOf(step));
       case 'loaded':
-        return admission.loaded(event, this.momentOf(step));
+        return admission.loaded(event, this.admissionStepOf(step));
       case 'giveUp':
         return admission.giveUp(event) ? undefined : raft.step(event, step);
       case 'busy':
@@ -163,12 +163,12 @@ export class MasterMachine {
       case 'shutdown':
         state.isStopping = true;
         state.hardState.saveCommit(step);
-        admission.end(this.momentOf(step));
+        admission.end(this.admissionStepOf(step));
         return raft.step(event, step);
     }
   }
 
-  private momentOf({ now, out }: Step): Moment {
+  private admissionStepOf({ now, out }: Step): AdmissionStep {
     return { now, leadership: this.view.leadership, out };
   }
 

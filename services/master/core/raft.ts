@@ -101,11 +101,11 @@ export class Raft implements RaftNode {
   becomeCandidate(campaign: Campaign): void {
     this.phase = new Candidate(this, campaign);
     this.state.counters.electionsStarted += 1;
-    this.state.readmission.recordVoteRequest(campaign.voteRequest.epoch);
+    this.state.readmission.recordVoteRequest(campaign.epochId.epoch);
   }
 
-  becomeLeader(voteRequest: Sender, step: Step): void {
-    this.phase = new Leader(this, voteRequest, step.now);
+  becomeLeader(epochId: Sender, step: Step): void {
+    this.phase = new Leader(this, epochId, step.now);
     this.state.isNominated = false;
     this.state.counters.electionsWon += 1;
     this.phase.start(step);

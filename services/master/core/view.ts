@@ -158,7 +158,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
    */
   get commitQuorum(): Quorum {
     const { quorum } = this;
-    return { ...quorum, ok: quorum.ok && this.hasVoters && this.candidate?.campaign.lacksVoters !== true };
+    return { ...quorum, ok: quorum.ok && this.hasEnoughVoters && this.candidate?.campaign.lacksVoters !== true };
   }
 
   get lostVoters(): LostVoters {
@@ -275,7 +275,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
    * which a failover could lose, and this master can still commit them.
    */
   get canDrain(): boolean {
-    return this.commit < this.lastSeq && this.isAuthoritative && this.hasVoters && !this.state.broker.blocked;
+    return this.commit < this.lastSeq && this.isAuthoritative && this.hasEnoughVoters && !this.state.broker.blocked;
   }
 
   /**
@@ -401,7 +401,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
    */
   worksAlone(now: number): boolean {
     const { force } = this.state;
-    const canCommit = this.phaseName === 'leader' && this.quorum.ok && this.hasVoters;
+    const canCommit = this.phaseName === 'leader' && this.quorum.ok && this.hasEnoughVoters;
     return canCommit || force.keepsLock(now);
   }
 

@@ -96,7 +96,7 @@ export class Candidates {
     if (mode === 'never') return null;
     const may = rules.mayBootstrap({
       mode,
-      isBlank: identity === null || (isWhole(own) && rules.isTornBootstrap(log.bootstrapVoter, self)),
+      hasNoLog: identity === null || (isWhole(own) && rules.isTornBootstrap(log.bootstrapVoter, self)),
       inMemory: setup.inMemory,
       freshBroker: !state.brokerKnows,
       secondaries: members,

@@ -49,7 +49,7 @@ export interface Admitting extends LogEnd {
    * False if this node leads but too few voters are up to commit an entry. Always true with
    * QUORUM_APPEND=false.
    */
-  readonly hasVoters: boolean;
+  readonly hasEnoughVoters: boolean;
   readonly isStopping: boolean;
   readonly sizeLimit: SizeLimit;
   /** Returns the record with this id if it is in the log but not durable yet, and null otherwise. */
@@ -95,7 +95,7 @@ interface EntryWait {
 }
 
 /** The step of the state machine in which a request is decided. */
-export interface Moment {
+export interface AdmissionStep {
   /** The time of the core's monotonic clock, in milliseconds. */
   readonly now: number;
   /** The leadership is null while this node does not lead. */
@@ -150,23 +150,23 @@ export class Admission {
   }
 
   /** Takes a new request. */
-  ask(event: Append | Await, moment: Moment): void {
-    if (event.type === 'append' && event.separate === true) return this.takePrefix(event, moment);
+  ask(event: Append | Await, step: AdmissionStep): void {
+    if (event.type === 'append' && event.separate === true) return this.takePrefix(event, step);
     const isLarge = event.type === 'append' && sliceEnd(event.entries, 0) < event.entries.length;
-    this.decide(undecidedOf(event, isLarge ? new Draft(this.master) : null), moment);
+    this.decide(undecidedOf(event, isLarge ? new Draft(this.master) : null), step);
   }
 
   /** Resumes a paused request, and decides it against the log as it is now. */
-  loaded({ request, records }: Loaded, moment: Moment): void {
+  loaded({ request, records }: Loaded, step: AdmissionStep): void {
     const undecided = this.paused.get(request);
     if (undecided === undefined) return;
     this.paused.delete(request);
-    if (records === null) return answer(request, { outcome: 'unreadable' }, moment);
+    if (records === null) return answer(request, { outcome: 'unreadable' }, step);
     // After a truncation, these indexes may belong to other records, so the records are loaded again.
     if (undecided.truncations !== this.master.truncations) undecided.read.clear();
     else for (const record of records) undecided.read.set(record.index, record);
     if (undecided.draft?.isCurrent === false) undecided.draft = new Draft(this.master);
-    this.decide(undecided, moment);
+    this.decide(undecided, step);
   }
 
   /**
@@ -182,8 +182,8 @@ export class Admission {
   }
 
   /** Refuses all paused requests, because this master is shutting down. */
-  end(moment: Moment): void {
-    for (const { event } of this.paused.values()) this.refuseWait(event.request, moment);
+  end(step: AdmissionStep): void {
+    for (const { event } of this.paused.values()) this.refuseWait(event.request, step);
     this.paused.clear();
   }
 
@@ -194,16 +194,16 @@ export class Admission {
    * One outcome fits the whole prefix: its entries have the same write concern, pass the same availability
    * check, and become durable together.
    */
-  private takePrefix(batch: Append, moment: Moment): void {
+  private takePrefix(batch: Append, step: AdmissionStep): void {
     const { request, entries } = batch;
     const admitted = this.conditions.checkPrefix(entries, this.maySharePredicate(entries));
     const count = Math.max(admitted.versions.length, 1);
     const event = count === entries.length ? batch : { ...batch, entries: entries.slice(0, count) };
-    if (event !== batch) moment.out.push({ do: 'took', request, count });
+    if (event !== batch) step.out.push({ do: 'took', request, count });
     const undecided = undecidedOf(event, null);
-    if (admitted.versions.length === 0) return this.decide(undecided, moment);
-    const rejection = this.rejectionOf(event, this.admitOrder(event, undecided), moment.now);
-    this.append(event, undecided, rejection ?? admitted, moment);
+    if (admitted.versions.length === 0) return this.decide(undecided, step);
+    const rejection = this.rejectionOf(event, this.admitOrder(event, undecided), step.now);
+    this.append(event, undecided, rejection ?? admitted, step);
   }
 
   /**
@@ -231,53 +231,53 @@ export class Admission {
     return order === undefined || (!wasKnown && this.producers.admit(order, this.history));
   }
 
-  private decide(undecided: Undecided, moment: Moment): void {
+  private decide(undecided: Undecided, step: AdmissionStep): void {
     const { event } = undecided;
-    if (event.type === 'append') this.decideAppend(event, undecided, moment);
-    else if (!this.refuseConcern(event, {}, moment)) this.decideAwait(event, undecided, moment);
+    if (event.type === 'append') this.decideAppend(event, undecided, step);
+    else if (!this.refuseConcern(event, {}, step)) this.decideAwait(event, undecided, step);
   }
 
   /**
    * Rejects the request if its write concern exceeds the number of nodes. Returns whether it was rejected.
    */
-  private refuseConcern(event: Append | Await, fate: { readonly stored?: true }, moment: Moment): boolean {
+  private refuseConcern(event: Append | Await, fate: { readonly stored?: true }, step: AdmissionStep): boolean {
     const unsatisfiable = this.master.unsatisfiable(event.writeConcern);
-    if (unsatisfiable !== null) this.reject(event, { outcome: 'unsatisfiable', ...unsatisfiable, ...fate }, moment);
+    if (unsatisfiable !== null) this.reject(event, { outcome: 'unsatisfiable', ...unsatisfiable, ...fate }, step);
     return unsatisfiable !== null;
   }
 
-  private decideAppend(event: Append, undecided: Undecided, moment: Moment): void {
+  private decideAppend(event: Append, undecided: Undecided, step: AdmissionStep): void {
     const { request, entries } = event;
     // During a shutdown the store may already be closed, so the ids cannot be looked up.
-    if (this.master.isStopping && hasIds(event)) return this.refuseWait(request, moment);
-    const drafted = undecided.draft === null ? null : this.advance(event, undecided.draft, undecided.read, moment);
-    if (drafted === 'paused') return this.pause(undecided, [], moment);
+    if (this.master.isStopping && hasIds(event)) return this.refuseWait(request, step);
+    const drafted = undecided.draft === null ? null : this.advance(event, undecided.draft, undecided.read, step);
+    if (drafted === 'paused') return this.pause(undecided, [], step);
     const isInOrder = this.admitOrder(event, undecided);
     const verdict = drafted ?? judge(entries, this.knownIds, undecided.read);
     if (verdict.is !== 'new') this.recordNotAppended(event, verdict.is === 'unreadable');
     switch (verdict.is) {
       case 'new':
-        return this.append(event, undecided, this.verdictIfNew(event, isInOrder, moment.now), moment);
+        return this.append(event, undecided, this.verdictIfNew(event, isInOrder, step.now), step);
       case 'repeat': {
         const { first, last, versions } = verdict;
-        if (this.refuseConcern(event, { stored: true }, moment)) return undefined;
-        return this.wait(undecided, { first: first.seq, seq: last.seq, id: last.id, versions }, moment);
+        if (this.refuseConcern(event, { stored: true }, step)) return undefined;
+        return this.wait(undecided, { first: first.seq, seq: last.seq, id: last.id, versions }, step);
       }
       case 'trimmed': {
         const { first, last, compared } = verdict;
         const entries = { first: first.seq, seq: last.seq, id: last.id };
-        return answer(request, { outcome: 'trimmed', ...entries, compared }, moment);
+        return answer(request, { outcome: 'trimmed', ...entries, compared }, step);
       }
       case 'unfinished':
-        return this.load(undecided, [], moment);
+        return this.load(undecided, [], step);
       case 'unread':
-        return this.load(undecided, verdict.indexes, moment);
+        return this.load(undecided, verdict.indexes, step);
       case 'unreadable':
-        return answer(request, { outcome: 'unreadable' }, moment);
+        return answer(request, { outcome: 'unreadable' }, step);
       case 'id-conflict':
       case 'id-reserved':
       case 'ids-known':
-        return this.reject(event, this.answerToClash(event, verdict, moment.now), moment);
+        return this.reject(event, this.answerToClash(event, verdict, step.now), step);
     }
   }
 
@@ -289,7 +289,7 @@ export class Admission {
    * `admitOrder`, because the append takes its place among its producer's requests only in the step that
    * appends it.
    */
-  private advance(event: Append, draft: Draft, read: Undecided['read'], moment: Moment): Verdict | 'paused' {
+  private advance(event: Append, draft: Draft, read: Undecided['read'], step: AdmissionStep): Verdict | 'paused' {
     const { entries } = event;
     const { findings, records } = draft;
     if (findings.count < entries.length) {
@@ -299,15 +299,15 @@ export class Admission {
       return isNewSoFar ? 'paused' : verdict;
     }
     if (draft.versions === null) {
-      const verdict = this.verdictIfNew(event, true, moment.now);
+      const verdict = this.verdictIfNew(event, true, step.now);
       // The ids are new, but the append is rejected. The caller repeats the check and sends the answer.
       if (verdict.outcome !== 'admitted') return { is: 'new' };
       draft.versions = verdict.versions;
       return 'paused';
     }
-    if (moment.leadership === null || records.length === entries.length) return { is: 'new' };
+    if (step.leadership === null || records.length === entries.length) return { is: 'new' };
     const slice = { start: records.length, end: sliceEnd(entries, records.length) };
-    draft.add(moment.leadership.entries.encode(event, draft.versions, slice), entries);
+    draft.add(step.leadership.entries.encode(event, draft.versions, slice), entries);
     return 'paused';
   }
 
@@ -318,15 +318,15 @@ export class Admission {
    * not give one from its stale log. An answer that could be stale therefore waits for a read round
    * (leadership/read-rounds.ts).
    */
-  private reject(event: Append | Await, outcome: AppendAnswer, moment: Moment, isExpired = false): void {
+  private reject(event: Append | Await, outcome: AppendAnswer, step: AdmissionStep, isExpired = false): void {
     const { master } = this;
-    const { now, leadership, out } = moment;
+    const { now, leadership, out } = step;
     const { request } = event;
-    if (!mayBeStale(outcome, master.commit)) return answer(request, outcome, moment);
+    if (!mayBeStale(outcome, master.commit)) return answer(request, outcome, step);
     const fate = event.type === 'append' && hasIds(event) ? ({ stored: 'unknown' } as const) : {};
-    const canConfirm = master.isAuthoritative && master.hasVoters && !master.isStopping;
+    const canConfirm = master.isAuthoritative && master.hasEnoughVoters && !master.isStopping;
     const refusal = canConfirm ? null : master.refusal(now);
-    if (refusal !== null) return answer(request, { ...refusal, ...fate }, moment);
+    if (refusal !== null) return answer(request, { ...refusal, ...fate }, step);
     // If the read round is late, a refusal would cause a retry, which could land behind the producer's later
     // appends. So an unmet condition of an ordered append waits for as long as its client does.
     const isOrdered = event.type === 'append' && event.order !== undefined && isUnmetCondition(outcome) && !isExpired;
@@ -374,21 +374,21 @@ export class Admission {
     return `${this.master.epoch.reign}/${this.master.truncations}`;
   }
 
-  private decideAwait(event: Await, undecided: Undecided, moment: Moment): void {
+  private decideAwait(event: Await, undecided: Undecided, step: AdmissionStep): void {
     const { request, seq } = event;
     const index = seq > this.master.head || seq < this.master.first ? null : this.master.outline.indexOf(seq);
-    const refusal = index === null && !this.master.isAuthoritative ? this.master.refusal(moment.now) : null;
-    if (index === null) return answer(request, refusal ?? { outcome: 'no-such-entry' }, moment);
+    const refusal = index === null && !this.master.isAuthoritative ? this.master.refusal(step.now) : null;
+    if (index === null) return answer(request, refusal ?? { outcome: 'no-such-entry' }, step);
     // The answer names the entry's id, so the record has to be loaded.
     const record = undecided.read.get(index);
-    if (record === undefined) return this.load(undecided, [index], moment);
-    this.wait(undecided, { first: seq, seq, id: record.id ?? '' }, moment);
+    if (record === undefined) return this.load(undecided, [index], step);
+    this.wait(undecided, { first: seq, seq, id: record.id ?? '' }, step);
   }
 
   /** Appends entries whose ids are new, or rejects them if `verdict` says so. */
-  private append(event: Append, undecided: Undecided, verdict: Admitted | AppendAnswer, moment: Moment): void {
+  private append(event: Append, undecided: Undecided, verdict: Admitted | AppendAnswer, step: AdmissionStep): void {
     const { wasKnown, isExpired, draft } = undecided;
-    const { leadership, out } = moment;
+    const { leadership, out } = step;
     const { request } = event;
     if (verdict.outcome !== 'admitted') {
       const { outcome } = verdict;
@@ -400,7 +400,7 @@ export class Admission {
       return this.reject(
         event,
         isUnknown && hasStoredField ? { ...verdict, stored: 'unknown' } : verdict,
-        moment,
+        step,
         isExpired,
       );
     }
@@ -439,31 +439,31 @@ export class Admission {
   private wait(
     { event, isExpired }: Undecided,
     entries: Omit<EntryWait, 'request' | 'writeConcern'>,
-    moment: Moment,
+    step: AdmissionStep,
   ): void {
     const { request, writeConcern } = event;
-    const { leadership, out } = moment;
+    const { leadership, out } = step;
     if (this.master.isStopping || leadership?.clients.await({ request, writeConcern, ...entries }, out) !== true)
-      return this.refuseWait(request, moment);
+      return this.refuseWait(request, step);
     if (isExpired) leadership.clients.timeOut(request, out);
   }
 
   /** Refuses a request whose entries may have been stored by an earlier attempt. */
-  private refuseWait(request: number, moment: Moment): void {
-    const { now } = moment;
+  private refuseWait(request: number, step: AdmissionStep): void {
+    const { now } = step;
     const refusal =
       this.master.refusal(now) ??
       refused('recovering', 'The entry is no longer in the log.', this.master.situation(now));
-    answer(request, { ...refusal, stored: 'unknown' }, moment);
+    answer(request, { ...refusal, stored: 'unknown' }, step);
   }
 
   /** Pauses a request of which an entry is in the log, and asks the driver for the records at `indexes`. */
-  private load(undecided: Undecided, indexes: readonly number[], moment: Moment): void {
+  private load(undecided: Undecided, indexes: readonly number[], step: AdmissionStep): void {
     undecided.wasKnown = true;
-    this.pause(undecided, indexes, moment);
+    this.pause(undecided, indexes, step);
   }
 
-  private pause(undecided: Undecided, indexes: readonly number[], { out }: Moment): void {
+  private pause(undecided: Undecided, indexes: readonly number[], { out }: AdmissionStep): void {
     const { request } = undecided.event;
     undecided.truncations = this.master.truncations;
     this.paused.set(request, undecided);
@@ -490,6 +490,6 @@ function hasIds({ entries }: Append): boolean {
   return entries.some(({ id }) => id !== null);
 }
 
-function answer(request: number, outcome: AppendAnswer, { out }: Moment): void {
+function answer(request: number, outcome: AppendAnswer, { out }: AdmissionStep): void {
   out.push({ do: 'answer', request, answer: outcome });
 }

@@ -60,7 +60,7 @@ export interface AvailabilityFacts {
   readonly successor: string | null;
   readonly quorum: Quorum;
   /** Enough voters are up to commit an entry. Always true with QUORUM_APPEND=false. */
-  readonly hasVoters: boolean;
+  readonly hasEnoughVoters: boolean;
   readonly voters: readonly string[];
   readonly lostVoters: LostVoters;
   /** Full disks keep new entries from being stored or committed. */
@@ -107,7 +107,7 @@ export function refusalOf(master: AvailabilityFacts, now: number, entries?: read
   // A broker that blocks publishers silences the secondaries too, so name the broker first.
   if (master.link.blocked) return refuse('overloaded', ALARM);
   if (!quorum.ok) return withoutQuorum();
-  if (!master.hasVoters) return withoutVoters(master.voters, master.situation(now), master.lostVoters);
+  if (!master.hasEnoughVoters) return withoutVoters(master.voters, master.situation(now), master.lostVoters);
   if (master.isUnheard)
     return refuse('recovering', 'A majority of the voters is silent, and another node may be elected meanwhile.');
   const mayUseReserve = (): boolean =>

@@ -49,7 +49,7 @@ export interface BootstrapFacts {
    * This node has no log that a bootstrap would replace. Its log has no configuration, and it either belongs
    * to no log or holds only its own torn first write.
    */
-  readonly isBlank: boolean;
+  readonly hasNoLog: boolean;
   /** This node's store is in memory, and ends with the process. */
   readonly inMemory: boolean;
   /** The broker has no entries exchange, and no node has reported a log to this master while it was blank. */
@@ -74,8 +74,8 @@ export interface BootstrapFacts {
 }
 
 export function mayBootstrap(facts: BootstrapFacts): boolean {
-  const { mode, isBlank, inMemory, freshBroker, secondaries, someoneHoldsALog, hasListened, isForced } = facts;
-  if (!isBlank || someoneHoldsALog) return false;
+  const { mode, hasNoLog, inMemory, freshBroker, secondaries, someoneHoldsALog, hasListened, isForced } = facts;
+  if (!hasNoLog || someoneHoldsALog) return false;
   if (isForced || mode === 'new') return hasListened;
   // If the settings name no secondary, there is no answer to wait for.
   if (mode === 'never' || (secondaries.length > 0 && !facts.hasSettled)) return false;

@@ -42,7 +42,7 @@ interface CampaignOptions extends Timers {
    * The epoch and reign for which this node requests votes, and the log that it wants to lead. `log` is null
    * if this node knows of none.
    */
-  readonly voteRequest: Sender;
+  readonly epochId: Sender;
   readonly self: Voter;
   /** The other members that the settings name. */
   readonly secondaries: readonly string[];
@@ -59,7 +59,7 @@ interface CampaignOptions extends Timers {
 /** The bootstrap facts that the caller supplies with each call. The campaign adds the others itself. */
 export type BootstrapSituation = Omit<
   BootstrapFacts,
-  'answered' | 'secondaries' | 'needsVotes' | 'isBlank' | 'hasSettled'
+  'answered' | 'secondaries' | 'needsVotes' | 'hasNoLog' | 'hasSettled'
 >;
 
 /**
@@ -101,7 +101,7 @@ export class Campaign {
   ) {
     const { outline } = log;
     const voters = outline.newestConfiguration().members?.voters ?? [];
-    this.election = new Election(options.voteRequest, options.self, outline.last, voters);
+    this.election = new Election(options.epochId, options.self, outline.last, voters);
     this.requestLastIndex = outline.lastIndex;
     this.isForced = options.forced;
     this.pace = new VotePace(repeatMs(options));
@@ -110,8 +110,8 @@ export class Campaign {
   /**
    * The epoch, reign and log that this campaign's vote request names. `message` builds the request itself.
    */
-  get voteRequest(): Sender {
-    return this.options.voteRequest;
+  get epochId(): Sender {
+    return this.options.epochId;
   }
 
   get isCatchingUp(): boolean {
@@ -153,7 +153,7 @@ export class Campaign {
    * Whether a node with an in-memory store has answered, with a grant or a refusal. Once this node loses the
    * lock, such a store may end and another master may replace it (members/readmission.ts).
    */
-  get hasVoteFromMemory(): boolean {
+  get hasAnswerFromInMemoryStore(): boolean {
     return [...this.election.answered.values()].some(({ inMemory }) => inMemory);
   }
 
@@ -232,13 +232,13 @@ export class Campaign {
    * Records a grant or a refusal. Starts a catch-up if a node is ahead and the votes have not decided yet.
    */
   recordVote(now: number, vote: MessageOf<'vote'>, replyTo: string | null, out: MasterEffect[]): void {
-    if (isSameEpoch(vote, this.voteRequest)) this.pace.recordVote(now);
+    if (isSameEpoch(vote, this.epochId)) this.pace.recordVote(now);
     this.election.recordVote(vote, replyTo);
     const ahead = this.election.mostUpToDate;
     if (!this.isOwnVoteDurable || this.catchUp !== null) return;
     if (this.election.won && this.holdsRequestedLog) return;
-    if (ahead === null || ahead.replyTo === null || !isSameEpoch(vote, this.voteRequest)) return;
-    const asker = { ...this.voteRequest, node: this.options.self.node };
+    if (ahead === null || ahead.replyTo === null || !isSameEpoch(vote, this.epochId)) return;
+    const asker = { ...this.epochId, node: this.options.self.node };
     this.catchUp = new CatchUp(this.log, { ...ahead, replyTo: ahead.replyTo }, asker, now, this.options.stalls);
     const { node, last } = ahead;
     const facts = { from: node, log: `${this.log.outline}`, index: last.index, epoch: last.epoch };
@@ -248,7 +248,7 @@ export class Campaign {
 
   /** Handles an answer to one of the catch-up's fetches. */
   receive(now: number, message: MessageOf<'entries' | 'diverged' | 'trimmed'>, out: MasterEffect[]): void {
-    if (this.catchUp === null || !isSameEpoch(message, this.voteRequest)) return;
+    if (this.catchUp === null || !isSameEpoch(message, this.epochId)) return;
     if (message.type === 'entries') this.catchUp.receive(now, message, out);
     else if (message.type === 'trimmed') this.catchUp.trimmed(now, message, out);
     else this.catchUp.diverged(now, message, out);
@@ -302,7 +302,7 @@ export class Campaign {
    * lead a later branch of which it knows only the identity, unless an operator gives that branch up.
    */
   private get holdsRequestedLog(): boolean {
-    return this.log.outline.identity !== null && this.log.outline.identity === this.voteRequest.log;
+    return this.log.outline.identity !== null && this.log.outline.identity === this.epochId.log;
   }
 
   /**
@@ -317,17 +317,17 @@ export class Campaign {
     const { secondaries, needsVotes } = this.options;
     // A node that belongs to a log without holding it must not bootstrap one. Neither must a node that has
     // fetched only the first records of a log.
-    const isBlank = !this.hasConfiguration && (this.voteRequest.log === null || this.isTornBootstrap);
+    const hasNoLog = !this.hasConfiguration && (this.epochId.log === null || this.isTornBootstrap);
     const hasSettled = now >= this.ownVoteDurableAt + SETTLING_INTERVALS * this.options.heartbeatIntervalMs;
-    return { ...bootstrap, isBlank, secondaries, needsVotes, answered: this.election.answered, hasSettled };
+    return { ...bootstrap, hasNoLog, secondaries, needsVotes, answered: this.election.answered, hasSettled };
   }
 
   /** Does the work of `waitingFor` for a node that does not hold the log that it would lead. */
   private waitingForLog({ mode, freshBroker, someoneHoldsALog }: BootstrapSituation): string {
     const silent = this.options.secondaries.filter((node) => !this.election.hasHeard(node));
     const from = silent.length === 0 ? '' : `; no answer yet: ${silent.map(nodeLabel).join(', ')}`;
-    if (this.voteRequest.log !== null)
-      return `the log ${this.voteRequest.log}, which this node belongs to and does not hold${from}`;
+    if (this.epochId.log !== null)
+      return `the log ${this.epochId.log}, which this node belongs to and does not hold${from}`;
     if (someoneHoldsALog) return `a majority of the voters of a log that another node holds${from}`;
     if (mode === 'never') return `a master that may bootstrap the log: this one may not${from}`;
     if (silent.length > 0) return `answers from ${silent.map(nodeLabel).join(', ')}, which may hold the log`;
@@ -340,7 +340,7 @@ export class Campaign {
 
   private message(): MessageOf<'claim'> {
     const { outline } = this.log;
-    return { type: 'claim', ...this.voteRequest, ...this.options.self, ...saidEnd(outline.last, outline.lastSeq) };
+    return { type: 'claim', ...this.epochId, ...this.options.self, ...saidEnd(outline.last, outline.lastSeq) };
   }
 }
 

@@ -43,13 +43,13 @@ export class Election {
   private ahead: Refuser | null = null;
 
   /**
-   * @param voteRequest the campaign's epoch, and the log that the candidate wants to lead (null if it knows
+   * @param epochId the campaign's epoch, and the log that the candidate wants to lead (null if it knows
    * of none)
    * @param last the end of the candidate's log
    * @param voters empty if the candidate's log has no configuration, in which case no majority is possible
    */
   constructor(
-    readonly voteRequest: EpochId & { readonly log: Identity | null },
+    readonly epochId: EpochId & { readonly log: Identity | null },
     readonly self: Voter,
     private readonly last: LogEnd,
     readonly voters: readonly Voter[],
@@ -62,14 +62,14 @@ export class Election {
     const last = endOf(vote);
     this.stores.set(vote.node, vote.store);
     if (vote.voters.length > 0) this.reported = vote.voters;
-    if (isSameEpoch(vote, this.voteRequest))
+    if (isSameEpoch(vote, this.epochId))
       this.answers.set(vote.node, { holdsLog: vote.log !== null, inMemory: vote.storeKind === 'memory' });
     if (vote.granted) {
-      const isForThisCampaign = vote.claimed === this.voteRequest.epoch && vote.reign === this.voteRequest.reign;
+      const isForThisCampaign = vote.claimed === this.epochId.epoch && vote.reign === this.epochId.reign;
       if (isForThisCampaign && !includesVoter(this.granted, voter)) this.granted.push(voter);
       return;
     }
-    if (vote.log === null || vote.log !== this.voteRequest.log) return;
+    if (vote.log === null || vote.log !== this.epochId.log) return;
     const isAhead = isAtLeastAsUpToDate(last, this.last) && !isAtLeastAsUpToDate(this.last, last);
     if (!isAhead) return;
     if (this.ahead === null || !isAtLeastAsUpToDate(this.ahead.last, last))
@@ -122,6 +122,6 @@ export class Election {
   }
 
   toString(): string {
-    return `claim ${this.voteRequest.epoch} granted ${this.granted.length}/${this.voters.length}`;
+    return `claim ${this.epochId.epoch} granted ${this.granted.length}/${this.voters.length}`;
   }
 }

@@ -48,7 +48,7 @@ export class Handover {
   }
 
   /** Whether the successor has yet to answer. Appends continue meanwhile. */
-  get isHearing(): boolean {
+  get awaitsSuccessor(): boolean {
     return this.order !== null && this.order.round !== null;
   }
 

@@ -44,7 +44,7 @@ export class ReadRounds {
    * True while a handover waits for its successor to answer. Announcements then carry a round even without
    * reads.
    */
-  isHearing = false;
+  awaitsSuccessor = false;
 
   /** The next round to be announced. No node can have answered it yet. */
   get comingRound(): number {
@@ -88,8 +88,8 @@ export class ReadRounds {
     return this.lockRound !== null && this.lockRound <= this.announced ? this.announced : null;
   }
 
-  /** Returns true once, as soon as a majority has confirmed the new lock. It does not acquire the lock. */
-  takeLock(isConfirmed: (round: number) => boolean): boolean {
+  /** Returns true once, as soon as a majority has confirmed the new lock. */
+  takeLockConfirmation(isConfirmed: (round: number) => boolean): boolean {
     if (this.lockRound === null || !isConfirmed(this.lockRound)) return false;
     this.lockRound = null;
     return true;
@@ -100,7 +100,7 @@ export class ReadRounds {
    * needed.
    */
   nextRound(needsAnswers: boolean = false): number | null {
-    if (this.isEmpty && !this.isHearing && !needsAnswers) return null;
+    if (this.isEmpty && !this.awaitsSuccessor && !needsAnswers) return null;
     this.announced += 1;
     return this.announced;
   }

@@ -151,7 +151,7 @@ export class Membership {
    * `quorum` is not enough, because it counts live members. A live member may have no vote yet, and the acks
    * of a voter whose log differs do not count.
    */
-  get hasVoters(): boolean {
+  get hasEnoughVoters(): boolean {
     return !this.settings.quorumAppend || this.hasMajority;
   }
 

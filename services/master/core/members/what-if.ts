@@ -117,10 +117,10 @@ function reasons(
   const sentences = [
     `${voters.length} of ${log.voters} voters would be left, and an election or a commit needs ${majority(log.voters)}.`,
   ];
-  const hasVoters = voters.length >= majority(log.voters);
-  if (!hasVoters && successors === null && log.canReadmit)
+  const hasEnoughVoters = voters.length >= majority(log.voters);
+  if (!hasEnoughVoters && successors === null && log.canReadmit)
     sentences.push('Appends stop until enough of the lost nodes have restarted and are readmitted.');
-  else if (!hasVoters)
+  else if (!hasEnoughVoters)
     sentences.push('Without the lost disks the log stops until an operator forces it (POST /members/force).');
   else if (!canElect) sentences.push(NO_SUCCESSOR);
   else if (successors !== null)
@@ -130,7 +130,7 @@ function reasons(
     sentences.push(`Appends are refused until ${down.length === 1 ? `${absent} is` : `enough of ${absent} are`} up.`);
   if (atRisk !== null)
     sentences.push(
-      `Entries ${atRisk.from} to ${atRisk.to} may be lost: ${hasVoters ? 'the next master may lack them' : 'no remaining node is known to hold them'}.`,
+      `Entries ${atRisk.from} to ${atRisk.to} may be lost: ${hasEnoughVoters ? 'the next master may lack them' : 'no remaining node is known to hold them'}.`,
     );
   return sentences.join(' ');
 }

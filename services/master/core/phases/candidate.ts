@@ -27,7 +27,7 @@ export class Candidate implements Phase {
     const { now, out } = step;
     switch (event.type) {
       case 'hardStateSaved':
-        if (!isSameEpoch(campaign.voteRequest, event.hardState)) return;
+        if (!isSameEpoch(campaign.epochId, event.hardState)) return;
         campaign.recordOwnVoteDurable(now, out);
         return this.poll(step);
       case 'vote':
@@ -157,7 +157,7 @@ export class Candidate implements Phase {
    */
   private get votesEndWithLock(): boolean {
     const { promotable, inMemory } = this.raft.state.settings;
-    return promotable !== true && (inMemory || this.campaign.hasVoteFromMemory);
+    return promotable !== true && (inMemory || this.campaign.hasAnswerFromInMemoryStore);
   }
 
   private recordVote({ message: vote, replyTo }: Addressed<MessageOf<'vote'>>, step: Step): void {
@@ -184,7 +184,7 @@ export class Candidate implements Phase {
     if (campaign.needsNobody && state.isBehind(step.now)) return this.renewStore(step);
     if (this.mustAwaitMembers(step.now)) return;
     if (this.mustConfirmLock && !isLockConfirmed) step.out.push({ do: 'confirmLock' });
-    else raft.becomeLeader(campaign.voteRequest, step);
+    else raft.becomeLeader(campaign.epochId, step);
   }
 
   /**

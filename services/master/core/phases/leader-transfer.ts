@@ -1,7 +1,7 @@
 /**
  * Transfers the leadership to another node (Raft thesis §3.10), and answers the request for the transfer.
  *
- * The successor must first answer an announcement, which shows that it is alive (`isHearing`). The leader
+ * The successor must first answer an announcement, which shows that it is alive (`awaitsSuccessor`). The leader
  * then refuses appends until the successor holds the whole log. leadership/handover.ts keeps these states and
  * their timeouts.
  */
@@ -23,8 +23,8 @@ export class LeaderTransfer {
 
   /** The successor's name once it has answered, and null otherwise. Appends are refused while it is set. */
   get transferee(): string | null {
-    const { isHearing, successor } = this.handover;
-    return isHearing ? null : (successor?.node ?? null);
+    const { awaitsSuccessor, successor } = this.handover;
+    return awaitsSuccessor ? null : (successor?.node ?? null);
   }
 
   /**
@@ -44,7 +44,7 @@ export class LeaderTransfer {
       return false;
     }
     step.out.push(trace('info', 'leader.handing-over', { to: successor.node }));
-    leadership.reads.isHearing = true;
+    leadership.reads.awaitsSuccessor = true;
     return true;
   }
 
@@ -60,14 +60,14 @@ export class LeaderTransfer {
     const { lastIndex } = log.outline;
     if (handover.takeAnswer(step.now, (to, round) => leadership.reads.hasAnswered(to, round)))
       leadership.awaitOthers(lastIndex);
-    const { isHearing } = handover;
+    const { awaitsSuccessor } = handover;
     const isCommitted = log.isIdle && log.commitIndex === lastIndex;
     const isReady = raft.canSend && isCommitted && membership.table.tracker.indexOf(successor) === lastIndex;
-    const decided = handover.check(step.now, isReady && !isHearing);
-    leadership.reads.isHearing = handover.isHearing;
+    const decided = handover.check(step.now, isReady && !awaitsSuccessor);
+    leadership.reads.awaitsSuccessor = handover.awaitsSuccessor;
     if (decided === null) return;
     const { request, to } = decided;
-    const missed = isHearing ? 'answered within 2 s' : 'caught up within 5 s';
+    const missed = awaitsSuccessor ? 'answered within 2 s' : 'caught up within 5 s';
     if (!decided.isReady) return fail(request, `${to} has not ${missed}: this node remains the master.`, step);
     this.announcer.announceSuccessor(to, leadership, step.out);
     step.out.push({ do: 'reply', to: 'transfer', request, reply: { outcome: 'ready', to } });

@@ -41,7 +41,7 @@ export class Leader implements Phase {
 
   constructor(
     private readonly raft: RaftNode,
-    voteRequest: Sender,
+    epochId: Sender,
     now: number,
   ) {
     const { state } = raft;
@@ -49,7 +49,7 @@ export class Leader implements Phase {
     this.state = state;
     this.ledUnder = state.broker.locksTaken;
     this.publisher = new Publisher(state.broker, state.sizeLimit, state.counters, settings);
-    this.leadership = this.createLeadership(voteRequest, now);
+    this.leadership = this.createLeadership(epochId, now);
     this.stalls = state.hasPreVotes ? new StallWatch({ log, members }, settings) : null;
     this.stalls?.setBusy(state.isBusy);
     this.announcer = new Announcer({ self, log, members, stalls: this.stalls, adapter: state }, settings, inboxes);
@@ -189,7 +189,7 @@ export class Leader implements Phase {
     const { open, commitIndex, durableIndex } = this.leadership;
     // If enough voters are up, the missing acks are only late. And releasing the lock would prevent a
     // readmission.
-    const keepsLock = (open && commitIndex >= durableIndex) || this.state.membership.hasVoters || this.canReadmit;
+    const keepsLock = (open && commitIndex >= durableIndex) || this.state.membership.hasEnoughVoters || this.canReadmit;
     return keepsLock ? null : commitIndex;
   }
 
@@ -263,7 +263,7 @@ export class Leader implements Phase {
     const { state } = this;
     const { now } = step;
     if (!state.listening.isComplete(now)) return;
-    if (state.membership.hasVoters && !(state.isOutnumbered(now) && state.isBehind(now))) return;
+    if (state.membership.hasEnoughVoters && !(state.isOutnumbered(now) && state.isBehind(now))) return;
     const epoch = state.listening.heard.epochAfter(now, this.leadership.sender);
     if (epoch === null) return;
     // Only votes say which log the nodes hold and who its voters are, so the node listens again as a

@@ -92,7 +92,7 @@ export interface RaftNode {
   readonly isLockedOut: boolean;
   becomeStandby(step: Step, contradictedBy?: Voter | null): void;
   becomeCandidate(campaign: Campaign): void;
-  becomeLeader(voteRequest: Sender, step: Step): void;
+  becomeLeader(epochId: Sender, step: Step): void;
   stepDown(epoch: number, step: Step): void;
   adoptLog(log: Identity, step: Step): void;
   revokeForce(step: Step): void;

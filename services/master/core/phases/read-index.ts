@@ -16,7 +16,7 @@ const UNCONFIRMED =
 
 export function beginRead(state: MasterState, leadership: Leadership, request: number, step: Step): void {
   const effect = { do: 'reply', to: 'readIndex', request } as const;
-  if (!state.membership.hasVoters) return void step.out.push({ ...effect, reply: unconfirmed(state, step) });
+  if (!state.membership.hasEnoughVoters) return void step.out.push({ ...effect, reply: unconfirmed(state, step) });
   const reply = { outcome: 'confirmed', head: state.log.durableSeq } as const;
   leadership.reads.begin({ result: { ...effect, reply }, since: step.now });
   // The read also waits until these records are committed, so their replication must not be delayed.
@@ -33,7 +33,7 @@ export function answerReads(state: MasterState, { reads }: Leadership, step: Ste
   const hasAnswered = (voter: Voter, round: number): boolean =>
     sameVoter(voter, state.self) || (table.agrees(voter.node) && reads.hasAnswered(voter, round));
   const isConfirmed = (round: number): boolean => isMajority(configuration.voters, (each) => hasAnswered(each, round));
-  if (reads.takeLock(isConfirmed)) state.readmission.trustLock();
+  if (reads.takeLockConfirmation(isConfirmed)) state.readmission.trustLock();
   reads.release(isConfirmed, step.out);
   reads.refuseBefore(step.now - state.settings.unhealthyAfterMs, () => unconfirmed(state, step), step.out);
   return reads.isDue;

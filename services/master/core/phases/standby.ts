@@ -112,9 +112,9 @@ export class Standby implements Phase {
     if (membership.isOutsider) return raft.releaseLock(step);
     const epoch = this.nextEpoch(step.now);
     const { identity } = hardState;
-    const voteRequest: Sender = { epoch, reign, log: identity };
+    const epochId: Sender = { epoch, reign, log: identity };
     const params = { needsVotes: settings.quorumAppend, forced: force.isBranchForced, isNominated: !raft.needsLock };
-    const campaign = new Campaign(log, { ...settings, ...params, voteRequest, self, stalls });
+    const campaign = new Campaign(log, { ...settings, ...params, epochId, self, stalls });
     raft.becomeCandidate(campaign);
     hardState.save({ epoch, reign, votedFor: `${self.node}/${self.store}` }, step);
     step.out.push(trace('info', 'election.started', { epoch, log: `${log.outline}`, identity }));

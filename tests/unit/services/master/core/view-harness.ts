@@ -79,8 +79,8 @@ export class ViewHarness {
   requestVotes(now = 0): this {
     const { settings, log, self } = this.state;
     const { secondaries, quorumAppend: needsVotes, heartbeatIntervalMs } = settings;
-    const voteRequest = { epoch: 2, reign: REIGN, log: this.view.identity };
-    const options = { voteRequest, self, secondaries, needsVotes, forced: false, heartbeatIntervalMs };
+    const epochId = { epoch: 2, reign: REIGN, log: this.view.identity };
+    const options = { epochId, self, secondaries, needsVotes, forced: false, heartbeatIntervalMs };
     this.raft.becomeCandidate(new Campaign(log, options));
     this.candidate.campaign.recordOwnVoteDurable(now, []);
     return this;
@@ -114,10 +114,10 @@ export class ViewHarness {
   /** The member answers this master's vote request. */
   answer(node: string): this {
     const { campaign } = this.candidate;
-    const { voteRequest } = campaign;
+    const { epochId } = campaign;
     const end = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0 };
-    const said = { granted: true, claimed: voteRequest.epoch, storeKind: 'disk', voters: [] as Voter[] } as const;
-    campaign.recordVote(0, { type: 'vote', ...voteRequest, ...said, ...end, node, store: 'disk' }, null, []);
+    const said = { granted: true, claimed: epochId.epoch, storeKind: 'disk', voters: [] as Voter[] } as const;
+    campaign.recordVote(0, { type: 'vote', ...epochId, ...said, ...end, node, store: 'disk' }, null, []);
     return this;
   }
 

@@ -63,7 +63,11 @@ describe('an append', () => {
     const lost = [{ node: 'master', store: 'M' }, ...['s1', 's2'].map((node) => ({ node, store: 'lost' }))];
     const master = openMaster();
     const other = new ViewHarness({ voters: lost }).up().lead().hear('s1', 's2');
-    expect([master.view.hasVoters, other.view.hasVoters, other.view.quorum.ok]).toEqual([true, false, true]);
+    expect([master.view.hasEnoughVoters, other.view.hasEnoughVoters, other.view.quorum.ok]).toEqual([
+      true,
+      false,
+      true,
+    ]);
     expect([master.view.canForce, other.view.canForce]).toEqual([false, true]);
   });
 });

@@ -142,7 +142,7 @@ class Desk {
       get truncations() {
         return desk.truncations;
       },
-      hasVoters: true,
+      hasEnoughVoters: true,
       sizeLimit: desk.sizeLimit,
       pendingHead: (stream) => desk.harness.pending.headOf(stream),
       pendingRecord: (id) => desk.harness.pending.get(id),

@@ -18,7 +18,7 @@ const OPEN: AvailabilityFacts = {
   link: { blocked: false },
   members: ['s1', 's2'],
   quorum: ENOUGH,
-  hasVoters: true,
+  hasEnoughVoters: true,
   voters: ['master', 's1', 's2'],
   inFlightBytes: 0,
   inFlightBytesMax: 1_000,
@@ -65,7 +65,7 @@ const CONDITIONS: readonly Condition[] = [
   },
   {
     name: 'too few voters are up',
-    closed: { hasVoters: false },
+    closed: { hasEnoughVoters: false },
     problem: 'no-quorum',
     says: /2 of the voters \(master, s1, s2\)/,
   },

@@ -20,7 +20,7 @@ const HOLDER_IN_MEMORY: VoterAnswer = { holdsLog: true, inMemory: true };
 /** A master on disk, on a broker that knows of no log, of whom nobody has heard anything yet. */
 const ALONE: BootstrapFacts = {
   mode: 'auto',
-  isBlank: true,
+  hasNoLog: true,
   inMemory: false,
   freshBroker: true,
   hasSettled: true,
@@ -58,7 +58,7 @@ describe.each(Object.entries(BOOTSTRAPS))('where a log is bootstrapped (%s)', (_
   });
 
   test('none is bootstrapped where the own log has a configuration', () => {
-    expect(mayBootstrap(factsOf({ ...given, isBlank: false }))).toBe(false);
+    expect(mayBootstrap(factsOf({ ...given, hasNoLog: false }))).toBe(false);
   });
 });
 
@@ -150,7 +150,7 @@ test.each([
 const answer = fc.record({ holdsLog: fc.boolean(), inMemory: fc.boolean() });
 const facts: fc.Arbitrary<BootstrapFacts> = fc.record({
   mode: fc.constantFrom<BootstrapMode>('auto', 'new', 'never'),
-  isBlank: fc.boolean(),
+  hasNoLog: fc.boolean(),
   inMemory: fc.boolean(),
   freshBroker: fc.boolean(),
   secondaries: fc.subarray(['s1', 's2', 's3', 's4']),
@@ -169,9 +169,9 @@ test('without an operator, votes needed and a disk, a log is bootstrapped exactl
   });
   fc.assert(
     fc.property(drawn, (given) => {
-      const { freshBroker, secondaries, answered, mode, isBlank, someoneHoldsALog, hasSettled } = given;
+      const { freshBroker, secondaries, answered, mode, hasNoLog, someoneHoldsALog, hasSettled } = given;
       const blank = 1 + secondaries.filter((node) => answered.get(node)?.holdsLog === false).length;
-      const isKnownNowhere = freshBroker && isBlank && !someoneHoldsALog && mode === 'auto';
+      const isKnownNowhere = freshBroker && hasNoLog && !someoneHoldsALog && mode === 'auto';
       const isHeard = hasSettled || secondaries.length === 0;
       expect(mayBootstrap(given)).toBe(isKnownNowhere && isHeard && blank * 2 > secondaries.length + 1);
     }),
@@ -202,15 +202,15 @@ describe('a candidate', () => {
   function answered(records: readonly LogRecord[], log: string | null): Campaign {
     const outline = new LogOutline();
     for (const record of records) outline.append(record);
-    const voteRequest = { epoch: 2, reign: 'eeeeeeeeeeeeeeee', log };
-    const options = { voteRequest, self: SELF, secondaries: ['s1', 's2'], needsVotes: true, forced: false };
+    const epochId = { epoch: 2, reign: 'eeeeeeeeeeeeeeee', log };
+    const options = { epochId, self: SELF, secondaries: ['s1', 's2'], needsVotes: true, forced: false };
     const replica = new ReplicaLog({ outline, checksum: 0, commit: 0 });
     const campaign = new Campaign(replica, { ...options, heartbeatIntervalMs: 500 });
     campaign.recordOwnVoteDurable(0, []);
     const end = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0 };
     const store = { storeKind: 'disk', voters: [] as MessageOf<'vote'>['voters'] } as const;
     const voter = { node: 's2', store: 'B', granted: true, claimed: 2 };
-    campaign.recordVote(0, { type: 'vote', ...voteRequest, log: null, ...voter, ...end, ...store }, 's2', []);
+    campaign.recordVote(0, { type: 'vote', ...epochId, log: null, ...voter, ...end, ...store }, 's2', []);
     return campaign;
   }
 

@@ -57,7 +57,7 @@ export class Candidate {
     for (const record of records) outline.append(record);
     this.log = new ReplicaLog({ outline, checksum: 0, commit });
     const options = {
-      voteRequest: { ...VOTE_REQUEST, log },
+      epochId: { ...VOTE_REQUEST, log },
       self: SELF,
       secondaries: ['s1', 's2'],
       needsVotes,

@@ -15,7 +15,11 @@ test('it is over once the successor holds everything', () => {
 test('it is given up after five seconds, and appends are accepted again', () => {
   const handover = new Handover();
   handover.begin(0, { request: 7, to: TO, round: 1 });
-  expect([handover.isHearing, handover.takeAnswer(0, () => true), handover.isHearing]).toEqual([true, true, false]);
+  expect([handover.awaitsSuccessor, handover.takeAnswer(0, () => true), handover.awaitsSuccessor]).toEqual([
+    true,
+    true,
+    false,
+  ]);
   expect(handover.check(4_999, false)).toBeNull();
   expect(handover.check(5_000, false)).toEqual({ request: 7, to: 'b', isReady: false });
   expect(handover.successor).toBeNull();

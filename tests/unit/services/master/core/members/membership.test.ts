@@ -189,10 +189,10 @@ describe('of three voters', () => {
     ['none of the others was heard', [], ['master'], false],
     ['one was heard', ['s1'], ['master', 's1'], true],
     ['both were heard', ['s1', 's2'], ['master', 's1', 's2'], true],
-  ])('%s', (_, up, votersUp, hasVoters) => {
+  ])('%s', (_, up, votersUp, hasEnoughVoters) => {
     const membership = votersOf(up);
     expect(membership.votersUp).toEqual(votersUp);
-    expect(membership.hasVoters).toBe(hasVoters);
+    expect(membership.hasEnoughVoters).toBe(hasEnoughVoters);
   });
 
   test('one whose log differs is up and acks nothing, so it is none to commit with', () => {
@@ -200,12 +200,12 @@ describe('of three voters', () => {
     membership.table.compare(beat('s1', { differsAt: 1 }), null, []);
     expect(membership.quorum.ok).toBe(true);
     expect(membership.votersUp).toEqual(['master']);
-    expect(membership.hasVoters).toBe(false);
+    expect(membership.hasEnoughVoters).toBe(false);
   });
 
   test('none is needed where no quorum is asked for', () => {
     const membership = votersOf([], { quorumAppend: false });
-    expect(membership.hasVoters).toBe(true);
+    expect(membership.hasEnoughVoters).toBe(true);
   });
 
   test.each([
