@@ -10,7 +10,7 @@ import { extendsLog, type Identity, isForeign, isPrefixOf } from '#protocol/iden
 import { isAtLeastAsUpToDate, type LogEnd } from '#protocol/log/outline';
 import type { MembersControl } from '#protocol/record';
 import { sameVoter } from '#protocol/voters';
-import { saidEnd } from '#protocol/wire/messages';
+import { endFields } from '#protocol/wire/messages';
 import { commonLength, type Log } from './log';
 import { type Folder, identityOf, type Leadership, type ModelNode } from './state';
 
@@ -119,7 +119,7 @@ export function heardLogs(nodes: readonly { readonly name: string; readonly fold
     const { log, store, hardStateEpoch: epoch, hardStateReign: reign } = folder;
     const voteRequest = { granted: false, claimed: epoch, storeKind: 'disk' } as const;
     const voters = [...(log.configuration?.voters ?? [])];
-    const end = saidEnd(endOf(log), log.length);
+    const end = endFields(endOf(log), log.length);
     heard.record(0, {
       type: 'vote',
       epoch,

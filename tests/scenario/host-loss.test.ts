@@ -2,7 +2,7 @@
  * Three hosts, each with a promotable node and a broker. One has a fault that nobody is told of, and
  * keeps it: the others must go on, and no history of lockless elections may harm them.
  */
-import { saidEnd } from '#protocol/wire/messages';
+import { endFields } from '#protocol/wire/messages';
 import { breakHost, HOST_FAULTS, type HostFault } from '#simulator/nemesis/host-faults';
 import { waitsForTheLock } from '../simulation/planted/availability';
 import { SimCluster, type SimOptions } from '../support/fakes/sim-cluster';
@@ -213,7 +213,7 @@ test.each([
   const cluster = running();
   const { store } = cluster.world.diskOf('b');
   const { epoch, identity: log, outline } = viewOf(cluster, 'a');
-  const end = saidEnd(outline.last, outline.lastSeq);
+  const end = endFields(outline.last, outline.lastSeq);
   appendFor(cluster, 200);
   const message = { type: 'join', ...epoch, log, ...end, node: 'b', store, storeKind: 'disk', httpUrl: '' } as const;
   cluster.tellMaster('a', { type: 'wire', message, replyTo: 'b', mayBeOvertaken });

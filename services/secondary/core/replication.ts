@@ -131,7 +131,7 @@ export class Replication {
   fetched(fetch: MessageOf<'fetch'>, to: string | null, out: SecondaryEffect[]): void {
     const { ballot, integrity, log, self } = this.parts;
     if (to === null || !ballot.follows(fetch) || !ballot.isDurable || !integrity.agrees) return;
-    const answer = log.answerFetch(fetch, { to, sender: ballot.id, store: self.store });
+    const answer = log.answerFetch(fetch, { to, sender: ballot.sender, store: self.store });
     if (answer !== null) out.push(answer);
   }
 
@@ -143,7 +143,7 @@ export class Replication {
     const isBehind = master.headIndex > log.outline.lastIndex && this.inHand === 0;
     const isIncomplete = !isSynced || !placement.buffer.isEmpty || isBehind;
     const hasGap = isFollowing && !session.paused && integrity.agrees && isIncomplete;
-    const opened = gap.observe(now, { hole: hasGap, urgent: !isSynced });
+    const opened = gap.observe(now, { hasGap, urgent: !isSynced });
     if (opened && isSynced) counters.gaps += 1;
     if (gap.isDue(now) && log.trimPoint.isSaved) this.fetch(now, random ?? 0.5, out);
   }

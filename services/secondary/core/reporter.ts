@@ -5,7 +5,7 @@
  */
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';
-import { type MessageOf, type Sender, saidEnd, type WireMessage } from '#protocol/wire/messages';
+import { endFields, type MessageOf, type Sender, type WireMessage } from '#protocol/wire/messages';
 import type { SecondaryEffect } from './events';
 
 /** The state that a reporter reads. */
@@ -15,7 +15,7 @@ interface ReporterParts {
   readonly inMemory: boolean;
   readonly log: ReplicaLog;
   /** The ballot. Its `id` is the current epoch, reign and log, which every message names. */
-  readonly following: { readonly id: Sender };
+  readonly following: { readonly sender: Sender };
   /** The master's queue (null for the lock's queue), and whether it asks full disks to use their reserve. */
   readonly master: { readonly queue: string | null; readonly needsReserve?: boolean };
   /** This node may become the master. */
@@ -88,12 +88,12 @@ export class Reporter {
     const { following, self, log, inMemory } = this.parts;
     const { outline } = log;
     const storeKind = inMemory ? 'memory' : 'disk';
-    const end = saidEnd(outline.last, outline.lastSeq);
+    const end = endFields(outline.last, outline.lastSeq);
     const { httpUrl } = this;
     out.push({
       do: 'send',
       to,
-      message: { type: 'join', ...following.id, ...self, ...end, httpUrl, ...this.abilities, storeKind },
+      message: { type: 'join', ...following.sender, ...self, ...end, httpUrl, ...this.abilities, storeKind },
     });
   }
 
@@ -146,13 +146,13 @@ export class Reporter {
     out: SecondaryEffect[],
   ): void {
     const { following, self } = this.parts;
-    this.send({ type: 'fetch', ...following.id, node: self.node, ...range }, out);
+    this.send({ type: 'fetch', ...following.sender, node: self.node, ...range }, out);
   }
 
   /** Tells the master that this node is shutting down. */
   leave(out: SecondaryEffect[]): void {
     const { following, self } = this.parts;
-    this.send({ type: 'leave', ...following.id, node: self.node }, out);
+    this.send({ type: 'leave', ...following.sender, node: self.node }, out);
   }
 
   private send(message: WireMessage, out: SecondaryEffect[]): void {
@@ -161,7 +161,7 @@ export class Reporter {
 
   private position(index: number): Omit<MessageOf<'ack'>, 'type'> {
     const { following, self } = this.parts;
-    const { epoch, reign, log } = following.id;
+    const { epoch, reign, log } = following.sender;
     // The fields are copied one by one, because acks are the most frequent messages and spreads are slow.
     return { epoch, reign, log, node: self.node, store: self.store, index, applied: this.parts.log.durableSeq };
   }

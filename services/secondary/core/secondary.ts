@@ -20,7 +20,7 @@ import { isForeign, isPrefixOf } from '#protocol/identity';
 import { EPOCH_JUMP_MAX } from '#protocol/limits';
 import { isAtLeastAsUpToDate, type OutlineView } from '#protocol/log/outline';
 import { trace } from '#protocol/trace';
-import { endOf, type MessageOf, saidEnd, type WireMessage } from '#protocol/wire/messages';
+import { endFields, endOf, type MessageOf, type WireMessage } from '#protocol/wire/messages';
 import type { SecondaryEffect, SecondaryEvent } from './events';
 import type { SecondaryParts } from './parts';
 import { Replication } from './replication';
@@ -212,8 +212,8 @@ export class SecondaryMachine {
     const round = preVote.ask(now, random);
     // The pre-vote names the durable end of the log, because only those records are sure to survive the role
     // change.
-    const end = saidEnd(log.durableEnd, log.outline.seqAt(log.durableIndex));
-    out.push({ do: 'broadcast', message: { type: 'prevote', ...ballot.id, node: self.node, round, end } });
+    const end = endFields(log.durableEnd, log.outline.seqAt(log.durableIndex));
+    out.push({ do: 'broadcast', message: { type: 'prevote', ...ballot.sender, node: self.node, round, end } });
   }
 
   /**
@@ -230,7 +230,7 @@ export class SecondaryMachine {
     const isAhead = end !== undefined && !isAtLeastAsUpToDate(endOf(end), log.outline.last);
     const mayLead = reporter.ability.canLead === true && eligibilityOf(this.parts)?.isVoter === true;
     const granted = timer.isMasterLost(now) && preVote.grants(now, node, isAhead && mayLead);
-    out.push({ do: 'send', to, message: { type: 'prevoted', ...ballot.id, ...self, round, granted } });
+    out.push({ do: 'send', to, message: { type: 'prevoted', ...ballot.sender, ...self, round, granted } });
   }
 
   /** Handles a message from the control queue. */

@@ -131,7 +131,7 @@ export class SecondaryView {
 
   /** The current epoch, reign and log, as this node's messages name them. */
   get sender(): Sender {
-    return this.parts.ballot.id;
+    return this.parts.ballot.sender;
   }
 
   /** The queue for messages to the master. Null stands for the lock's queue. */

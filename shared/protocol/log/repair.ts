@@ -21,7 +21,7 @@
 import { BATCH_RECORDS_MAX } from '../limits';
 import { othersOf } from '../nodes';
 import type { LogRecord } from '../record';
-import { type MessageOf, type Sender, saidEnd, type WireMessage } from '../wire/messages';
+import { endFields, type MessageOf, type Sender, type WireMessage } from '../wire/messages';
 import type { DropEffect } from './drops';
 import { answerRepair, type SourceFacts } from './repair-source';
 import { lossOf } from './repair-truncation';
@@ -335,7 +335,7 @@ function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): Mess
     lastEpoch: previous.epoch,
     lastReign: previous.reign,
     limit: Math.min(last - from + 1, BATCH_RECORDS_MAX),
-    expects: { store, ...saidEnd({ ...first, log: outline.identity }, outline.seqAt(from)) },
+    expects: { store, ...endFields({ ...first, log: outline.identity }, outline.seqAt(from)) },
     repair: { node, ...lossOf(facts.node, outline, keptIndex) },
     ...(isProbe ? { probe: true } : from !== hole?.next && { withChecksum: true }),
   };

@@ -237,7 +237,7 @@ export class ReplicaLog {
   /**
    * The fields `first` and `lastInput` for announcements and votes. Both are absent if nothing is trimmed.
    */
-  get saidFirst(): { readonly first?: number; readonly lastInput?: number } {
+  get trimFields(): { readonly first?: number; readonly lastInput?: number } {
     const first = Math.max(this.first, this.shape.firstSeqAt(this.durableCommitIndex));
     return first > 1 ? trimmedRange({ first, lastInput: this.lastInputBelow(first) }) : {};
   }

@@ -368,16 +368,16 @@ export function withAnswerQueue<Message extends WireMessage>(message: Message, a
 }
 
 /** Converts the `last…` fields of a message to a `LogEnd`. */
-export function endOf({ lastIndex, lastEpoch, lastReign, lastLog }: Omit<SaidEnd, 'lastSeq'>): LogEnd {
+export function endOf({ lastIndex, lastEpoch, lastReign, lastLog }: Omit<EndFields, 'lastSeq'>): LogEnd {
   return { index: lastIndex, epoch: lastEpoch, reign: lastReign, log: lastLog };
 }
 
 /** Converts a `LogEnd` to the `last…` fields of a message. */
-export function saidEnd({ index, epoch, reign, log }: LogEnd, lastSeq: number): SaidEnd {
+export function endFields({ index, epoch, reign, log }: LogEnd, lastSeq: number): EndFields {
   return { lastIndex: index, lastEpoch: epoch, lastReign: reign, lastLog: log, lastSeq };
 }
 
-interface SaidEnd {
+interface EndFields {
   readonly lastIndex: number;
   readonly lastEpoch: number;
   readonly lastReign: string;

@@ -98,7 +98,7 @@ function secondariesThatRead(change: (batch: EntriesMessage, parts: SecondaryPar
 }
 
 const takesAnyEpoch = secondariesThatRead((batch, { ballot }) => {
-  const { epoch, reign } = ballot.id;
+  const { epoch, reign } = ballot.sender;
   return { ...batch, epoch, reign };
 });
 

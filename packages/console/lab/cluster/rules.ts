@@ -105,9 +105,9 @@ function withoutChecksum(): () => void {
 function withoutGapRepair(): () => void {
   const { observe } = GapRepair.prototype;
   return replace(GapRepair.prototype, 'observe', {
-    value(now: number, { hole, urgent }: Parameters<GapRepair['observe']>[1]) {
+    value(now: number, { hasGap, urgent }: Parameters<GapRepair['observe']>[1]) {
       // `hole` means a gap here, and not damaged records.
-      return observe.call(this, now, { hole: hole && urgent, urgent });
+      return observe.call(this, now, { hasGap: hasGap && urgent, urgent });
     },
   });
 }

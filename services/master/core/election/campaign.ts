@@ -28,7 +28,7 @@ import type { ReplicaLog } from '#protocol/log/replica-log';
 import { nodeLabel } from '#protocol/node-label';
 import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
-import { isSameEpoch, type MessageOf, type Sender, saidEnd } from '#protocol/wire/messages';
+import { endFields, isSameEpoch, type MessageOf, type Sender } from '#protocol/wire/messages';
 import { majority } from '#protocol/write-concern';
 import type { MasterEffect } from '../events';
 import { type BootstrapFacts, isTornBootstrap, mayBootstrap } from './bootstrap';
@@ -340,7 +340,7 @@ export class Campaign {
 
   private message(): MessageOf<'claim'> {
     const { outline } = this.log;
-    return { type: 'claim', ...this.epochId, ...this.options.self, ...saidEnd(outline.last, outline.lastSeq) };
+    return { type: 'claim', ...this.epochId, ...this.options.self, ...endFields(outline.last, outline.lastSeq) };
   }
 }
 

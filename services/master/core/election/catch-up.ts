@@ -20,7 +20,7 @@ import { BATCH_RECORDS_MAX } from '#protocol/limits';
 import { isAtLeastAsUpToDate } from '#protocol/log/outline';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import { trace } from '#protocol/trace';
-import { type MessageOf, type Sender, saidEnd } from '#protocol/wire/messages';
+import { endFields, type MessageOf, type Sender } from '#protocol/wire/messages';
 import type { MasterEffect } from '../events';
 import type { Refuser } from './election';
 
@@ -69,7 +69,7 @@ export class CatchUp {
     this.askAt = now + RETRY_MS;
     const { index, epoch: lastEpoch, reign: lastReign } = this.log.outline.last;
     const { store, last, lastSeq } = this.source;
-    const expects = { store, ...saidEnd(last, lastSeq) };
+    const expects = { store, ...endFields(last, lastSeq) };
     const range = { from: index + 1, lastEpoch, lastReign, limit: BATCH_RECORDS_MAX };
     this.awaits = this.awaits === 'nothing' ? 'records' : 'probe';
     const probe = this.awaits === 'probe' ? ({ probe: true } as const) : {};

@@ -116,7 +116,7 @@ export class Announcer {
     const { node } = self;
     const { durableIndex: headIndex, durableSeq: head, advertisedCommit: commit } = log;
     const { purgeSeq: purge } = log;
-    const positions = { headIndex, head, commit, ...log.saidFirst, ...(purge > 1 && { purge }) };
+    const positions = { headIndex, head, commit, ...log.trimFields, ...(purge > 1 && { purge }) };
     const reserve = members.lacksSpace ? ({ useReserve: true } as const) : {};
     const { httpUrl } = adapter;
     const removed = [...members.removed];

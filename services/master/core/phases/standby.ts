@@ -10,7 +10,7 @@ import { electionTimeoutMs } from '#protocol/election-timeout';
 import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
 import { includesVoter, sameVoter } from '#protocol/voters';
-import { type MessageOf, type Sender, saidEnd } from '#protocol/wire/messages';
+import { endFields, type MessageOf, type Sender } from '#protocol/wire/messages';
 import { Campaign } from '../election/campaign';
 import { PreCampaign } from '../election/pre-campaign';
 import type { Step } from '../events';
@@ -139,7 +139,7 @@ export class Standby implements Phase {
     if (round === null) return;
     const { epoch, reign } = hardState.current;
     const sender = { epoch, reign, log: hardState.identity, node: self.node };
-    const end = saidEnd(log.durableEnd, log.outline.seqAt(log.durableIndex));
+    const end = endFields(log.durableEnd, log.outline.seqAt(log.durableIndex));
     out.push({ do: 'broadcast', message: { type: 'prevote', ...sender, round, end } });
   }
 

@@ -52,11 +52,11 @@ export class GapRepair {
   constructor(private readonly gapTimeoutMs: number) {}
 
   /**
-   * Records whether there is a gap, and returns true if it has just opened. `hole` is true for a gap, and has
-   * nothing to do with damaged records. An `urgent` gap cannot fill by itself, and is fetched at once.
+   * Records whether there is a gap, and returns true if it has just opened. An `urgent` gap cannot fill by
+   * itself, and is fetched at once.
    */
-  observe(now: number, { hole, urgent }: { readonly hole: boolean; readonly urgent: boolean }): boolean {
-    if (!hole) {
+  observe(now: number, { hasGap, urgent }: { readonly hasGap: boolean; readonly urgent: boolean }): boolean {
+    if (!hasGap) {
       this.close();
       return false;
     }

@@ -23,7 +23,7 @@ interface IntegrityParts {
   readonly outline: OutlineView;
   readonly log: Pick<ReplicaLog, 'baseIndex'>;
   /** The ballot. Its `id` is the current epoch, reign and log, which every fetch names. */
-  readonly following: { readonly id: Sender };
+  readonly following: { readonly sender: Sender };
 }
 
 /** Times are in milliseconds of the monotonic clock. */
@@ -105,7 +105,7 @@ export class Integrity {
     const { asking: index, found } = this.search;
     if (found !== null && !this.isReported) {
       this.isReported = true;
-      const facts = { seq: this.differsAt, index: found, epoch: following.id.epoch };
+      const facts = { seq: this.differsAt, index: found, epoch: following.sender.epoch };
       out.push(trace('error', 'log.difference-found', facts));
     }
     if (index === null) return;
@@ -118,6 +118,6 @@ export class Integrity {
       limit: 1,
       withChecksum: true,
     } as const;
-    out.push({ do: 'send', to: null, message: { type: 'fetch', ...following.id, node, ...range } });
+    out.push({ do: 'send', to: null, message: { type: 'fetch', ...following.sender, node, ...range } });
   }
 }

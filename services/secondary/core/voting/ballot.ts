@@ -24,7 +24,7 @@ import { isAtLeastAsUpToDate } from '#protocol/log/outline';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
-import { type EpochId, endOf, isSameEpoch, type MessageOf, type Sender, saidEnd } from '#protocol/wire/messages';
+import { type EpochId, endFields, endOf, isSameEpoch, type MessageOf, type Sender } from '#protocol/wire/messages';
 import type { SecondaryEffect } from '../events';
 
 /**
@@ -43,7 +43,7 @@ export interface BallotParts {
   readonly inMemory: boolean;
   /** The log that the settings name (`LOG_ID`), or null if they allow any. */
   readonly logId: Identity | null;
-  readonly log: Pick<ReplicaLog, 'outline' | 'commitIndex' | 'durableCommitIndex' | 'trimPoint' | 'saidFirst'>;
+  readonly log: Pick<ReplicaLog, 'outline' | 'commitIndex' | 'durableCommitIndex' | 'trimPoint' | 'trimFields'>;
 }
 
 /** Other code reads `isDurable`, but only the methods change it. */
@@ -77,7 +77,7 @@ export class Ballot {
   /**
    * The id of the current epoch: its number, reign and log. Every message of this node carries these fields.
    */
-  get id(): Sender {
+  get sender(): Sender {
     return { epoch: this.hardState.epoch, reign: this.hardState.reign, log: this.identity };
   }
 
@@ -202,12 +202,12 @@ export class Ballot {
     const granted = this.grants(message);
     const { self, log, inMemory } = this.parts;
     const { outline } = log;
-    const end = saidEnd(outline.last, outline.lastSeq);
+    const end = endFields(outline.last, outline.lastSeq);
     const voters = [...(outline.newestConfiguration().members?.voters ?? [])];
     const storeKind = inMemory ? 'memory' : 'disk';
     const { epoch: claimed } = message;
-    const vote = { granted, claimed, ...end, storeKind, voters, ...log.saidFirst, ...ability } as const;
-    out.push({ do: 'send', to, message: { type: 'vote', ...this.id, ...self, ...vote } });
+    const vote = { granted, claimed, ...end, storeKind, voters, ...log.trimFields, ...ability } as const;
+    out.push({ do: 'send', to, message: { type: 'vote', ...this.sender, ...self, ...vote } });
     const event = granted ? 'vote.granted' : 'vote.refused';
     const key = `${voterKey(message)} ${claimed}`;
     if (this.traced[event] !== key) out.push(trace('info', event, { peer: message.node, epoch: claimed }));

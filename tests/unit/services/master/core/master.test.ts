@@ -4,7 +4,7 @@ import type { MasterCoreSettings } from '#master/core/settings';
 import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
 import { controlRecord, type LogRecord } from '#protocol/record';
-import { saidEnd } from '#protocol/wire/messages';
+import { endFields } from '#protocol/wire/messages';
 
 const SETTINGS: MasterCoreSettings = {
   node: 'master',
@@ -300,7 +300,7 @@ test('a promotable node keeps the lock while it listens for a master, however lo
   const lone = new Lone({ promotable: true, quorumAppend: true, ...times }, records);
   const { outline, epoch } = lone.machine.view;
   const sender = { epoch: epoch.epoch, reign: LOG, log: LOG, node: 's1', store: 'S1', httpUrl: '' };
-  const join = { type: 'join', ...sender, ...saidEnd(outline.last, 0), storeKind: 'disk' } as const;
+  const join = { type: 'join', ...sender, ...endFields(outline.last, 0), storeKind: 'disk' } as const;
   lone.tell({ type: 'up', freshBroker: false, reign: LOG }, { type: 'wire', replyTo: 's1', message: join });
   for (; lone.now <= 10_000; lone.now += 100) lone.tell({ type: 'tick', reign: 'dddddddddddddddd', random: 0.99 });
   expect(lone.machine.view.leaderStatus.hasReleasedLock).toBe(false);

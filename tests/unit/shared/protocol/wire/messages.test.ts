@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { IDENTITY_LENGTH_MAX } from '#protocol/identity';
 import type { LogEnd } from '#protocol/log/outline';
 import { REMOVED_MAX } from '#protocol/record';
-import { endOf, isSameEpoch, saidEnd, wireSchemas } from '#protocol/wire/messages';
+import { endFields, endOf, isSameEpoch, wireSchemas } from '#protocol/wire/messages';
 
 type Kind = keyof typeof wireSchemas;
 
@@ -260,15 +260,15 @@ test.each([
 
 test('the end of a log is said in the fields that vote requests, votes and joins have', () => {
   const end: LogEnd = { index: 4, epoch: 2, reign: 'r2', log: 'r1' };
-  expect(saidEnd(end, 2)).toEqual(END);
-  expect(Object.keys(wireSchemas.claim.shape)).toEqual(expect.arrayContaining(Object.keys(saidEnd(end, 2))));
+  expect(endFields(end, 2)).toEqual(END);
+  expect(Object.keys(wireSchemas.claim.shape)).toEqual(expect.arrayContaining(Object.keys(endFields(end, 2))));
 });
 
 test('the end of any log comes back from what was said, whatever else the message says', () => {
   const end = fc.record({ index: fc.nat(), epoch: fc.nat(), reign: fc.string(), log: fc.option(fc.string()) });
   fc.assert(
     fc.property(end, fc.nat(), (said, lastSeq) => {
-      expect(endOf({ ...VALID.claim, ...saidEnd(said, lastSeq) })).toEqual(said);
+      expect(endOf({ ...VALID.claim, ...endFields(said, lastSeq) })).toEqual(said);
     }),
   );
 });

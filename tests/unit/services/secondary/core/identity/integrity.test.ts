@@ -29,7 +29,7 @@ function outlineOf(length: number, half: number): LogOutline {
 }
 
 function integrityOf(outline: LogOutline, baseIndex = 0): Integrity {
-  return new Integrity({ node: 's1', outline, log: { baseIndex }, following: { id: SENDER } }, RETRY_MS);
+  return new Integrity({ node: 's1', outline, log: { baseIndex }, following: { sender: SENDER } }, RETRY_MS);
 }
 
 type Fetch = MessageOf<'fetch'>;

@@ -38,7 +38,7 @@ function ballotOf({ epochs = [], commit = 0, hardState = {}, ...parts }: Given =
     commitIndex: commit,
     durableCommitIndex: commit,
     trimPoint: new TrimPoint(undefined),
-    saidFirst: {},
+    trimFields: {},
   };
   const given = { self: SELF, inMemory: false, logId: null, log, ...parts };
   return new Ballot(given, { ...NO_HARD_STATE, commit, ...hardState });
@@ -111,7 +111,7 @@ test.each<[what: string, given: Given, expected: Identity | null]>([
   ['the settings where there is nothing else', { logId: 'r5' }, 'r5'],
 ])('a node knows its log by %s', (_, given, expected) => {
   expect(ballotOf(given).identity).toBe(expected);
-  expect(ballotOf(given).id.log).toBe(expected);
+  expect(ballotOf(given).sender.log).toBe(expected);
 });
 
 describe('an epoch is above the current one', () => {
@@ -297,7 +297,7 @@ test('the commit index is saved when it has risen, and nothing else is on its wa
     commitIndex: 1,
     durableCommitIndex: 1,
     trimPoint: new TrimPoint(undefined),
-    saidFirst: {},
+    trimFields: {},
   };
   const parts = { self: SELF, inMemory: false, logId: null, log };
   const ballot = new Ballot(parts, { ...NO_HARD_STATE, commit: 1 });
@@ -348,7 +348,7 @@ describe('the answer to a vote request', () => {
     const ballot = ballotOf({ epochs: [1, 2], hardState: { epoch: 5, reign: 'r5', log: 'r1', identity: 'r1' } });
     const refusal = { granted: false, claimed: 9, epoch: 5, reign: 'r5', log: 'r1', lastIndex: 3, voters: VOTERS };
     expect(voteOf(ballot, voteRequest({ log: 'r9' }))).toMatchObject({ message: refusal });
-    expect(ballot.id).toEqual({ epoch: 5, reign: 'r5', log: 'r1' });
+    expect(ballot.sender).toEqual({ epoch: 5, reign: 'r5', log: 'r1' });
     expect(ballot.isDurable).toBe(true);
   });
 });
