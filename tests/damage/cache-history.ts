@@ -12,7 +12,7 @@ import { TrimmedError } from '#storage/log-store';
 import { isRepairing } from '#storage/storage-fault';
 import { NO_LIMITS, RecordSource } from '#tests/contract/log-records';
 import { CrashingFileSystem } from '#tests/unit/shared/storage/disk/crashing-file-system';
-import { belongingOptions, countReads, randomOf, storeOn } from '#tests/unit/shared/storage/disk/disk-harness';
+import { countReads, openOrSalvageOptions, randomOf, storeOn } from '#tests/unit/shared/storage/disk/disk-harness';
 import { flipEntry, LOG, textOf } from '#tests/unit/shared/storage/disk/repair/damaged-store';
 import { pick } from './faults';
 
@@ -107,7 +107,7 @@ class CacheHistory {
       progress = await store.takeSnapshot(await master.readSnapshot(master.baseIndex, progress.next));
     await store.installSnapshot();
     await store.close();
-    this.store = (await openOrSalvage(belongingOptions(this.disk))).opened.store;
+    this.store = (await openOrSalvage(openOrSalvageOptions(this.disk))).opened.store;
     await this.append(1);
   }
 

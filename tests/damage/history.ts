@@ -47,7 +47,7 @@ class History implements World {
       segmentBytes: this.pick([3_000, 12_000, 60_000]),
       aheadBytes: this.pick([0, 0, 8_000]),
       checkpointBytes: this.pick([4_000, Infinity]),
-      runIds: this.pick([30, 1_000]),
+      memtableSize: this.pick([30, 1_000]),
       splitBytes: 5_000,
     };
     this.nodes = ['a', 'b', 'c', 'd', 'e'].slice(0, this.pick([1, 3, 3, 5])).map((name) => new StoreNode(name, this));

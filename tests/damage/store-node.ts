@@ -10,7 +10,7 @@ import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import type { DiskLogStore } from '#storage/disk/store';
 import { isDamage, isOutOfResources, isTransient } from '#storage/storage-fault';
 import { CrashingFileSystem, type CrashKind, type Random } from '#tests/unit/shared/storage/disk/crashing-file-system';
-import { belongingOptions, type SmallSizes } from '#tests/unit/shared/storage/disk/disk-harness';
+import { openOrSalvageOptions, type SmallSizes } from '#tests/unit/shared/storage/disk/disk-harness';
 import { LOG, readableSeqs } from '#tests/unit/shared/storage/disk/repair/damaged-store';
 import { blamedFiles, excuseReadErrors, renameManifest } from './faults';
 import {
@@ -110,7 +110,7 @@ export class StoreNode {
       const { crashAt } = disk;
       if (world.isHostile && world.random() < 0.3) disk.crashAt = disk.operations + Math.ceil(60 * world.random());
       try {
-        const found = await openOrSalvage({ ...belongingOptions(disk), ...world.sizes, nodeId, onDamage });
+        const found = await openOrSalvage({ ...openOrSalvageOptions(disk), ...world.sizes, nodeId, onDamage });
         disk.crashAt = crashAt;
         if (!disk.isCrashed) return { ...found, excused, faults };
       } catch (error) {

@@ -60,7 +60,7 @@ interface OpenedOrSalvaged {
 type Change = Pick<Salvage, 'why' | 'what' | 'folder'>;
 
 /** The options of `openOrSalvage`. */
-export interface BelongingOptions extends DiskOptions {
+export interface OpenOrSalvageOptions extends DiskOptions {
   /** The log id in the node's settings, or null to accept any log. */
   readonly logId: string | null;
   /** The current time in milliseconds since 1970. It becomes part of the name of a set-aside folder. */
@@ -71,7 +71,7 @@ export interface BelongingOptions extends DiskOptions {
  * Opens the store, and reports whether it was repaired. Rejects with a `StorageError`. If the folder holds
  * another log, it changes nothing and rejects with a `ForeignStoreError`.
  */
-export async function openOrSalvage(given: BelongingOptions): Promise<OpenedOrSalvaged> {
+export async function openOrSalvage(given: OpenOrSalvageOptions): Promise<OpenedOrSalvaged> {
   await refuseFailingDisk(given);
   const options = { ...given, fileSystem: toleratingBadSectors(given.fileSystem) };
   // An interrupted installation or repair may have left the folder without store.json, but its note names the
@@ -101,7 +101,7 @@ export async function openOrSalvage(given: BelongingOptions): Promise<OpenedOrSa
 /**
  * Finishes a pending snapshot installation or an interrupted repair. Resolves with null if there is neither.
  */
-async function resume(options: BelongingOptions): Promise<Change | null> {
+async function resume(options: OpenOrSalvageOptions): Promise<Change | null> {
   const salvage = await readSalvage(options);
   let plan = await readRepair(options);
   const isInstalled = salvage !== null && plan === null && (await install(options, salvage));
@@ -150,7 +150,7 @@ async function repair(location: StoreLocation, plan: RepairPlan): Promise<Change
 }
 
 /** Tries to open the store. Resolves with the open store, or with the reason why it needs a repair. */
-async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | Finding> {
+async function openOrFind(options: OpenOrSalvageOptions): Promise<OpenedDiskStore | Finding> {
   if (await isRenewalAsked(options)) {
     const { damage, keptIndex } = await readRenewal(options);
     if (damage !== undefined) return { why: 'damaged', what: `${options.directory}: ${damage}`, keptIndex };
@@ -185,7 +185,7 @@ function replacedBy({ why, what, folder }: Change, { directory }: StoreLocation,
 
 /** Throws a `ForeignStoreError` if the store's log has another name or id than the node's settings. */
 async function checkBelongs(
-  { fileSystem, directory, logName, logId }: BelongingOptions,
+  { fileSystem, directory, logName, logId }: OpenOrSalvageOptions,
   known: { readonly logName: string | null; readonly log: Identity | null } | null,
 ): Promise<void> {
   const name = known?.logName ?? null;

@@ -65,7 +65,7 @@ export interface DiskOptions {
    */
   readonly repairWaitMs?: number;
   /** The number of postings at which an index writes a run, for tests. */
-  readonly runIds?: number;
+  readonly memtableSize?: number;
   /** The size of a piece of a snapshot, for tests. */
   readonly pieceBytes?: number;
   /** The bytes that one step of a segment split copies, for tests. */

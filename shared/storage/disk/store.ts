@@ -170,7 +170,7 @@ export class DiskLogStore implements LogStore {
       holes,
       flushableIndex,
       makeCheckpoint: () => this.appending.makeCheckpoint(),
-      keep: (fails, change) => changes.keep(fails, change),
+      changeSmallFiles: (fails, change) => changes.changeSmallFiles(fails, change),
       inTurn: changes.inTurn,
       invalidateReads,
     });
@@ -280,11 +280,11 @@ export class DiskLogStore implements LogStore {
       await files.save(hardState, this.outline.controlCountAt(hardState.commit));
       this.repairing.safeguards.update();
     };
-    return this.changes.keep('the hard state could not be made durable', save, { check, isEssential });
+    return this.changes.changeSmallFiles('the hard state could not be made durable', save, { check, isEssential });
   }
 
   renew(abandonment?: Abandonment): Promise<void> {
-    return this.changes.keep('the request for a new store could not be made durable', (files) =>
+    return this.changes.changeSmallFiles('the request for a new store could not be made durable', (files) =>
       files.askRenewal(abandonment),
     );
   }
@@ -311,7 +311,7 @@ export class DiskLogStore implements LogStore {
   }
 
   async consumePermission(): Promise<void> {
-    await this.changes.keep('the permission to bootstrap a log could not be removed', (files) =>
+    await this.changes.changeSmallFiles('the permission to bootstrap a log could not be removed', (files) =>
       files.removePermission(),
     );
     this.mayBootstrap = false;

@@ -10,7 +10,7 @@ import { serveMaster } from './master-service';
 
 /** A store that can be trimmed. Its files are in memory. */
 export const trimmableStore = () =>
-  storeOn(CrashingFileSystem.empty(), { segmentBytes: 2 ** 20, cacheBytes: 2 ** 20, runIds: 4_096 });
+  storeOn(CrashingFileSystem.empty(), { segmentBytes: 2 ** 20, cacheBytes: 2 ** 20, memtableSize: 4_096 });
 
 export async function startLoneMaster(env = { SECONDARIES: '' }, { store = new MemoryLogStore(), ...limits } = {}) {
   const settings = readMasterSettings(env);

@@ -89,7 +89,7 @@ export async function searchPoint(file: OpenFile, segment: Segment, index: numbe
   let misses = 0;
   let hopBytesLeft = 0;
   while (segment.isFar(index)) {
-    const { truncations } = segment;
+    const { generation } = segment;
     const span = segment.spanOf(index);
     const { position, end, lastIndex } = span;
     const framesAhead = index - position.index;
@@ -101,7 +101,7 @@ export async function searchPoint(file: OpenFile, segment: Segment, index: numbe
     const bytes = Math.ceil(isHop ? FRAME_HEADER_BYTES : probeBytes);
     const frames = await framesFrom(file, span, isHop ? position.offset : aimAt(span, index, { hits, misses }), bytes);
     // The segment was truncated or has discarded its read points during the read, so the result may be stale.
-    if (segment.truncations !== truncations) continue;
+    if (segment.generation !== generation) continue;
     if (isHop && frames[0]?.index !== position.index + 1) return position;
     if (isHop) {
       hopBytesLeft -= FRAME_HEADER_BYTES;

@@ -107,7 +107,7 @@ export class Segment {
    * The number of calls of `endAt` and `forgetPoints`. A reader compares it before and after an `await`: if
    * it is unchanged, the positions that the reader has found are still valid.
    */
-  truncations = 0;
+  generation = 0;
   /** True if the open has found the segment's header damaged or torn. */
   lacksHeader = false;
 
@@ -179,7 +179,7 @@ export class Segment {
    * taken points from a sector that the disk has written to the wrong place.
    */
   forgetPoints(): void {
-    this.truncations += 1;
+    this.generation += 1;
     this.points.truncateAfter(0);
     this.unread = this.endPosition;
   }
@@ -201,7 +201,7 @@ export class Segment {
   /** Moves the end of the segment to this position, and discards the read points after it. */
   endAt(position: ScanPosition): void {
     const { index, offset, running } = position;
-    this.truncations += 1;
+    this.generation += 1;
     if (this.unread !== null && this.unread.offset > offset) this.unread = position;
     this.lastIndex = index;
     this.end = offset;

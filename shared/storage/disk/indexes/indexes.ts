@@ -312,9 +312,9 @@ export class StoreIndexes implements StreamLookups {
     return this.streams.range(stream, range).map(streamPostingOf);
   }
 
-  recentUpTo(index: number): SavedIndexes {
+  memtableUpTo(index: number): SavedIndexes {
     const { ids, streams, consumers } = this;
-    return { ids: ids.recentUpTo(index), streams: streams.recentUpTo(index), consumers: consumers.saved };
+    return { ids: ids.memtableUpTo(index), streams: streams.memtableUpTo(index), consumers: consumers.saved };
   }
 
   /** Whether the runs still reach as far as they did when the checkpoint was written. */

@@ -59,7 +59,7 @@ export interface KeyIndexOptions {
   /**
    * The number of postings at which the memtable is flushed. Tests set it to override `MEMTABLE_POSTINGS`.
    */
-  readonly runIds?: number;
+  readonly memtableSize?: number;
 }
 
 /** The contents of the memtable, as a checkpoint stores them. */
@@ -133,7 +133,7 @@ export class KeyIndex {
     /** The runs in log order. Each run begins directly after the previous one. */
     private readonly runs: SortedRun[],
   ) {
-    this.memtableSize = options.runIds ?? MEMTABLE_POSTINGS;
+    this.memtableSize = options.memtableSize ?? MEMTABLE_POSTINGS;
     this.flushAt = this.memtableSize;
     this.memtable = new Memtable(2 * this.memtableSize);
     for (const run of runs) this.adopt(run);
@@ -148,7 +148,7 @@ export class KeyIndex {
     const { fileSystem, directory, storeId, neededTo = 0 } = options;
     // A damage mark may stand for damaged fences, so all fences and filters are then verified at once.
     const isMarked = (await readMarks(options)).length > 0;
-    const lazyFrom = isMarked ? undefined : LAZY_FILTER_MEMTABLES * (options.runIds ?? MEMTABLE_POSTINGS);
+    const lazyFrom = isMarked ? undefined : LAZY_FILTER_MEMTABLES * (options.memtableSize ?? MEMTABLE_POSTINGS);
     const { runs, unusable } = await openRuns(options, storeId, lazyFrom);
     const index = new KeyIndex(options, runs);
     if (index.completeTo < neededTo) {
@@ -196,7 +196,7 @@ export class KeyIndex {
   }
 
   /** Returns the memtable's postings up to `index`, for a checkpoint. */
-  recentUpTo(index: number): SavedPostings {
+  memtableUpTo(index: number): SavedPostings {
     return { completeTo: this.completeTo, places: this.memtable.upTo(index).toString('base64') };
   }
 
@@ -438,7 +438,7 @@ export class KeyIndex {
         to,
         level: 0,
         salt: this.salt,
-        idsMax: postings.length / POSTING_BYTES,
+        postingsMax: postings.length / POSTING_BYTES,
       };
       const run = await this.write(plan, piecesOf(postings));
       // A truncation during the write may have lowered `flushingTo`.
@@ -487,7 +487,7 @@ export class KeyIndex {
     const postingsMax = inputs.reduce((sum, { trailer }) => sum + trailer.count, 0);
     // The new run ends at `savedTo`, not at `visibleTo`: a crash would undo a truncation that is not saved
     // yet.
-    const plan = { from: first.from, to: last.savedTo, level: level + 1, salt, idsMax: postingsMax };
+    const plan = { from: first.from, to: last.savedTo, level: level + 1, salt, postingsMax: postingsMax };
     const postings = mergedPostings(inputs, plan.to, this.compactTo);
     const run = await this.write(plan, this.withFlushes(postings, stableIndex, level));
     run.visibleTo = last.visibleTo;
@@ -523,7 +523,7 @@ export class KeyIndex {
     if (first === undefined || last === undefined) return;
     const { level, salt } = last.trailer;
     const run = await this.write(
-      { from: first.from, to: last.savedTo, level, salt, idsMax: 0 },
+      { from: first.from, to: last.savedTo, level, salt, postingsMax: 0 },
       piecesOf(Buffer.alloc(0)),
     );
     this.runs.splice(0, old.length, run);

@@ -65,7 +65,7 @@ export class Appending {
     this.parts.cache.evict(this.parts.writer.stableIndex);
     indexes
       .flushIfLarge(this.flushableIndex)
-      .catch((cause) => this.changes.failBeside('an index could not be written', cause));
+      .catch((cause) => this.changes.failInBackground('an index could not be written', cause));
   }
 
   /**
@@ -81,7 +81,7 @@ export class Appending {
       storeId: files.storeId,
       log: covered,
       ...outlineToSave(outline, lastIndex, log.base.index),
-      ...indexes.recentUpTo(lastIndex),
+      ...indexes.memtableUpTo(lastIndex),
     };
   }
 
@@ -100,7 +100,7 @@ export class Appending {
     const kinds = records.filter(({ control }) => control !== null).map(({ control }) => control?.control);
     if (!kinds.includes('format') && !kinds.includes('trim')) return null;
     const format = kinds.includes('format') ? STREAMS_FORMAT : TRIMMED_FORMAT;
-    const prepared = this.changes.keep('the format of the store could not be changed', (files) =>
+    const prepared = this.changes.changeSmallFiles('the format of the store could not be changed', (files) =>
       files.raiseFormat(format),
     );
     // The writer awaits this promise only later, so a rejection must not count as unhandled until then.

@@ -1,7 +1,7 @@
 /**
  * Admits and orders the changes to an open store, and decides which of their faults stop the store.
  *
- * There are two queues. Changes of small files, such as the hard state, go through `keep`. Changes of
+ * There are two queues. Changes of small files, such as the hard state, go through `changeSmallFiles`. Changes of
  * segments go through the writer, between two groups (`inTurn`).
  */
 import { closedFault, fatalFault, isDamage, isOutOfSpace, isTransient, storageFault } from '#storage/storage-fault';
@@ -27,7 +27,7 @@ export class StoreChanges {
    */
   wasRefusedSpace = false;
   /** The end of the queue of small-file changes. */
-  private keeping: Promise<void> = Promise.resolve();
+  private smallFileChanges: Promise<void> = Promise.resolve();
 
   constructor(private readonly parts: ChangeParts) {}
 
@@ -42,7 +42,7 @@ export class StoreChanges {
 
   /** Resolves when the small-file changes that were queued so far have ended. Never rejects. */
   settled(): Promise<void> {
-    return this.keeping;
+    return this.smallFileChanges;
   }
 
   checkOpen(): void {
@@ -64,14 +64,14 @@ export class StoreChanges {
    *
    * @param fails the beginning of the error message
    */
-  async keep(
+  async changeSmallFiles(
     fails: string,
     change: (files: StoreFiles) => Promise<void>,
     { check = (): void => undefined, isEssential = (): boolean => true } = {},
   ): Promise<void> {
     this.checkWritable();
     const { files, space } = this.parts;
-    const keeping = this.keeping.then(async () => {
+    const changed = this.smallFileChanges.then(async () => {
       if (this.parts.writer.failure !== null) throw this.parts.writer.failure;
       check();
       try {
@@ -83,13 +83,13 @@ export class StoreChanges {
         throw fault;
       }
     });
-    this.keeping = keeping.catch(() => undefined);
-    return keeping;
+    this.smallFileChanges = changed.catch(() => undefined);
+    return changed;
   }
 
-  /** Runs a change like `keep`, but does not spend the ballast on it. */
-  readonly keepIfSpace = (fails: string, change: () => Promise<void>): Promise<void> =>
-    this.keep(fails, change, { isEssential: () => false });
+  /** Runs a change like `changeSmallFiles`, but does not spend the ballast on it. */
+  readonly changeSmallFilesIfSpace = (fails: string, change: () => Promise<void>): Promise<void> =>
+    this.changeSmallFiles(fails, change, { isEssential: () => false });
 
   /**
    * Runs a change of segments between two groups of the writer. If an unreadable sector is in the way, the
@@ -103,7 +103,7 @@ export class StoreChanges {
   /**
    * Stops the store because background work has failed, which no caller waits for. Damage is also reported.
    */
-  failBeside(what: string, cause: unknown): void {
+  failInBackground(what: string, cause: unknown): void {
     if (isDamage(cause)) this.parts.onDamage(cause);
     this.parts.writer.fail(storageFault(what, cause));
   }

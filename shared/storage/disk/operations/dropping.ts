@@ -33,7 +33,7 @@ interface DroppingParts extends StoreParts {
   readonly flushableIndex: () => number;
   readonly makeCheckpoint: () => Checkpoint | null;
   /** Runs a change of small files after the earlier changes. `fails` begins the error message. */
-  readonly keep: (fails: string, change: () => Promise<void>) => Promise<void>;
+  readonly changeSmallFiles: (fails: string, change: () => Promise<void>) => Promise<void>;
   /** Runs a change of segments between two groups of the writer. */
   readonly inTurn: (work: () => Promise<void>) => Promise<void>;
   /** Makes the reads under way start again, because records were moved or dropped. */
@@ -67,7 +67,7 @@ export class Dropping {
    * Rejects with `repairing` if damage blocks the drop.
    */
   dropUpTo(index: number, isExact: boolean): Promise<void> {
-    return this.between(async () => {
+    return this.exclusively(async () => {
       const { completeTo } = this.parts.indexes;
       // Records whose postings are missing cannot be dropped until they are repaired. The segments before
       // them go first, because that repair may need their space for a snapshot.
@@ -83,7 +83,7 @@ export class Dropping {
   }
 
   /** Runs `work` in the queue of the drops, so that no drop moves or removes segments meanwhile. */
-  between<T>(work: () => Promise<T>): Promise<T> {
+  exclusively<T>(work: () => Promise<T>): Promise<T> {
     const done = this.last.then(work);
     this.last = done.catch(() => undefined);
     return done;
@@ -95,11 +95,11 @@ export class Dropping {
   }
 
   private async dropExactly(index: number): Promise<void> {
-    const { log, outline, files, indexes, setAside, keep } = this.parts;
+    const { log, outline, files, indexes, setAside, changeSmallFiles } = this.parts;
     // Only an operator's purge erases the names of consumers.
     this.hasPurgedNames = indexes.consumers.purgeBelow(outline.purgeAt(files.hardState.commit)) || this.hasPurgedNames;
     if (this.hasPurgedNames) {
-      await keep('the names of consumers could not be erased', () => this.keepConsumers(log.base.index));
+      await changeSmallFiles('the names of consumers could not be erased', () => this.keepConsumers(log.base.index));
       await this.replaceCheckpoint();
       this.hasPurgedNames = false;
     }
@@ -120,7 +120,7 @@ export class Dropping {
   }
 
   /**
-   * Saves the consumers of the records up to `baseIndex` in consumers.json. The caller must be inside `keep`.
+   * Saves the consumers of the records up to `baseIndex` in consumers.json. The caller must be inside `changeSmallFiles`.
    */
   keepConsumers(baseIndex: number, location = this.parts.location): Promise<void> {
     const { indexes, outline } = this.parts;
@@ -138,7 +138,7 @@ export class Dropping {
   }
 
   /**
-   * Makes a segment begin right after the record at `index`. The caller must be inside `between`.
+   * Makes a segment begin right after the record at `index`. The caller must be inside `exclusively`.
    *
    * The later records move to new segments in pieces, from the end backwards, and holes move with them. On a
    * full disk the pieces shrink until they fit. Nothing before the record's nearest read point is read.
@@ -170,7 +170,7 @@ export class Dropping {
     const near = segment.positionNearEnd(bytesMax);
     const point = this.holeAround(segment, near.index)?.before ?? near;
     const at = point.index > index ? point : await holes.positionBehind(index);
-    const moving = holes.behind(segment, at.index);
+    const moving = holes.inSegment(segment, at.index);
     await log.split({ segment, at, holes: moving }, () => holes.move(moving, at.offset - SEGMENT_HEADER_BYTES));
   }
 
@@ -181,7 +181,7 @@ export class Dropping {
   private async checkMovable(segment: Segment, index: number): Promise<void> {
     const { holes } = this.parts;
     let obstacle = this.holeAround(segment, index);
-    for (const hole of holes.behind(segment, index))
+    for (const hole of holes.inSegment(segment, index))
       if (obstacle === undefined && hasFiller(await holes.bytesOf(hole))) obstacle = hole;
     if (obstacle !== undefined) throw repairingFault(`corruption has damaged ${holes.describe(obstacle)}`);
   }
@@ -192,7 +192,9 @@ export class Dropping {
    * frames between such holes may be misplaced.
    */
   private holeAround(segment: Segment, index: number): DamagedRange | undefined {
-    const unsized = this.parts.holes.behind(segment).filter(({ before, header }) => header?.index !== before.index + 1);
+    const unsized = this.parts.holes
+      .inSegment(segment)
+      .filter(({ before, header }) => header?.index !== before.index + 1);
     return unsized.some(({ after }) => after.index > index)
       ? unsized.find(({ before }) => before.index < index)
       : undefined;
@@ -206,14 +208,14 @@ export class Dropping {
    * remaining files.
    */
   private async dropSegments(index: number): Promise<void> {
-    const { location, files, outline, indexes, log, keep, flushableIndex, invalidateReads } = this.parts;
+    const { location, files, outline, indexes, log, changeSmallFiles, flushableIndex, invalidateReads } = this.parts;
     const base = log.baseUpTo(index);
     if (base.index <= log.base.index) return;
-    // The indexes are written outside `keep`, because a large merge would delay saves of the hard state.
+    // The indexes are written outside `changeSmallFiles`, because a large merge would delay saves of the hard state.
     await indexes.flushTo(base.index, flushableIndex);
     await indexes.ids.forgetTo(forgottenIndexOf(outline, files.hardState.commit));
     const encoded = await encodeBase(baseAt(base, outline, indexes.ids.salt));
-    await keep('the beginning of the log could not be removed', async () => {
+    await changeSmallFiles('the beginning of the log could not be removed', async () => {
       await files.raiseFormat(TRIMMED_FORMAT);
       await this.keepConsumers(base.index);
       await writeBase(location, encoded);

@@ -46,7 +46,7 @@ export class Repairing {
       abandon: (lost) => parts.renew(lost).then(() => Promise.reject(damagedFault(lost.damage))),
       rollAfter: (index) => changes.inTurn(() => parts.log.rollAfter(index)),
     });
-    const fail = (error: unknown): void => changes.failBeside('a derived file could not be written', error);
+    const fail = (error: unknown): void => changes.failInBackground('a derived file could not be written', error);
     const damagedIndex = (): number => holes.open.at(-1)?.after.index ?? 0;
     this.safeguards = new Safeguards({ ...parts, damagedIndex, fail }, parts.controlCount);
   }
@@ -54,14 +54,14 @@ export class Repairing {
   async patch(records: readonly LogRecord[], prevChecksum?: number): Promise<void> {
     this.changes.checkWritable();
     await this.changes.orFault('damaged records could not be replaced', () =>
-      this.parts.dropping.between(() => this.filling.take(records, prevChecksum)),
+      this.parts.dropping.exclusively(() => this.filling.take(records, prevChecksum)),
     );
   }
 
   async reread(): Promise<void> {
     this.changes.checkWritable();
     await this.changes.orFault('a hole could not be filled', () =>
-      this.parts.dropping.between(() => this.filling.repair()),
+      this.parts.dropping.exclusively(() => this.filling.repair()),
     );
   }
 
@@ -73,7 +73,7 @@ export class Repairing {
     const { openSegments, report } = this.parts;
     for (const segment of segments) {
       try {
-        await this.parts.dropping.between(() =>
+        await this.parts.dropping.exclusively(() =>
           this.patchSegment(segment, 0, segment.headerFor(this.parts.files.storeId)),
         );
         report('store.repaired', { what: `the header of ${openSegments.pathOf(segment)}` });
@@ -97,10 +97,10 @@ export class Repairing {
     if (this.changes.isClosing) return;
     this.safeguards.update();
     this.parts.dropping
-      .between(() => this.filling.repair())
+      .exclusively(() => this.filling.repair())
       .catch((error: unknown) => {
         if (!isTransient(error) && !this.changes.isClosing)
-          this.changes.failBeside('a hole could not be filled', error);
+          this.changes.failInBackground('a hole could not be filled', error);
       });
   }
 
@@ -116,10 +116,10 @@ export class Repairing {
       return !changes.isClosing;
     };
     const { safeguards, repairHeaders } = this;
-    const { keepIfSpace: keep, inTurn } = changes;
+    const { changeSmallFilesIfSpace: changeSmallFiles, inTurn } = changes;
     this.repair();
     try {
-      return await new Scrub({ ...this.parts, safeguards, keep, inTurn, repairHeaders }, pace).run();
+      return await new Scrub({ ...this.parts, safeguards, changeSmallFiles, inTurn, repairHeaders }, pace).run();
     } catch (cause) {
       if (!changes.isClosing && changes.failure === null) throw storageFault('the store could not be scrubbed', cause);
       return null;

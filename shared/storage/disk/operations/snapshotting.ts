@@ -54,7 +54,9 @@ export class Snapshotting {
       await this.changes.orFault('the snapshot cannot be unpacked', () =>
         checkSpaceToUnpack(location, this.parts.log.bytes),
       );
-    return this.changes.keep('the snapshot could not be installed', () => beginInstallation(location, Date.now()));
+    return this.changes.changeSmallFiles('the snapshot could not be installed', () =>
+      beginInstallation(location, Date.now()),
+    );
   }
 
   async installIndexes(): Promise<boolean> {
@@ -67,12 +69,12 @@ export class Snapshotting {
       if ((await this.parts.checksumAt(index)) !== base?.running) return false;
       // A base must be the end of a segment.
       await this.parts.dropping.split(index);
-      await this.changes.keep(what, async (files) => {
+      await this.changes.changeSmallFiles(what, async (files) => {
         await files.raiseFormat(TRIMMED_FORMAT);
         await this.parts.snapshots.keepAs(ADOPTED);
       });
       return true;
     };
-    return this.changes.orFault(what, () => this.parts.dropping.between(install));
+    return this.changes.orFault(what, () => this.parts.dropping.exclusively(install));
   }
 }

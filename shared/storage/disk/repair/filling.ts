@@ -11,7 +11,7 @@
  * - The segment's *original*: its earlier file, which was set aside as unreadable (segments/rewrite.ts).
  * - The tail cache, and the outline, from which control records can be encoded again.
  *
- * No drop, split or other filling may run meanwhile, so the caller uses `Dropping.between`.
+ * No drop, split or other filling may run meanwhile, so the caller uses `Dropping.exclusively`.
  */
 
 import { nullIfMissing } from '#process/system-error';
@@ -92,7 +92,7 @@ export class Filling {
     // A complete copy is not kept. If it fails verification or cannot be written, the next node's copy can
     // then start from the beginning of the hole.
     hole.copy = index + wanted.length === after.index ? { ...before, records: [] } : copy;
-    await this.fill(hole, copy, holes.behind(hole.segment, after.index)[0]);
+    await this.fill(hole, copy, holes.inSegment(hole.segment, after.index)[0]);
   }
 
   /** Fills or narrows one hole from this node's own sources. */
@@ -222,7 +222,7 @@ export class Filling {
   private async widen(hole: OpenHole, copy: OpenHole['copy'], records: readonly LogRecord[]): Promise<boolean> {
     const { holes } = this.parts;
     const { segment, before } = hole;
-    const inSegment = holes.behind(segment);
+    const inSegment = holes.inSegment(segment);
     const damage = `${segment.name} has no room for ${holes.describe(hole)}: its end or the next segment is lost`;
     // At the next open, the survey (survey.ts) decides how many of the hole's records can stay.
     if (inSegment.length === 1) await this.parts.abandon({ keptIndex: hole.after.index - 1, damage });

@@ -127,7 +127,7 @@ export class Holes {
   }
 
   /** Returns the segment's holes that end after the record at `index`. By default, it returns all of them. */
-  behind(segment: Segment, index = 0): OpenHole[] {
+  inSegment(segment: Segment, index = 0): OpenHole[] {
     return this.open.filter((hole) => hole.segment === segment && hole.after.index > index);
   }
 
@@ -138,8 +138,8 @@ export class Holes {
   readonly areIn = async (names: readonly string[]): Promise<boolean> => {
     for (const segment of this.parts.log.all.filter(({ name }) => names.includes(name))) {
       if (await this.parts.log.isGone(segment)) continue;
-      if (this.behind(segment).length === 0) await this.verify(segment, 0, async () => true);
-      if (this.behind(segment).length > 0) return true;
+      if (this.inSegment(segment).length === 0) await this.verify(segment, 0, async () => true);
+      if (this.inSegment(segment).length > 0) return true;
     }
     return false;
   };
@@ -205,9 +205,9 @@ export class Holes {
     if (!(error instanceof DamagedFrame)) throw error;
     const segment = log.all.find((each) => openSegments.pathOf(each) === error.path);
     if (segment === undefined) return;
-    const { truncations } = segment;
+    const { generation } = segment;
     const done = this.isolating.then(() =>
-      segment.truncations === truncations ? this.confirm(segment, source) : undefined,
+      segment.generation === generation ? this.confirm(segment, source) : undefined,
     );
     this.isolating = done.catch(() => undefined);
     await done;
@@ -226,10 +226,10 @@ export class Holes {
     for (let rereads = 0; ; rereads += 1) {
       try {
         const start = index < segment.firstIndex ? segment.positionBefore(index) : await this.positionBehind(index);
-        const { truncations } = segment;
+        const { generation } = segment;
         segment.addPoint(start);
         for (const part of this.intactParts(segment, start))
-          if (segment.truncations === truncations && !(await this.parts.log.verify(segment, part, pace, source)))
+          if (segment.generation === generation && !(await this.parts.log.verify(segment, part, pace, source)))
             return false;
         return true;
       } catch (error) {
@@ -283,7 +283,7 @@ export class Holes {
    */
   forgetPoints(segment: Segment): void {
     segment.forgetPoints();
-    for (const hole of this.behind(segment)) segment.addPoint(hole.after);
+    for (const hole of this.inSegment(segment)) segment.addPoint(hole.after);
   }
 
   at(index: number): OpenHole | undefined {
@@ -305,10 +305,10 @@ export class Holes {
    */
   private async confirm(segment: Segment, source: SegmentFiles): Promise<void> {
     const { log, openSegments, files, invalidateReads } = this.parts;
-    const { truncations } = segment;
+    const { generation } = segment;
     const reading = source.withSegment(segment, (file) => this.newIn(segment, file));
     await Promise.allSettled([reading]);
-    if ((await log.isGone(segment)) || segment.truncations !== truncations) return;
+    if ((await log.isGone(segment)) || segment.generation !== generation) return;
     const found = await reading;
     this.forgetPoints(segment);
     invalidateReads();
@@ -324,6 +324,6 @@ export class Holes {
 
   /** Returns the ranges of synced frames from `start` on that lie outside the known holes. */
   private intactParts(segment: Segment, start = segment.positionBefore(0)): Between[] {
-    return intactParts(start, this.behind(segment, start.index), segment.endPosition);
+    return intactParts(start, this.inSegment(segment, start.index), segment.endPosition);
   }
 }

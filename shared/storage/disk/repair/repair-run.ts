@@ -13,10 +13,10 @@ import { levelOf } from '../indexes/runs/runs';
 import {
   BLOCK_BYTES,
   decodeTrailer,
-  ENTRIES_PER_BLOCK,
   encodeFences,
   encodeTrailer,
   isBlockIntact,
+  POSTINGS_PER_BLOCK,
   type RecordRange,
   runName,
   TRAILER_BYTES,
@@ -92,7 +92,7 @@ async function readPostings(file: OpenFile, visit: (block: Buffer, at: number) =
     offset += BLOCK_BYTES
   ) {
     // No record has index 0, so such a posting is padding.
-    for (let at = 0; at < ENTRIES_PER_BLOCK * POSTING_BYTES && indexAt(block, at) > 0; at += POSTING_BYTES) {
+    for (let at = 0; at < POSTINGS_PER_BLOCK * POSTING_BYTES && indexAt(block, at) > 0; at += POSTING_BYTES) {
       visit(block, at);
       count += 1;
     }

@@ -25,7 +25,7 @@ import {
 } from '../io/file-system';
 import { readSmallFile } from '../io/small-file';
 import { rewriteFile } from '../segments/rewrite';
-import { COPY } from '../segments/split';
+import { TEMPORARY_SEGMENT } from '../segments/split';
 import type { Pace, SegmentFiles } from '../segments/verifier';
 import { locationOf } from '../set-aside/folder';
 import type { StoreParts } from '../store-parts';
@@ -42,7 +42,7 @@ const ATTEMPTS_MAX = 3;
 
 /** The methods of `Dropping` (operations/dropping.ts) that a scrub needs. */
 interface ScrubDropping {
-  between<T>(work: () => Promise<T>): Promise<T>;
+  exclusively<T>(work: () => Promise<T>): Promise<T>;
   keepConsumers(baseIndex: number, location: StoreLocation): Promise<void>;
   replaceCheckpoint(): Promise<void>;
 }
@@ -52,7 +52,7 @@ interface ScrubParts extends StoreParts {
   readonly dropping: ScrubDropping;
   readonly safeguards: Safeguards;
   /** Runs a change of small files after the earlier changes. `fails` begins the error message. */
-  readonly keep: (fails: string, change: () => Promise<void>) => Promise<void>;
+  readonly changeSmallFiles: (fails: string, change: () => Promise<void>) => Promise<void>;
   /** Runs a change of segments between two groups of the writer. */
   readonly inTurn: (work: () => Promise<void>) => Promise<void>;
   readonly repairHeaders: (segments: readonly Segment[]) => Promise<void>;
@@ -80,8 +80,8 @@ export class Scrub {
    * the store must be reopened.
    */
   async run(): Promise<ScrubSource | null> {
-    const { log, indexes, checkpoints, keep } = this.parts;
-    await keep('a damaged file could not be written again', () =>
+    const { log, indexes, checkpoints, changeSmallFiles } = this.parts;
+    await changeSmallFiles('a damaged file could not be written again', () =>
       this.smallFiles().catch((cause) => Promise.reject(storageFault('the small files could not be verified', cause))),
     );
     // Rewriting the synced marker costs less than checking it.
@@ -123,7 +123,7 @@ export class Scrub {
     const { log, files, holes, repairHeaders } = this.parts;
     const { firstIndex, name } = segment;
     for (let attempt = 1; attempt <= ATTEMPTS_MAX && !(await log.isGone(segment)); attempt += 1) {
-      const { truncations } = segment;
+      const { generation } = segment;
       try {
         const found = await this.withName(name, async (file) => {
           const isOwn = await log.withOwnFile(segment, async (own) => isSameFile(own, file));
@@ -132,7 +132,7 @@ export class Scrub {
         });
         if (!(await holes.verify(segment, firstIndex - 1, this.pace, this.byName))) return false;
         if (!found.equals(segment.headerFor(files.storeId))) await repairHeaders([segment]);
-        if (segment.truncations !== truncations) continue;
+        if (segment.generation !== generation) continue;
         segment.unread = null;
         break;
       } catch (error) {
@@ -157,10 +157,10 @@ export class Scrub {
         .withOwnFile(segment, async (own) => isMissing || (await holes.newIn(segment, own)).length === 0)
         .catch(() => false);
       if (!isRestored) return;
-      await log.rewrite(segment, { temporary: COPY });
+      await log.rewrite(segment, { temporary: TEMPORARY_SEGMENT });
       this.parts.report('store.repaired', { what: join(location.directory, segment.name) });
     };
-    await dropping.between(() => inTurn(restore));
+    await dropping.exclusively(() => inTurn(restore));
     return isRestored;
   }
 

@@ -76,7 +76,7 @@ export class SegmentedLog {
   private readonly reader: SegmentReader;
   private readonly scattered: ScatteredReader;
   /** The truncation or rewrite that is under way, or else the last one. */
-  private truncating: Promise<void> = Promise.resolve();
+  private changing: Promise<void> = Promise.resolve();
   private readonly verified: Omit<VerifiedLog, 'withSegment'>;
   /** The last dropped record. All segments come after it. */
   base: LogPoint;
@@ -94,7 +94,7 @@ export class SegmentedLog {
     this.verified = {
       has: (segment) => segments.includes(segment),
       pathOf: (segment) => files.pathOf(segment),
-      truncationEnds: () => this.truncating.catch(() => undefined),
+      changeEnds: () => this.changing.catch(() => undefined),
     };
     const reader = new SegmentReader(files);
     this.files = files;
@@ -168,8 +168,8 @@ export class SegmentedLog {
     // halfway.
     await withFile(openDirectory(this.options.fileSystem, this.options.directory, what), async (folder) => {
       const file = await this.openOrFault(kept, what);
-      this.truncating = this.fatalIfFails(what, () => this.truncateTo(index, { kept, position, file, folder }));
-      await this.truncating;
+      this.changing = this.fatalIfFails(what, () => this.truncateTo(index, { kept, position, file, folder }));
+      await this.changing;
     });
   }
 
@@ -269,7 +269,7 @@ export class SegmentedLog {
 
   /** Waits for any truncation or rewrite, and then returns whether the segment has left the log. */
   async isGone(segment: Segment): Promise<boolean> {
-    await this.verified.truncationEnds();
+    await this.verified.changeEnds();
     return !this.segments.includes(segment);
   }
 
@@ -296,10 +296,10 @@ export class SegmentedLog {
     const rewrite = { ...how, name: segment.name, size: segment.end, header: segment.headerFor(this.options.storeId) };
     // The lease keeps a descriptor open, so that reads can use it while no file has the segment's name.
     const lease = this.files.lease(segment);
-    this.truncating = this.withOwnFile(segment, (own) => rewriteFile(this.options, own, rewrite))
+    this.changing = this.withOwnFile(segment, (own) => rewriteFile(this.options, own, rewrite))
       .then(() => this.files.reopen(segment))
       .finally(() => this.files.release(lease));
-    await this.truncating;
+    await this.changing;
     if (segment === this.segments.at(-1)) await this.closeActive();
   }
 

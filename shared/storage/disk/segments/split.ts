@@ -30,7 +30,7 @@ import { rewriteFile } from './rewrite';
 
 const NOTE = 'split.json';
 /** The temporary name of a segment that is being written. Every open removes this file. */
-export const COPY = 'split.new';
+export const TEMPORARY_SEGMENT = 'split.new';
 
 /** The content of split.json. */
 export interface Split {
@@ -80,7 +80,7 @@ export async function splitSegment(
       throw storageFault(what, cause);
     }
     try {
-      await fileSystem.rename(join(directory, COPY), join(directory, next.name));
+      await fileSystem.rename(join(directory, TEMPORARY_SEGMENT), join(directory, next.name));
       await folder.sync();
       await adopt(next);
       await file.truncate(at.offset);
@@ -126,7 +126,7 @@ export async function finishSplit(location: StoreLocation): Promise<void> {
     });
   }
   const names = await fileSystem.list(directory);
-  if (names.includes(NOTE) || names.includes(COPY))
+  if (names.includes(NOTE) || names.includes(TEMPORARY_SEGMENT))
     await removeLeftovers(location, () => fileSystem.syncDirectory(directory));
 }
 
@@ -161,9 +161,11 @@ async function readPiece(
 }
 
 function writeCopy({ fileSystem, directory }: StoreLocation, content: Buffer): Promise<void> {
-  return withFile(fileSystem.open(join(directory, COPY), 'create'), async (file) => {
+  return withFile(fileSystem.open(join(directory, TEMPORARY_SEGMENT), 'create'), async (file) => {
     await file.write(content, 0);
-    await file.sync().catch((cause: unknown) => Promise.reject(fatalFault(`${COPY} could not be synced`, cause)));
+    await file
+      .sync()
+      .catch((cause: unknown) => Promise.reject(fatalFault(`${TEMPORARY_SEGMENT} could not be synced`, cause)));
   });
 }
 
@@ -172,6 +174,7 @@ function writeCopy({ fileSystem, directory }: StoreLocation, content: Buffer): P
  * loss, its two names might refer to other files by then.
  */
 async function removeLeftovers({ fileSystem, directory }: StoreLocation, sync: () => Promise<void>): Promise<void> {
-  for (const name of [COPY, NOTE, `${NOTE}.new`]) await fileSystem.remove(join(directory, name)).catch(nullIfMissing);
+  for (const name of [TEMPORARY_SEGMENT, NOTE, `${NOTE}.new`])
+    await fileSystem.remove(join(directory, name)).catch(nullIfMissing);
   await sync();
 }

@@ -30,7 +30,7 @@ export interface VerifiedLog {
   /** Calls `read` with the segment's open file. Rejects with a `StorageError`. */
   withSegment<T>(segment: Segment, read: (file: OpenFile) => Promise<T>): Promise<T>;
   /** Resolves when no truncation is under way. */
-  truncationEnds(): Promise<void>;
+  changeEnds(): Promise<void>;
 }
 
 /**
@@ -44,12 +44,12 @@ export async function verifyFrames(
   [from, to]: Between,
   pace: Pace,
 ): Promise<boolean> {
-  const { truncations } = segment;
+  const { generation } = segment;
   let shouldContinue = true;
   let isInLog = true;
   let reached = from.offset;
   const visit: FrameVisitor = (frame) => {
-    if (segment.truncations !== truncations || !isInLog) return false;
+    if (segment.generation !== generation || !isInLog) return false;
     segment.noteFrame(frame);
     return shouldContinue;
   };
@@ -69,7 +69,7 @@ export async function verifyFrames(
   }
   if (!shouldContinue) return false;
   if (end?.stop === 'end' && end.index === to.index && end.running === to.running) return true;
-  await log.truncationEnds();
-  if (segment.truncations !== truncations || !log.has(segment)) return true;
+  await log.changeEnds();
+  if (segment.generation !== generation || !log.has(segment)) return true;
   throw end === null ? error : new DamagedFrame(log.pathOf(segment), end);
 }

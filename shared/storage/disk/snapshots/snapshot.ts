@@ -184,8 +184,8 @@ export async function beginWithSnapshot(
 ): Promise<void> {
   const { fileSystem, directory } = location;
   const { salt, outline } = base;
-  const writeIndex = async (name: string, idsMax: number, postings: Postings) => {
-    const plan = { storeId, salt, from: 1, to: outline.lastIndex, level: levelOf(idsMax), idsMax };
+  const writeIndex = async (name: string, postingsMax: number, postings: Postings) => {
+    const plan = { storeId, salt, from: 1, to: outline.lastIndex, level: levelOf(postingsMax), postingsMax };
     const folder = join(directory, name);
     await fileSystem.makeDirectory(folder);
     const run = await writeRun(fileSystem, folder, plan, postings);

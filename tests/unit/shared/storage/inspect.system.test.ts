@@ -15,7 +15,7 @@ import { StorageError } from '#storage/log-store';
 import { RecordSource } from '#tests/contract/log-records';
 import { readAll } from '#tests/contract/log-store';
 import { CrashingFileSystem } from './disk/crashing-file-system';
-import { belongingOptions, DIRECTORY, randomOf, storeOn } from './disk/disk-harness';
+import { DIRECTORY, openOrSalvageOptions, randomOf, storeOn } from './disk/disk-harness';
 
 const LOG = '0000000000000001';
 const BRANCH = `${LOG}/0000000000000002`;
@@ -186,7 +186,7 @@ test('whatever byte is flipped, it says damage where an open does, and gives eve
         for (const part of [`at byte ${damage.offset}`, `record ${damage.record} `]) expect(said[0]).toContain(part);
       expect(lines).toEqual(expected.filter((line) => lines.includes(line)));
       expect(lines.length).toBeGreaterThanOrEqual(expected.length - 1);
-      const { opened } = await openOrSalvage(belongingOptions(flipped));
+      const { opened } = await openOrSalvage(openOrSalvageOptions(flipped));
       // A segment's header is derived again.
       expect(opened.store.opened.lastSeq).toBe(
         damage?.offset === 0 || fault === null ? expected.length : found.lastSeq,
@@ -205,7 +205,7 @@ test('a torn tail is no damage; its bytes are those that an open truncates', asy
   await (await left.open(path, 'write')).truncate(left.sizeOf(path) - 1);
   await left.remove(`${DIRECTORY}/synced`);
   const { found } = await inspected(left);
-  const { tornBytes } = (await openOrSalvage(belongingOptions(left))).opened;
+  const { tornBytes } = (await openOrSalvage(openOrSalvageOptions(left))).opened;
   expect(found.tornBytes).toBe(tornBytes);
   expect(tornBytes).toBeGreaterThan(0);
   expect(found.damages).toEqual([]);
@@ -238,7 +238,7 @@ test('a store that is being replaced says so, and keeps its identity', async () 
   await store.renew();
   await store.close();
   fileSystem.crashAt = fileSystem.operations + 10;
-  await expect(openOrSalvage(belongingOptions(fileSystem))).rejects.toThrow('crashed');
+  await expect(openOrSalvage(openOrSalvageOptions(fileSystem))).rejects.toThrow('crashed');
   const { found } = await inspected(fileSystem);
   expect(found).toMatchObject({
     identity: `${BRANCH}/cc`,
@@ -261,7 +261,7 @@ test.each([5, 13, 26])(
         writeFileSync(copy, original.contentOf(path));
       }
       const { store } = await openDiskLogStore({
-        ...belongingOptions(original),
+        ...openOrSalvageOptions(original),
         fileSystem: nodeFileSystem,
         directory,
       });

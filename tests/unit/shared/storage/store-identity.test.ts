@@ -8,7 +8,7 @@ import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import { RecordSource } from '#tests/contract/log-records';
 import { plain, readAll } from '#tests/contract/log-store';
 import { CrashingFileSystem } from './disk/crashing-file-system';
-import { belongingOptions, DIRECTORY, openOn, randomOf, storeOn } from './disk/disk-harness';
+import { DIRECTORY, openOn, openOrSalvageOptions, randomOf, storeOn } from './disk/disk-harness';
 
 const LOG = '0000000000000001';
 
@@ -117,7 +117,7 @@ test('records of another log than the one of store.json are damage', async () =>
 
 describe('a store of another log', () => {
   const open = (fileSystem: CrashingFileSystem, options: { logName?: string; logId?: string | null }) =>
-    openOrSalvage({ ...belongingOptions(fileSystem), ...options });
+    openOrSalvage({ ...openOrSalvageOptions(fileSystem), ...options });
 
   test.each([
     ['LOG_NAME', { logName: 'other' }, 'rlog', 'other'],

@@ -17,10 +17,10 @@ import {
   ALL_HASHES,
   BLOCK_BYTES,
   BLOCK_CRC_AT,
-  ENTRIES_PER_BLOCK,
   encodeFences,
   encodeTrailer,
   type HashRange,
+  POSTINGS_PER_BLOCK,
   type RecordRange,
   runName,
   SortedRun,
@@ -35,7 +35,7 @@ export interface RunPlan extends RecordRange {
    * An upper bound of the number of postings in the run, in either index. It determines the size of the Bloom
    * filter.
    */
-  readonly idsMax: number;
+  readonly postingsMax: number;
 }
 
 /**
@@ -66,8 +66,8 @@ export async function writeRun(
 }
 
 async function writeContent(file: OpenFile, plan: RunPlan, postings: Postings): Promise<void> {
-  const filter = new BloomFilter(Buffer.alloc(filterBytesFor(plan.idsMax)));
-  const blocks = new BlockWriter(file, plan.idsMax);
+  const filter = new BloomFilter(Buffer.alloc(filterBytesFor(plan.postingsMax)));
+  const blocks = new BlockWriter(file, plan.postingsMax);
   for await (const some of postings) {
     addHashes(filter, some);
     await blocks.add(some);
@@ -118,19 +118,19 @@ class BlockWriter {
     postingsMax: number,
   ) {
     this.chunk = Buffer.allocUnsafe(
-      Math.min(CHUNK_BLOCKS, Math.floor(postingsMax / ENTRIES_PER_BLOCK) + 1) * BLOCK_BYTES,
+      Math.min(CHUNK_BLOCKS, Math.floor(postingsMax / POSTINGS_PER_BLOCK) + 1) * BLOCK_BYTES,
     );
   }
 
   async add(postings: Buffer): Promise<void> {
     for (let at = 0; at < postings.length; ) {
       if (this.inBlock === 0) this.fences.push(highAt(postings, at));
-      const count = Math.min(ENTRIES_PER_BLOCK - this.inBlock, (postings.length - at) / POSTING_BYTES);
+      const count = Math.min(POSTINGS_PER_BLOCK - this.inBlock, (postings.length - at) / POSTING_BYTES);
       postings.copy(this.chunk, this.blockAt + this.inBlock * POSTING_BYTES, at, at + count * POSTING_BYTES);
       at += count * POSTING_BYTES;
       this.inBlock += count;
       this.count += count;
-      if (this.inBlock === ENTRIES_PER_BLOCK) this.closeBlock();
+      if (this.inBlock === POSTINGS_PER_BLOCK) this.closeBlock();
       if (this.blockAt === this.chunk.length) await this.flush();
     }
   }
@@ -261,8 +261,8 @@ class RunCursor {
   advance(): boolean {
     this.entry += 1;
     if (this.entry >= this.entries) return false;
-    const block = Math.floor(this.entry / ENTRIES_PER_BLOCK);
-    this.at = block * BLOCK_BYTES + (this.entry % ENTRIES_PER_BLOCK) * POSTING_BYTES;
+    const block = Math.floor(this.entry / POSTINGS_PER_BLOCK);
+    this.at = block * BLOCK_BYTES + (this.entry % POSTINGS_PER_BLOCK) * POSTING_BYTES;
     this.high = highAt(this.buffer, this.at);
     this.low = lowAt(this.buffer, this.at);
     this.index = indexAt(this.buffer, this.at);

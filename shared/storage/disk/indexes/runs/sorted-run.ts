@@ -30,7 +30,7 @@ import { type Found, highAt, indexAt, lowAt, POSTING_BYTES, readFound } from './
 /** The size of a block: one page. */
 export const BLOCK_BYTES = 4096;
 /** The number of postings in a full block. */
-export const ENTRIES_PER_BLOCK = Math.floor((BLOCK_BYTES - 4) / POSTING_BYTES);
+export const POSTINGS_PER_BLOCK = Math.floor((BLOCK_BYTES - 4) / POSTING_BYTES);
 /** The offset of the CRC-32 in a block. */
 export const BLOCK_CRC_AT = BLOCK_BYTES - 4;
 export const TRAILER_BYTES = 96;
@@ -397,7 +397,7 @@ export class SortedRun {
     const range = rangeOf(name);
     if (trailer === null || range === null || trailer.storeId !== (storeId ?? trailer.storeId)) return null;
     if (range.from !== trailer.from || range.to > trailer.to) return null;
-    const blocks = Math.ceil(trailer.count / ENTRIES_PER_BLOCK);
+    const blocks = Math.ceil(trailer.count / POSTINGS_PER_BLOCK);
     const memoryBytes = blocks * FENCE_BYTES + trailer.filterBytes;
     if (size !== blocks * BLOCK_BYTES + memoryBytes + TRAILER_BYTES) return null;
     const memory = await readRange(file, blocks * BLOCK_BYTES, blocks * FENCE_BYTES);
@@ -419,11 +419,11 @@ export class SortedRun {
     const count =
       block === null ? 0 : partitionPoint(0, this.entriesIn(last), (at) => isUpTo(block, at * POSTING_BYTES));
     if (!this.hasVerifiedFences) this.checkFences(last, count);
-    return Math.max(last, 0) * ENTRIES_PER_BLOCK + count;
+    return Math.max(last, 0) * POSTINGS_PER_BLOCK + count;
   }
 
   private entriesIn(block: number): number {
-    return Math.min(ENTRIES_PER_BLOCK, this.trailer.count - block * ENTRIES_PER_BLOCK);
+    return Math.min(POSTINGS_PER_BLOCK, this.trailer.count - block * POSTINGS_PER_BLOCK);
   }
 
   /**
@@ -431,8 +431,8 @@ export class SortedRun {
    */
   private foundAt(posting: number, { high, low }: KeyHash): Found | null {
     if (posting < 0 || posting >= this.trailer.count) return null;
-    const block = this.load(Math.floor(posting / ENTRIES_PER_BLOCK));
-    const at = (posting % ENTRIES_PER_BLOCK) * POSTING_BYTES;
+    const block = this.load(Math.floor(posting / POSTINGS_PER_BLOCK));
+    const at = (posting % POSTINGS_PER_BLOCK) * POSTING_BYTES;
     return highAt(block, at) === high && lowAt(block, at) === low ? readFound(block, at) : null;
   }
 

@@ -46,11 +46,11 @@ export class SegmentReader {
 
   /** Tries to add a read point after `position`, a little more than `bytes` before the end of the segment. */
   async approachOffset(segment: Segment, position: ScanPosition, bytes: number): Promise<void> {
-    const { truncations } = segment;
+    const { generation } = segment;
     const span = segment.spanOf(position.index + 1);
     const offset = Math.max(position.offset, segment.end - bytes - AHEAD_BYTES);
     const [first] = await this.files.withSegment(segment, (file) => framesFrom(file, span, offset, span.end));
-    if (first !== undefined && segment.truncations === truncations) segment.addPoint(first);
+    if (first !== undefined && segment.generation === generation) segment.addPoint(first);
   }
 
   /** Reads the records of the range. The result may be shorter, but always includes the record `from`. */

@@ -10,7 +10,7 @@ import { DIRECTORY, storeOn } from './disk-harness';
 import { flipEntry, LOG, textOf } from './repair/damaged-store';
 
 const FILE = { directory: DIRECTORY, name: 'checkpoint.json' };
-const SIZES = { checkpointBytes: 1, runIds: 2 };
+const SIZES = { checkpointBytes: 1, memtableSize: 2 };
 
 /** A closed store whose entries 1 and 21 are positions. */
 async function written() {
@@ -31,7 +31,7 @@ async function written() {
 
 test('a start takes the names from the checkpoint and from what follows it', async () => {
   const { fileSystem, source } = await written();
-  const never = await storeOn(fileSystem, { runIds: 1_000 });
+  const never = await storeOn(fileSystem, { memtableSize: 1_000 });
   await never.append(source.entries(1, () => ({ stream: 'new', version: 1, position: 0 })));
   await never.close();
   expect((await storeOn(fileSystem)).consumers).toMatchObject({ names: ['early', 'late', 'new'], unknownTo: 0 });
@@ -39,7 +39,7 @@ test('a start takes the names from the checkpoint and from what follows it', asy
 
 test('a start needs no search when the runs reach beyond the checkpoint, as after a kill', async () => {
   const { fileSystem, source } = await written();
-  const killed = await storeOn(fileSystem, { runIds: 2 });
+  const killed = await storeOn(fileSystem, { memtableSize: 2 });
   await killed.append(source.entries(1, () => ({ stream: 'new', version: 1, position: 0 })));
   for (let version = 1; version < 9; version += 1) await killed.append([source.entry({ stream: 'input', version })]);
   await killed.settled();
@@ -119,7 +119,7 @@ test('at the cap a trimmed name gives way, and a retained one does not', () => {
 
 test('a position in a hole that the start finds is left to the search', async () => {
   const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
-  const sizes = { runIds: 1_000 };
+  const sizes = { memtableSize: 1_000 };
   const store = await storeOn(fileSystem, sizes);
   const voters = ['a', 'b', 'c'].map((node) => ({ node, store: 's1' }));
   await store.append([

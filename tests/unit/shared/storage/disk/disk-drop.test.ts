@@ -6,12 +6,12 @@ import { TrimmedError } from '#storage/log-store';
 import { NO_LIMITS, RecordSource } from '#tests/contract/log-records';
 import { checksumOf, plain, readAll } from '#tests/contract/log-store';
 import { CrashingFileSystem } from './crashing-file-system';
-import { belongingOptions, DIRECTORY, openOn, randomOf, type SmallSizes, storeOn } from './disk-harness';
+import { DIRECTORY, openOn, openOrSalvageOptions, randomOf, type SmallSizes, storeOn } from './disk-harness';
 
 const BASE = `${DIRECTORY}/base.json`;
 const LOG = '0000000000000001';
 /** No run of ids is written for its size. */
-const MANY: SmallSizes = { runIds: 10_000 };
+const MANY: SmallSizes = { memtableSize: 10_000 };
 
 /** An open store of several segments, all of it committed; every other entry has a client's id. */
 async function written(sizes: SmallSizes = MANY) {
@@ -134,7 +134,7 @@ test('a drop frees the disk of ids that the log has forgotten', async () => {
   const idFiles = (files: CrashingFileSystem) => files.paths().filter((path) => path.includes('/ids/')).length;
   const counts: number[] = [];
   for (const idsFrom of [1, 30]) {
-    const { fileSystem, store, source } = await written({ runIds: 4 });
+    const { fileSystem, store, source } = await written({ memtableSize: 4 });
     await store.append([source.trimRecord(41, idsFrom)]);
     await store.saveHardState({ ...NO_HARD_STATE, identity: LOG, commit: source.index });
     await store.dropUpTo(42);
@@ -153,7 +153,7 @@ test('a control record of a later version is no damage', async () => {
   const bytes = Buffer.from(Buffer.from(trim.bytes).toString().replace('"trim"', '"later"'));
   await store.append([{ ...trim, bytes }]);
   await store.close();
-  await expect(openOrSalvage(belongingOptions(fileSystem))).rejects.toMatchObject({ code: 'unknown-format' });
+  await expect(openOrSalvage(openOrSalvageOptions(fileSystem))).rejects.toMatchObject({ code: 'unknown-format' });
   expect(fileSystem.paths().some((path) => path.includes('damaged'))).toBe(false);
 });
 
@@ -208,7 +208,7 @@ describe('a store with a base that is damaged', () => {
     const { baseIndex } = store;
     await store.close();
     damage(fileSystem);
-    const options = { ...belongingOptions(fileSystem), ...MANY };
+    const options = { ...openOrSalvageOptions(fileSystem), ...MANY };
     const found = await openOrSalvage(options);
     return { ...found, store: found.opened.store, baseIndex, records };
   }

@@ -5,7 +5,7 @@
 
 import { type DiskSpace, UNLIMITED } from '#storage/disk/io/disk-space';
 import { type DiskOptions, openDiskLogStore } from '#storage/disk/open';
-import type { BelongingOptions } from '#storage/disk/open-or-salvage';
+import type { OpenOrSalvageOptions } from '#storage/disk/open-or-salvage';
 import type { DiskLogStore } from '#storage/disk/store';
 import type { CrashingFileSystem, Random } from './crashing-file-system';
 
@@ -16,7 +16,7 @@ export interface SmallSizes {
   readonly aheadBytes?: number;
   readonly cacheBytes?: number;
   readonly checkpointBytes?: number;
-  readonly runIds?: number;
+  readonly memtableSize?: number;
   readonly pieceBytes?: number;
   readonly splitBytes?: number;
   readonly space?: DiskSpace;
@@ -24,7 +24,7 @@ export interface SmallSizes {
 }
 
 /** A node's options that fit every store of this harness. */
-export function belongingOptions(fileSystem: CrashingFileSystem): BelongingOptions {
+export function openOrSalvageOptions(fileSystem: CrashingFileSystem): OpenOrSalvageOptions {
   return { ...diskOptions(fileSystem), logId: null, now: 1_000 };
 }
 
@@ -41,7 +41,7 @@ function diskOptions(fileSystem: CrashingFileSystem): DiskOptions {
     aheadBytes: 0,
     cacheBytes: 1000,
     checkpointBytes: Number.POSITIVE_INFINITY,
-    runIds: 4,
+    memtableSize: 4,
     onProgress: () => undefined,
     space: UNLIMITED,
     lock: { check: () => undefined, release: async () => undefined },

@@ -9,7 +9,7 @@ import { countReads, DIRECTORY, openOn, type SmallSizes, storeOn } from './disk-
 
 const LOG = '0000000000000001';
 const END = Number.MAX_SAFE_INTEGER;
-const SIZES = { segmentBytes: 2 ** 20, runIds: 1_000 };
+const SIZES = { segmentBytes: 2 ** 20, memtableSize: 1_000 };
 
 const commit = (store: DiskLogStore) =>
   store.saveHardState({ ...NO_HARD_STATE, identity: LOG, commit: store.durableIndex });

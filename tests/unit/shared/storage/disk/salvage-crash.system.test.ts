@@ -10,7 +10,7 @@ import type { LogStore } from '#storage/log-store';
 import { RecordSource } from '#tests/contract/log-records';
 import { plain, readAll } from '#tests/contract/log-store';
 import { Crashed, CrashingFileSystem } from './crashing-file-system';
-import { belongingOptions, DIRECTORY, randomOf, storeOn } from './disk-harness';
+import { DIRECTORY, openOrSalvageOptions, randomOf, storeOn } from './disk-harness';
 
 const IDENTITY = '0000000000000001/bb';
 const HARD_STATE: HardState = { ...NO_HARD_STATE, epoch: 4, reign: 'r', log: IDENTITY, identity: IDENTITY, commit: 20 };
@@ -97,7 +97,7 @@ describe.each([
 ])('a store that is %s (%p)', (why, make) => {
   test('is replaced by one with its good records, its hard state and its identity', async () => {
     const { fileSystem, storeId, kept, hardState } = await make();
-    const { opened, replaced } = await openOrSalvage(belongingOptions(fileSystem));
+    const { opened, replaced } = await openOrSalvage(openOrSalvageOptions(fileSystem));
     expect(replaced).toMatchObject({ why, keptIndex: kept.length, keptSeq: kept.length - 1 });
     expect(replaced?.setAsideIn).toMatch(why === 'damaged' ? /\/damaged-1000$/ : /\/replaced-1000$/);
     expect(fileSystem.paths()).toContain(`${replaced?.setAsideIn}/set-aside.json`);
@@ -105,7 +105,7 @@ describe.each([
     expect(opened.store.hardState).toEqual(hardState);
     await expectKept(opened.store, kept);
     await opened.store.close();
-    const again = await openOrSalvage(belongingOptions(fileSystem));
+    const again = await openOrSalvage(openOrSalvageOptions(fileSystem));
     expect(again).toMatchObject({ replaced: null, opened: { store: { storeId: opened.store.storeId } } });
   });
 
@@ -117,7 +117,7 @@ describe.each([
         const { fileSystem: before, storeId, kept, hardState } = await make();
         const fileSystem = before.copy();
         fileSystem.crashAt = crashAt;
-        const isDone = await openOrSalvage(belongingOptions(fileSystem)).then(
+        const isDone = await openOrSalvage(openOrSalvageOptions(fileSystem)).then(
           () => true,
           (error: unknown) => {
             if (!isCrash(error)) throw error;
@@ -125,7 +125,7 @@ describe.each([
           },
         );
         const left = fileSystem.afterCrash(kind, randomOf(crashAt));
-        const { opened } = await openOrSalvage({ ...belongingOptions(left), now: 2_000 });
+        const { opened } = await openOrSalvage({ ...openOrSalvageOptions(left), now: 2_000 });
         expect(opened.store.hardState).toEqual(hardState);
         expect(opened.store.storeId).not.toBe(storeId);
         await expectKept(opened.store, kept);
@@ -155,11 +155,11 @@ test('a store whose records are of another log than store.json says keeps that i
   await store.close();
   const manifest = { format: 1, storeId: store.storeId, logName: 'rlog', log: 'ffff/cc' };
   await replaceSmallFile(fileSystem, { directory: DIRECTORY, name: 'store.json' }, manifest);
-  const { opened, replaced } = await openOrSalvage(belongingOptions(fileSystem));
+  const { opened, replaced } = await openOrSalvage(openOrSalvageOptions(fileSystem));
   expect(replaced).toMatchObject({ why: 'damaged', keptIndex: 0, what: expect.stringContaining('ffff/cc') });
   expect(opened.store.hardState).toEqual({ ...HARD_STATE, identity: 'ffff/cc', commit: 0 });
   await opened.store.close();
-  const again = await openOrSalvage(belongingOptions(fileSystem));
+  const again = await openOrSalvage(openOrSalvageOptions(fileSystem));
   expect(again).toMatchObject({ replaced: null, opened: { store: { hardState: { identity: 'ffff/cc' } } } });
 });
 
@@ -169,10 +169,10 @@ test('a salvage that has no space goes on at the next start', async () => {
   // Also what it frees is taken at once.
   const remove = jest.spyOn(fileSystem, 'remove').mockResolvedValue();
   fileSystem.space = 100;
-  await expect(openOrSalvage(belongingOptions(fileSystem))).rejects.toMatchObject({ code: 'full' });
+  await expect(openOrSalvage(openOrSalvageOptions(fileSystem))).rejects.toMatchObject({ code: 'full' });
   remove.mockRestore();
   fileSystem.space = space;
-  const { opened, replaced } = await openOrSalvage({ ...belongingOptions(fileSystem), now: 2_000 });
+  const { opened, replaced } = await openOrSalvage({ ...openOrSalvageOptions(fileSystem), now: 2_000 });
   expect(replaced).toMatchObject({ why: 'renewal-asked', keptIndex: kept.length });
   expect(opened.store.hardState).toEqual(hardState);
   expect(plain(await readAll(opened.store))).toEqual(kept);

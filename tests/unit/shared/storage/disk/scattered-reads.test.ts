@@ -37,7 +37,7 @@ async function drop(store, index: number, isExact = false) {
 }
 
 test('concurrent reads equal the log after a restart, a truncation and a purge', async () => {
-  const open = realStores({ segmentBytes: 1_500_000, checkpointBytes: 100_000, runIds: 1_000 });
+  const open = realStores({ segmentBytes: 1_500_000, checkpointBytes: 100_000, memtableSize: 1_000 });
   const [source, random] = [new RecordSource(), randomOf(7)];
   const log: LogRecord[] = [];
   let store = await open();
@@ -98,7 +98,7 @@ test('a read takes little more of the file than its records, also beside large o
 test('reads of many segments keep 32 descriptors, and none of a dropped segment', async () => {
   const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
   fileSystem.descriptors = 1_000;
-  const store = await storeOn(fileSystem, { segmentBytes: 100, cacheBytes: 0, runIds: 1_000 });
+  const store = await storeOn(fileSystem, { segmentBytes: 100, cacheBytes: 0, memtableSize: 1_000 });
   const log = source.entries(100);
   for (const record of log) await store.append([record]);
   const free = fileSystem.descriptors;
@@ -124,7 +124,7 @@ test.each([
   ['a vote', (store) => store.saveHardState({ ...NO_HARD_STATE, epoch: 2 })],
 ])('kept descriptors are released when %s finds none free', async (_, work) => {
   const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
-  const store = await storeOn(fileSystem, { segmentBytes: 100, cacheBytes: 0, runIds: 1_000 });
+  const store = await storeOn(fileSystem, { segmentBytes: 100, cacheBytes: 0, memtableSize: 1_000 });
   for (const record of source.entries(10)) await store.append([record]);
   fileSystem.descriptors = 4;
   await store.readAt([1, 2, 3, 4], 1e9);
@@ -135,7 +135,7 @@ test.each([
 test('an open that fails at its read of the last record keeps no descriptor', async () => {
   const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
   fileSystem.descriptors = 1_000;
-  const sizes = { segmentBytes: 1e9, checkpointBytes: 1, runIds: 1_000 };
+  const sizes = { segmentBytes: 1e9, checkpointBytes: 1, memtableSize: 1_000 };
   const store = await storeOn(fileSystem, sizes);
   await store.append([source.epochRecord(), source.formatRecord(), ...source.entries(3)]);
   await store.close();
@@ -179,7 +179,7 @@ describe('lookups of streams', () => {
   }
 
   test('and reads of their records never wait for the disk on the event loop', async () => {
-    const open = realStores({ segmentBytes: 100_000, runIds: 100 });
+    const open = realStores({ segmentBytes: 100_000, memtableSize: 100 });
     const first = await open();
     const log = await written(first, 11);
     await first.close();
@@ -194,11 +194,11 @@ describe('lookups of streams', () => {
 
   test('report a corrupt block', async () => {
     const fileSystem = CrashingFileSystem.empty();
-    const first = await storeOn(fileSystem, { segmentBytes: 100_000, runIds: 100 });
+    const first = await storeOn(fileSystem, { segmentBytes: 100_000, memtableSize: 100 });
     const log = await written(first, 2);
     await first.close();
     fileSystem.flipBit(fileSystem.paths().find((path) => path.startsWith('/log/streams/')) ?? '', 3, 1);
-    const store = await storeOn(fileSystem, { runIds: 1_000 });
+    const store = await storeOn(fileSystem, { memtableSize: 1_000 });
     await expect(store.lookUp(() => checkStreams(store, log))).rejects.toMatchObject({ code: 'damaged' });
   });
 });

@@ -19,7 +19,7 @@ function named(name: string, first: number, length: number) {
 }
 
 async function begun() {
-  const store = await storeOn(CrashingFileSystem.empty(), { runIds: 16_384 });
+  const store = await storeOn(CrashingFileSystem.empty(), { memtableSize: 16_384 });
   await store.append([new RecordSource().epochRecord()]);
   return store;
 }

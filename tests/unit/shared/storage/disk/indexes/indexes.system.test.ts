@@ -9,7 +9,7 @@ import { RecordSource } from '#tests/contract/log-records';
 import { plain } from '#tests/contract/log-store';
 import { checkStreams, streamEntries } from '#tests/contract/stream-oracle';
 import { CrashingFileSystem } from '../crashing-file-system';
-import { belongingOptions, DIRECTORY, randomOf, storeOn } from '../disk-harness';
+import { DIRECTORY, openOrSalvageOptions, randomOf, storeOn } from '../disk-harness';
 
 const formatOf = async (fileSystem: CrashingFileSystem) =>
   (await readManifest({ fileSystem, directory: DIRECTORY }))?.format;
@@ -42,7 +42,7 @@ async function written({ isUpgraded = true } = {}) {
 test.each(['memory', 'disk'])('%s: lookups equal the filtered log through random histories', async (kind) => {
   for (let seed = 1; seed <= 6; seed += 1) {
     const [fileSystem, source, random] = [CrashingFileSystem.empty(), new RecordSource(), randomOf(seed)];
-    const open = () => storeOn(fileSystem, { runIds: 1 + (seed % 3), checkpointBytes: 3_000 });
+    const open = () => storeOn(fileSystem, { memtableSize: 1 + (seed % 3), checkpointBytes: 3_000 });
     let store: LogStore = kind === 'disk' ? await open() : new MemoryLogStore();
     const log = [source.epochRecord(), source.formatRecord()];
     const writes = [store.append([...log])];
@@ -133,7 +133,7 @@ test('a snapshot carries heads, positions and the format', async () => {
   await follower.takeSnapshot(snapshot);
   await follower.installSnapshot();
   await follower.close();
-  const { opened } = await openOrSalvage(belongingOptions(fileSystem));
+  const { opened } = await openOrSalvage(openOrSalvageOptions(fileSystem));
   expect([magicOf(snapshot), await formatOf(fileSystem)]).toEqual(['RLOGSNP2', 3]);
   await opened.store.append(log.slice(store.baseIndex));
   checkStreams(opened.store, log);
@@ -144,7 +144,7 @@ test('a salvaged store keeps the heads below its base', async () => {
   await drop(store, 60);
   await store.renew();
   await store.close();
-  const { opened } = await openOrSalvage(belongingOptions(fileSystem));
+  const { opened } = await openOrSalvage(openOrSalvageOptions(fileSystem));
   expect([opened.store.baseIndex, await formatOf(fileSystem)]).toEqual([store.baseIndex, 3]);
   checkStreams(opened.store, log);
 });
@@ -154,10 +154,10 @@ test('a corrupt block is reported, and is rebuilt from the log', async () => {
   await store.close();
   fileSystem.flipBit(runsOf(fileSystem)[0] ?? '', 3, 1);
   // No flush at startup, so that a lookup meets the block before a merge does.
-  const damaged = await storeOn(fileSystem, { runIds: 100 });
+  const damaged = await storeOn(fileSystem, { memtableSize: 100 });
   expect(() => checkStreams(damaged, log)).toThrow(expect.objectContaining({ code: 'damaged' }));
   await damaged.close();
-  const { opened, replaced } = await openOrSalvage(belongingOptions(fileSystem));
+  const { opened, replaced } = await openOrSalvage(openOrSalvageOptions(fileSystem));
   expect(replaced).toBeNull();
   checkStreams(opened.store, log);
 });

@@ -5,8 +5,8 @@ import { randomOf } from '../disk-harness';
 
 const OPTIONS = { directory: '/ids', storeId: '0123456789abcdef', salt: () => 'fedcba9876543210' };
 
-async function filled(fileSystem: CrashingFileSystem, count: number, runIds: number): Promise<KeyIndex> {
-  const index = await KeyIndex.open({ ...OPTIONS, fileSystem, runIds });
+async function filled(fileSystem: CrashingFileSystem, count: number, memtableSize: number): Promise<KeyIndex> {
+  const index = await KeyIndex.open({ ...OPTIONS, fileSystem, memtableSize });
   for (let at = 1; at <= count; at += 1) {
     index.add(`id-${at}`, { index: at * 2, value: at });
     await index.flushIfLarge(() => at * 2);
@@ -25,7 +25,7 @@ test('ids are found in memory, in runs and in merged runs; others are not', asyn
 });
 
 test('once it has settled, the ids of durable entries are in runs', async () => {
-  const index = await KeyIndex.open({ ...OPTIONS, fileSystem: CrashingFileSystem.empty(), runIds: 100 });
+  const index = await KeyIndex.open({ ...OPTIONS, fileSystem: CrashingFileSystem.empty(), memtableSize: 100 });
   for (let at = 1; at <= 1_000; at += 1) index.add(`id-${at}`, { index: at, value: at });
   const flushed = index.flushIfLarge(() => 1_000);
   expect(index.completeTo).toBe(0);
@@ -104,7 +104,7 @@ test('it does what a map does through truncations and reopens', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
       const fileSystem = CrashingFileSystem.empty();
-      const options = { ...OPTIONS, fileSystem, runIds: 5 };
+      const options = { ...OPTIONS, fileSystem, memtableSize: 5 };
       let index = await KeyIndex.open(options);
       let oracle: string[] = [];
       let made = 0;
@@ -138,7 +138,7 @@ test('it does what a map does through truncations and reopens', async () => {
 
 test('a key that spans many blocks is bisected', async () => {
   const fileSystem = CrashingFileSystem.empty();
-  const index = await KeyIndex.open({ ...OPTIONS, fileSystem, runIds: 3_000 });
+  const index = await KeyIndex.open({ ...OPTIONS, fileSystem, memtableSize: 3_000 });
   for (let at = 1; at <= 6_000; at += 1) index.add(at % 2 === 0 ? 'busy' : `id-${at}`, { index: at, value: at });
   await index.flushIfLarge(() => 6_000);
   for (let at = 2; at <= 6_000; at += 7) expect(index.find('busy', at)?.value).toBe(at - (at % 2));
@@ -149,7 +149,7 @@ test('a key that spans many blocks is bisected', async () => {
 });
 
 test('a merge keeps only the newest posting of a key below the base', async () => {
-  const index = await KeyIndex.open({ ...OPTIONS, fileSystem: CrashingFileSystem.empty(), runIds: 1 });
+  const index = await KeyIndex.open({ ...OPTIONS, fileSystem: CrashingFileSystem.empty(), memtableSize: 1 });
   index.compactTo = 6;
   for (let at = 1; at <= 8; at += 1) {
     index.add('busy', { index: at, value: at });

@@ -129,7 +129,7 @@ test.each(KINDS)('the partial copy with which release 0.3 filled the disk is und
 test('a snapshot is unpacked into the space of the log that it replaces', async () => {
   const { fileSystem: ahead, records } = await written({ ...LARGE, trimmed: 30 });
   const fileSystem = CrashingFileSystem.empty();
-  const [master, store] = [await repaired(ahead), await storeOn(fileSystem, { runIds: 1_000 })];
+  const [master, store] = [await repaired(ahead), await storeOn(fileSystem, { memtableSize: 1_000 })];
   await store.append(records.slice(0, 20));
   await store.takeSnapshot((await master.readSnapshot(master.baseIndex, 0)) as SnapshotPiece);
   await store.installSnapshot();

@@ -1,12 +1,12 @@
 /** Writes, damages and repairs stores on a `CrashingFileSystem`. */
 import { NO_HARD_STATE } from '#protocol/hard-state';
 import { controlRecord, type LogRecord } from '#protocol/record';
-import { type BelongingOptions, openOrSalvage } from '#storage/disk/open-or-salvage';
+import { type OpenOrSalvageOptions, openOrSalvage } from '#storage/disk/open-or-salvage';
 import type { DiskLogStore } from '#storage/disk/store';
 import { inspectStore } from '#storage/inspect';
 import { RecordSource } from '#tests/contract/log-records';
 import { Crashed, CrashingFileSystem, type CrashKind } from '../crashing-file-system';
-import { belongingOptions, DIRECTORY, randomOf, storeOn } from '../disk-harness';
+import { DIRECTORY, openOrSalvageOptions, randomOf, storeOn } from '../disk-harness';
 
 export const LOG = '0000000000000001';
 export const ENTRIES = 40;
@@ -43,7 +43,7 @@ export async function written({
   checkpointBytes = Number.POSITIVE_INFINITY,
 }: Shape = {}): Promise<Written> {
   const fileSystem = CrashingFileSystem.empty();
-  const store = await storeOn(fileSystem, { segmentBytes, checkpointBytes, runIds: 1_000 });
+  const store = await storeOn(fileSystem, { segmentBytes, checkpointBytes, memtableSize: 1_000 });
   const source = new RecordSource();
   const records = [source.epochRecord()];
   const configuration = {
@@ -87,9 +87,9 @@ export async function abandonEntry(fileSystem: CrashingFileSystem, seq: number, 
 
 export async function repaired(
   fileSystem: CrashingFileSystem,
-  more: Partial<BelongingOptions> = {},
+  more: Partial<OpenOrSalvageOptions> = {},
 ): Promise<DiskLogStore> {
-  return (await openOrSalvage({ ...belongingOptions(fileSystem), runIds: 1_000, ...more })).opened.store;
+  return (await openOrSalvage({ ...openOrSalvageOptions(fileSystem), memtableSize: 1_000, ...more })).opened.store;
 }
 
 /** The seqs that `rlog inspect --entries` prints. */

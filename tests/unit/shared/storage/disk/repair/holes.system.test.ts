@@ -156,14 +156,14 @@ test('a copy that does not match the checksums is not written', async () => {
 test('while the indexes lack a record, no lookup that it could change is answered, and nothing is flushed past it', async () => {
   const { fileSystem, records, source } = await written({ voters: VOTERS });
   flipEntry(fileSystem, 5);
-  const store = await repaired(fileSystem, { runIds: 4, checkpointBytes: 1 });
+  const store = await repaired(fileSystem, { memtableSize: 4, checkpointBytes: 1 });
   for (const look of [() => store.seqOfId('id-5'), () => store.seqOfId('new'), () => store.streamAt('old', END)])
     expect(look).toThrow(REPAIRING);
   expect([store.seqOfId('id-6'), store.streamAt('busy', END)?.version]).toEqual([6, 35]);
   await store.append([source.entry({ id: 'later' })]);
   await expect(store.dropUpTo(CONTROLS + 30)).rejects.toEqual(REPAIRING);
   await store.close();
-  const again = await repaired(fileSystem, { runIds: 4 });
+  const again = await repaired(fileSystem, { memtableSize: 4 });
   expect(again.damage.holes).toMatchObject([{ isIndexed: false }]);
   await patchAll(again, records);
   await again.dropUpTo(CONTROLS + 30, true);
@@ -515,7 +515,7 @@ test('a hole that a running node finds stays indexed after a crash', async () =>
 test('behind a hole that the indexes lack, appends are refused once their postings fill the memory', async () => {
   const { fileSystem, source, records } = await written();
   flipEntry(fileSystem, 20);
-  const store = await repaired(fileSystem, { runIds: 16_384 });
+  const store = await repaired(fileSystem, { memtableSize: 16_384 });
   const entries = source.entries(66_000, (at) => ({ stream: 'busy', version: 36 + at, position: at }));
   await store.append(entries.slice(0, 65_000));
   await expect(store.append(entries.slice(65_000))).rejects.toThrow('cannot be saved beyond entry 20');

@@ -9,7 +9,7 @@ import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import { inspectStore } from '#storage/inspect';
 import { plain, readAll } from '#tests/contract/log-store';
 import type { CrashingFileSystem } from '../crashing-file-system';
-import { belongingOptions } from '../disk-harness';
+import { openOrSalvageOptions } from '../disk-harness';
 import {
   CONTROLS,
   crashesOf,
@@ -61,7 +61,7 @@ test.each(['store.json', 'promise.json', '0000000000000001.log'])(
     const { fileSystem } = await committedTo(5);
     const start = name.endsWith('.log') ? 4_096 : 0;
     fileSystem.failReads(`/log/${name}`, { start, end: start + 4_096 });
-    const { replaced } = await openOrSalvage({ ...belongingOptions(fileSystem), runIds: 1_000 });
+    const { replaced } = await openOrSalvage({ ...openOrSalvageOptions(fileSystem), memtableSize: 1_000 });
     expect(replaced.why).toBe('damaged');
     expect(replaced.what).not.toContain('checksum');
   },
@@ -104,7 +104,7 @@ describe('a header', () => {
     const { fileSystem } = await committedTo(0);
     failSectors(fileSystem, sector, sector);
     const inspected = JSON.stringify(await inspectStore(fileSystem, '/log', ignore));
-    const { replaced } = await openOrSalvage({ ...belongingOptions(fileSystem), runIds: 1_000 });
+    const { replaced } = await openOrSalvage({ ...openOrSalvageOptions(fileSystem), memtableSize: 1_000 });
     for (const text of [inspected, replaced.what]) {
       expect(text).toContain('read error');
       expect(text).not.toContain('header is damaged');

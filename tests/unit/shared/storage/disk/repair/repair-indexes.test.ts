@@ -41,7 +41,7 @@ test('a sole voter keeps its id and its entries, and refuses only what the damag
 test('a lossy run outlives merges, trims and a renewal', async () => {
   const { store: first, fileSystem, source } = await withDamagedBlock('ids');
   await first.close();
-  const store = await repaired(fileSystem, { runIds: 1 });
+  const store = await repaired(fileSystem, { memtableSize: 1 });
   for (let count = 0; count < 20; count += 1) {
     await store.append([source.entry({ id: `later-${count}` })]);
     await store.settled();

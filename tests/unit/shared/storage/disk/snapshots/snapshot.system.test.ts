@@ -6,7 +6,7 @@ import type { SnapshotPiece } from '#storage/log-store';
 import { RecordSource } from '#tests/contract/log-records';
 import { checksumOf, plain, readAll } from '#tests/contract/log-store';
 import { Crashed, CrashingFileSystem } from '../crashing-file-system';
-import { belongingOptions, DIRECTORY, randomOf, storeOn } from '../disk-harness';
+import { DIRECTORY, openOrSalvageOptions, randomOf, storeOn } from '../disk-harness';
 
 const LOG = '0000000000000001';
 
@@ -52,7 +52,7 @@ test('the follower has the log from the base on, the ids before it, its store id
   expect(outline.last).toEqual({ index: baseIndex, epoch: 1, reign: LOG, log: LOG });
   await store.installSnapshot();
   await store.close();
-  const { opened, replaced } = await openOrSalvage(belongingOptions(fileSystem));
+  const { opened, replaced } = await openOrSalvage(openOrSalvageOptions(fileSystem));
   const after = opened.store;
   expect(replaced).toMatchObject({ why: 'snapshot', keptIndex: baseIndex });
   expect(after.storeId).toBe(store.storeId);
@@ -67,7 +67,7 @@ test('the follower has the log from the base on, the ids before it, its store id
   for (const { id, seq, control } of records) if (control === null) expect(after.seqOfId(id ?? '')).toBe(seq);
   expect([after.hadText('id-1', { message: '0' }), after.hadText('id-1', { message: '1' })]).toEqual([true, false]);
   await after.close();
-  const again = (await openOrSalvage(belongingOptions(fileSystem))).opened.store;
+  const again = (await openOrSalvage(openOrSalvageOptions(fileSystem))).opened.store;
   expect(plain(await readAll(again, baseIndex + 1))).toEqual(plain(records.slice(baseIndex)));
   expect(fileSystem.paths().filter((path) => /snapshot|salvage/.test(path))).toEqual([]);
 });
@@ -79,7 +79,7 @@ test('a store that lacks what it has acknowledged gets a new id first', async ()
   await transfer(master, store);
   await store.installSnapshot();
   await store.close();
-  const { opened, replaced } = await openOrSalvage(belongingOptions(fileSystem));
+  const { opened, replaced } = await openOrSalvage(openOrSalvageOptions(fileSystem));
   expect(replaced).toMatchObject({ why: 'renewal-asked', keptIndex: 8 });
   expect(opened.store.storeId).not.toBe(store.storeId);
 });
@@ -92,7 +92,7 @@ test('a snapshot that is damaged before it is installed leaves the log as it was
     await store.installSnapshot();
     await store.close();
     fileSystem.flipBit(`${DIRECTORY}/snapshot-in`, byte, 1);
-    const { store: after } = (await openOrSalvage(belongingOptions(fileSystem))).opened;
+    const { store: after } = (await openOrSalvage(openOrSalvageOptions(fileSystem))).opened;
     expect([after.baseIndex, after.hardState]).toEqual([0, hardState]);
     expect(plain(await readAll(after))).toEqual(plain(records.slice(0, 8)));
   }
@@ -139,7 +139,7 @@ test('a node that was started again sends the rest of a snapshot', async () => {
   const { baseIndex } = master;
   const { next: offset } = await store.takeSnapshot((await master.readSnapshot(baseIndex, 0)) as SnapshotPiece);
   await master.close();
-  const { store: again } = (await openOrSalvage(belongingOptions(fileSystem))).opened;
+  const { store: again } = (await openOrSalvage(openOrSalvageOptions(fileSystem))).opened;
   const rest = (await again.readSnapshot(baseIndex, offset)) as SnapshotPiece;
   expect(rest).toMatchObject({ offset, size: offset + rest.bytes.length });
   expect((await store.takeSnapshot(rest)).outline?.lastIndex).toBe(baseIndex);
@@ -162,7 +162,7 @@ test.each(['power loss', 'kill'] as const)(
         },
       );
       const left = fileSystem.afterCrash(kind, randomOf(crashAt));
-      const { opened } = await openOrSalvage({ ...belongingOptions(left), now: 2_000 });
+      const { opened } = await openOrSalvage({ ...openOrSalvageOptions(left), now: 2_000 });
       const after = opened.store;
       seen.add(after.baseIndex);
       expect(after.storeId).toBe(store.storeId);
@@ -180,7 +180,7 @@ async function installed(master: DiskLogStore, store: DiskLogStore, fileSystem: 
   await transfer(master, store);
   await store.installSnapshot();
   await store.close();
-  await openOrSalvage(belongingOptions(fileSystem));
+  await openOrSalvage(openOrSalvageOptions(fileSystem));
 }
 
 function isCrash(error: unknown): boolean {
