@@ -3,7 +3,7 @@
  * log-structured merge tree (LSM tree). A store has two of them (indexes.ts).
  *
  * A *posting* is a key's hash, a record index and a value. New postings go into the memtable
- * (recent-postings.ts). A full memtable is flushed to a *run*, which is an SSTable (runs/sorted-run.ts), and
+ * (memtable.ts). A full memtable is flushed to a *run*, which is an SSTable (runs/sorted-run.ts), and
  * `MERGE_RUNS` runs of one level are merged into one run of the next level. Each run covers a range of
  * records, and the ranges follow one another from record 1 to `completeTo`. Only the runs' Bloom filters and
  * fences (block directories) stay in memory: 1.3 to 2 bytes per posting, typically up to some 130 MB.
@@ -31,8 +31,8 @@ import { damagedFault, isOutOfResources, storageFault } from '#storage/storage-f
 import type { DiskSpace } from '../io/disk-space';
 import { type FileSystem, withFile } from '../io/file-system';
 import { openDirectory } from '../io/small-file';
+import { Memtable } from './memtable';
 import { type PrefetchedKey, PrefetchedKeys } from './prefetched-keys';
-import { Memtable } from './recent-postings';
 import type { BlockCache, RunBlock } from './runs/block-cache';
 import { applyMarks, markDamaged, readMarks } from './runs/damage-marks';
 import { hashKey, type KeyHash } from './runs/hash';
