@@ -257,7 +257,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 
   private async declareLog(): Promise<void> {
-    await this.untilSpace(() => this.parts.store.consumePermission());
+    await this.retryTransient(() => this.parts.store.consumePermission());
     if (await this.parts.broker.declareLog()) this.dispatch({ type: 'declared' });
   }
 

@@ -77,8 +77,8 @@ export class BatchSizes {
   }
 
   /** Notes that the broker has confirmed a batch of this size. */
-  noteTaken(bytes: number): void {
-    this.limit.noteTaken(bytes);
+  noteAccepted(bytes: number): void {
+    this.limit.noteAccepted(bytes);
     this.tooLargeWarning = null;
   }
 

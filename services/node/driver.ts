@@ -236,7 +236,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
    * Retries an operation on the store, with backoff, for as long as it fails with a transient error. That
    * happens while the disk is full, no file descriptor is free, or records that it needs are being repaired.
    */
-  protected async untilSpace<T>(work: () => Promise<T>): Promise<T> {
+  protected async retryTransient<T>(work: () => Promise<T>): Promise<T> {
     const { store, logger } = this.parts;
     for (let waitedMs = 0; ; ) {
       const { damage } = store;
@@ -273,7 +273,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   private async drop({ index, isExact, isUrgent }: DropEffect): Promise<void> {
     const { store } = this.parts;
     if (!isUrgent) await this.untilBackedUp();
-    await this.untilSpace(() => store.dropUpTo(index, isExact));
+    await this.retryTransient(() => store.dropUpTo(index, isExact));
     this.dispatch({ type: 'dropped', baseIndex: store.baseIndex, ...(isExact && { exactIndex: index }) });
   }
 
@@ -300,13 +300,13 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
 
   /** Restarts the role on a store that begins with the received snapshot. */
   private async installSnapshot(): Promise<void> {
-    await this.untilSpace(() => this.parts.store.installSnapshot());
+    await this.retryTransient(() => this.parts.store.installSnapshot());
     this.parts.restart(new Error('this node is behind the retained log and must install a snapshot'));
   }
 
   /** Restarts the role on a store that has a new id and the same records. */
   private async renewStore(): Promise<void> {
-    await this.untilSpace(() => this.parts.store.renew());
+    await this.retryTransient(() => this.parts.store.renew());
     this.parts.restart(new Error('the store has lost acknowledged records and must reopen under a new store id'));
   }
 }

@@ -209,7 +209,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
   }
 
   private async lookUpChecksum(index: number): Promise<void> {
-    const checksum = await this.untilSpace(() => this.parts.store.checksumAt(index)).catch(nullIfTrimmed);
+    const checksum = await this.retryTransient(() => this.parts.store.checksumAt(index)).catch(nullIfTrimmed);
     // If the record was trimmed meanwhile, no event is needed: the machine continues its search after the
     // trimmed part.
     if (checksum !== null) this.dispatch({ type: 'checksum', index, checksum });

@@ -3,7 +3,7 @@
  * about ten times a second while a console is open.
  */
 import type { SecondaryReport } from '#node/state/report';
-import { StillClock } from '#node/state/still-clock';
+import { StableWallClock } from '#node/state/stable-wall-clock';
 import type { SecondaryView } from './core/view';
 import type { FaultSettings } from './faults/settings';
 import type { SecondaryHealth } from './health-schema';
@@ -18,7 +18,7 @@ interface ReporterParts {
 }
 
 export class SecondaryReporter {
-  private readonly clock = new StillClock();
+  private readonly clock = new StableWallClock();
 
   constructor(private readonly parts: ReporterParts) {}
 

@@ -30,7 +30,7 @@ import { AmqpSession, pause } from './session';
 import type { Trace } from './trace';
 
 /** A session that is up, and the address of its broker. */
-export interface Mooring {
+export interface AnchorSession {
   readonly url: string;
   readonly session: AmqpSession;
 }
@@ -38,7 +38,7 @@ export interface Mooring {
 /** A link on which others depend. */
 export interface Anchor {
   /** Resolves once the anchor's session is up, or with null if the signal aborts. */
-  whenUp(signal: AbortSignal): Promise<Mooring | null>;
+  whenUp(signal: AbortSignal): Promise<AnchorSession | null>;
 }
 
 export interface LinkOptions {
@@ -212,7 +212,7 @@ export class AmqpLink<Ready> implements Anchor {
     return this.session !== null && this.session === this.borrowed;
   }
 
-  async whenUp(signal: AbortSignal): Promise<Mooring | null> {
+  async whenUp(signal: AbortSignal): Promise<AnchorSession | null> {
     while (!signal.aborted) {
       const { url, session } = this;
       if (this.isUp && session?.isOpen === true && !this.stop.signal.aborted) return { url, session };
@@ -257,21 +257,21 @@ export class AmqpLink<Ready> implements Anchor {
    */
   private async runAttempt(): Promise<void> {
     const { brokers, anchor = null } = this.options;
-    const mooring = anchor === null ? null : await anchor.whenUp(this.stop.signal);
+    const anchorSession = anchor === null ? null : await anchor.whenUp(this.stop.signal);
     if (this.stop.signal.aborted) return;
     brokers.reload(this.role.trace);
-    const url = mooring === null ? brokers.current : brokers.withCurrentCredentials(mooring.url);
-    const end = await this.runSession(url, mooring?.session ?? null);
+    const url = anchorSession === null ? brokers.current : brokers.withCurrentCredentials(anchorSession.url);
+    const end = await this.runSession(url, anchorSession?.session ?? null);
     if (this.stop.signal.aborted) return;
     // The anchor reports its own end, and has its own backoff.
-    if (mooring?.session.isOpen === false) return;
+    if (anchorSession?.session.isOpen === false) return;
     const mayRetryQuickly = this.quickRetries < QUICK_RETRIES && !SETTINGS_CODES.has(end.error.code);
     const quickMs = mayRetryQuickly ? (this.role.quickRetryMs?.() ?? null) : null;
     if (quickMs !== null) this.quickRetries += 1;
     this.failures += 1;
     this.reportEnd(url, end);
     // A session that this side has closed is no reason to leave the broker.
-    if (end.error.code !== 'closed' && mooring === null) brokers.turn();
+    if (end.error.code !== 'closed' && anchorSession === null) brokers.turn();
     // With a long election timeout, the first quick retries would be slower than the backoff.
     const delayMs = quickMs === null ? this.retryDelayMs() : Math.min(quickMs, RETRY.delayMsMin * this.failures);
     await pause(delayMs, this.stop.signal);

@@ -57,7 +57,7 @@ export class MessageLimit {
   }
 
   /** Records that the broker has confirmed a body of this size. */
-  noteTaken(bytes: number): void {
+  noteAccepted(bytes: number): void {
     this.acceptedBytes = Math.max(this.acceptedBytes, bytes);
     if (bytes > this.bytesMax) this.setLimit(null);
   }
@@ -86,7 +86,7 @@ export class MessageLimit {
 
   private async ask(session: AmqpSession, size: number): Promise<void> {
     try {
-      if (await runTrial(session, size)) this.noteTaken(size);
+      if (await runTrial(session, size)) this.noteAccepted(size);
     } catch (error) {
       if (!(error instanceof AmqpError)) throw error;
       this.noteRefusal(error);

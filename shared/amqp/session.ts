@@ -15,7 +15,7 @@ import { AmqpChannel, type ChannelOptions } from './channel';
 import { type AmqpConnection, closedHere } from './connection';
 import { AmqpError } from './error';
 
-interface PersistOptions {
+interface StepRetryOptions {
   readonly policy: RetryPolicy;
   /** Returns true if the error is worth a retry. Any other error is thrown. */
   readonly retriable: (error: AmqpError) => boolean;
@@ -94,7 +94,7 @@ export class AmqpSession {
    * Retries a step with backoff, each time on a new channel, until it succeeds. Rejects if an error is not
    * retriable or the session ends.
    */
-  async persist<T>(purpose: string, options: PersistOptions, step: (channel: AmqpChannel) => Promise<T>): Promise<T> {
+  async retry<T>(purpose: string, options: StepRetryOptions, step: (channel: AmqpChannel) => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt += 1) {
       try {
         return await this.onThrowAwayChannel(purpose, step);

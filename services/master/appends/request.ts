@@ -64,7 +64,7 @@ function isOptional(name: string, { check, entries }: Readonly<Record<string, un
 }
 
 /** The parameters that come from outside a request's body, and apply to all its units. */
-export interface Outside {
+export interface RequestParams {
   /** The parsed query, or null if the query is invalid. */
   readonly query: (BodyParams & { readonly id?: string | undefined }) | null;
   readonly headerId?: string | undefined;
@@ -84,21 +84,28 @@ export interface Single {
 /**
  * Parses the append of a single entry: a JSON body, an AMQP message, or a line that is an append of its own.
  */
-export function readSingle(body: unknown, outside: Outside): Single | { readonly faults: readonly RequestFault[] } {
-  const { query, headerId } = outside;
+export function readSingle(
+  body: unknown,
+  requestParams: RequestParams,
+): Single | { readonly faults: readonly RequestFault[] } {
+  const { query, headerId } = requestParams;
   const inBody = bodyFaults(body);
-  const faults = [...inBody, ...outside.faults];
+  const faults = [...inBody, ...requestParams.faults];
   if (query === null || !inBody.every(isEntryFieldFault)) return { faults };
   const given = body as NewEntry & BodyParams;
   const id = given.id ?? query.id ?? headerId ?? null;
   if ((query.id ?? id) !== id || (headerId ?? id) !== id)
     faults.push({ path: 'id', message: `${SAME_RULE}: body, query and the header ${ID_HEADER}` });
-  const params = paramsOf(given, outside, faults);
+  const params = paramsOf(given, requestParams, faults);
   return faults.length > 0 ? { faults } : { entry: newEntryOf(given, id), params };
 }
 
 /** Merges the parameters of a unit with those of the query. Adds to `faults` where they differ. */
-export function paramsOf(own: BodyParams, { query, defaultWriteConcern }: Outside, faults: RequestFault[]): UnitParams {
+export function paramsOf(
+  own: BodyParams,
+  { query, defaultWriteConcern }: RequestParams,
+  faults: RequestFault[],
+): UnitParams {
   return {
     writeConcern: agreedValue('w', own.w, query?.w, faults) ?? defaultWriteConcern,
     timeoutMs: clampedTimeout(agreedValue('timeoutMs', own.timeoutMs, query?.timeoutMs, faults)),

@@ -251,7 +251,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     const headers = this.headersOf(message);
     const envelope = this.envelope({ persistent, expiresMs: null, headers });
     await publisher.publish({ message, body, envelope, mandatory });
-    this.sizes.noteTaken(body.length);
+    this.sizes.noteAccepted(body.length);
   }
 
   /**
@@ -407,7 +407,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
       if (this.options.control !== undefined) return;
       this.standbyListener.listen(session).catch((error: unknown) => this.events.callbackThrew(error));
     };
-    this.ownQueue = await session.persist('lock', { policy: LOCK_RETRY, retriable, onFailure }, () =>
+    this.ownQueue = await session.retry('lock', { policy: LOCK_RETRY, retriable, onFailure }, () =>
       takeExclusive(session, repliesQueue, REPLIES_QUEUE, takeLock),
     );
     this.isUndecided = false;
@@ -417,7 +417,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   private async declareAll(session: AmqpSession): Promise<void> {
     const retriable = (error: AmqpError) => error.code === 'mismatch';
     const options = { policy: REPAIR_RETRY, retriable, onFailure: (error: AmqpError) => this.reportMismatch(error) };
-    await session.persist('declare', options, (channel) =>
+    await session.retry('declare', options, (channel) =>
       this.options.holdsLog()
         ? this.topology.declareAll(session, channel, this.options.members())
         : this.topology.declareControl(channel),

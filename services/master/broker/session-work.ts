@@ -98,7 +98,7 @@ export class WorkLink {
       // The first few failures are normal: the broker takes a moment to free the lock of a closed connection.
       if (attempt > 3) this.trouble = message;
     };
-    await session.persist('lock', { policy: LOCK_RETRY, retriable, onFailure }, () =>
+    await session.retry('lock', { policy: LOCK_RETRY, retriable, onFailure }, () =>
       takeExclusive(session, `${this.work.queue}.lock`, LOCK_QUEUE),
     );
   }

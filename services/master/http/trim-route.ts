@@ -9,7 +9,7 @@ import { parseBody, requestFaults } from '#http/request-faults';
 import { refusedProblem } from '../appends/answer';
 import type { Trim } from '../core/events';
 import type { MasterPort } from '../ports';
-import { unableMembers } from './unable-members';
+import { describeUnableMembers } from './unable-members';
 
 /** The body of `POST /log/trim`. */
 export const TRIM = z.strictObject(
@@ -69,7 +69,7 @@ function problemOf(trim: Exclude<Trim, { readonly outcome: 'done' }>, before: nu
     return { kind: PROBLEM_KINDS.notTrimmable, detail };
   }
   const { nodes } = trim;
-  const detail = unableMembers(nodes, master, {
+  const detail = describeUnableMembers(nodes, master, {
     feature: 'trimming',
     requirement: 'Each node must run this release with a disk store',
   });

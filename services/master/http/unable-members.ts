@@ -7,7 +7,7 @@ import type { MasterPort } from '../ports';
  * @param feature the words that follow "supports", such as "trimming"
  * @param requirement a sentence that says what the members that are up must do
  */
-export function unableMembers(
+export function describeUnableMembers(
   nodes: readonly string[],
   master: Pick<MasterPort, 'members'>,
   { feature, requirement }: { readonly feature: string; readonly requirement: string },

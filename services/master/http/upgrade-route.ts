@@ -9,7 +9,7 @@ import { parseBody, requestFaults } from '#http/request-faults';
 import { refusedProblem } from '../appends/answer';
 import type { Upgrade } from '../core/events';
 import type { MasterPort } from '../ports';
-import { unableMembers } from './unable-members';
+import { describeUnableMembers } from './unable-members';
 
 /** The body of `POST /log/upgrade`, and of its response. */
 export const UPGRADE = z.strictObject(
@@ -42,6 +42,6 @@ function problemOf(upgrade: Exclude<Upgrade, { readonly outcome: 'done' }>, mast
   if (upgrade.outcome === 'refused') return refusedProblem(upgrade);
   const { nodes } = upgrade;
   const params = { feature: 'format 3', requirement: 'Every member must run this release' };
-  const detail = `${unableMembers(nodes, master, params)}. The log is unchanged`;
+  const detail = `${describeUnableMembers(nodes, master, params)}. The log is unchanged`;
   return { kind: PROBLEM_KINDS.notUpgradable, detail, members: { nodes } };
 }

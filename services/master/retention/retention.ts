@@ -18,7 +18,7 @@ import type { MasterView } from '../core/view';
 import { Expiry, type ExpiryParts } from './expiry';
 
 /** The interval at which retention checks whether anything is due to be trimmed. */
-const LOOK_MS = 10_000;
+const CHECK_MS = 10_000;
 /** The interval at which the commit position is sampled. A second is the smallest unit of RETENTION_AGE. */
 const SAMPLE_MS = 1_000;
 /** The interval between two trim records, which doubles with each record. */
@@ -57,7 +57,7 @@ interface RetentionParts extends ExpiryParts {
 
 export class Retention {
   private timers: readonly NodeJS.Timeout[] = [];
-  private isLooking = false;
+  private isChecking = false;
   /** The warnings about clocks from the last check. */
   private reported: readonly string[] = [];
   private readonly expiry: Expiry | null;
@@ -84,7 +84,7 @@ export class Retention {
 
   start(): void {
     if (this.timers.length > 0) return;
-    this.timers = [setInterval(() => this.expiry?.sample(), SAMPLE_MS), setInterval(() => void this.look(), LOOK_MS)];
+    this.timers = [setInterval(() => this.expiry?.sample(), SAMPLE_MS), setInterval(() => void this.check(), CHECK_MS)];
   }
 
   stop(): void {
@@ -112,16 +112,16 @@ export class Retention {
   }
 
   /** Trims whatever is due. A refused trim is tried again at the next call. */
-  async look(): Promise<void> {
-    if (this.isLooking || !this.parts.view.canTrim) return;
-    this.isLooking = true;
+  async check(): Promise<void> {
+    if (this.isChecking || !this.parts.view.canTrim) return;
+    this.isChecking = true;
     try {
       await this.trimTo(await this.firstYoung());
     } catch (error) {
       // A `StorageError` needs no handling here: either the reader has reported it, or the node is stopping.
       if (!(error instanceof StorageError)) throw error;
     } finally {
-      this.isLooking = false;
+      this.isChecking = false;
     }
   }
 

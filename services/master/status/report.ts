@@ -3,7 +3,7 @@
  * about ten times a second, and only its changes are sent. No report is built in the background.
  */
 import { type MasterReport, type ReportedMember, type ReportedWait, WAITS_REPORTED_MAX } from '#node/state/report';
-import { StillClock } from '#node/state/still-clock';
+import { StableWallClock } from '#node/state/stable-wall-clock';
 import { entryOf } from '#protocol/record';
 import type { LogStore } from '#storage/log-store';
 import { tooLittleSpace } from '#storage/storage-fault';
@@ -32,7 +32,7 @@ interface ReporterParts {
 }
 
 export class MasterReporter {
-  private readonly clock = new StillClock();
+  private readonly clock = new StableWallClock();
   private readonly oldest: OldestEntry;
   private closed: { readonly at: number; readonly value: MasterReport['closed'] } = { at: 0, value: null };
 

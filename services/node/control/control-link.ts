@@ -21,7 +21,7 @@ import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { AmqpChannel, QueueOptions } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
 import { LockedError, probeExclusive, takeExclusive } from '#amqp/exclusive';
-import { type AmqpLink, type Anchor, type Mooring, QUICK_RETRIES } from '#amqp/link';
+import { type AmqpLink, type Anchor, type AnchorSession, QUICK_RETRIES } from '#amqp/link';
 import { probeQueue } from '#amqp/probe';
 import { type AmqpSession, pause } from '#amqp/session';
 import type { Envelope } from '#amqp/wire';
@@ -146,7 +146,7 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
    * Waits until this link is up, so that a role can open its own session. It first waits for the sessions of
    * former roles to close, because they may hold the lock or the last connection that the broker allows.
    */
-  async whenUp(signal: AbortSignal): Promise<Mooring | null> {
+  async whenUp(signal: AbortSignal): Promise<AnchorSession | null> {
     await this.retiring;
     return this.link.whenUp(signal);
   }
@@ -221,11 +221,11 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
     const { topology, node } = this.options;
     const retriable = ({ code }: AmqpError): boolean => code === 'locked' || code === 'missing';
     const options = { policy: LOCK_RETRY, retriable, onFailure: (error: AmqpError) => this.becomeWaiting(error) };
-    this.ownQueue = await session.persist('control queue', options, () =>
+    this.ownQueue = await session.retry('control queue', options, () =>
       takeExclusive(session, topology.controlQueue(node), INBOX),
     );
     await this.declare(session);
-    await session.persist('control binding', options, (channel) =>
+    await session.retry('control binding', options, (channel) =>
       channel.bindQueue(this.ownQueue, topology.controlExchange),
     );
   }

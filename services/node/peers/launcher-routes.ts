@@ -51,7 +51,7 @@ async function performAction(
     const message = `a node cannot ${to} itself: send the request to another node`;
     return sendProblem(ctx, invalidRequest([{ path: 'node', message }]));
   }
-  const answer = await launcher.turn(node, to);
+  const answer = await launcher.perform(node, to);
   if ('problem' in answer) return sendProblem(ctx, answer.problem);
   ctx.body = answer.node;
   return undefined;

@@ -42,7 +42,7 @@ export class Launcher {
    * Has the launcher perform the action `to` on a node. Resolves with the node's new state, or with the
    * problem.
    */
-  async turn(node: string, to: NodeAction): Promise<LauncherAnswer> {
+  async perform(node: string, to: NodeAction): Promise<LauncherAnswer> {
     try {
       const { status, body } = await this.ask(`/nodes/${encodeURIComponent(node)}/${to}`, 'POST');
       const { id, state, detail } = body as LaunchedNode & { readonly detail?: string };

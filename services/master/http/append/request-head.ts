@@ -7,7 +7,7 @@ import { requestIdOf } from '#http/app';
 import { grantOf } from '#http/grants/permit';
 import { type RequestFault, reportProblem } from '#http/problem';
 import { parseQuery } from '#http/query';
-import { ID_HEADER, type Outside, readIdHeader } from '#master/appends/request';
+import { ID_HEADER, type RequestParams, readIdHeader } from '#master/appends/request';
 import { Writer } from '#master/appends/writer';
 import type { AppendParams } from '#master/core/append';
 import { APPEND_QUERY } from '#node/append/request-schemas';
@@ -26,7 +26,7 @@ import { readOrderHeader } from './order-header';
  */
 type Framing = 'single' | 'bulk' | 'separate' | 'lines';
 
-export interface RequestHead extends Outside, Required<Pick<AppendParams, 'requestId' | 'order' | 'holds'>> {
+export interface RequestHead extends RequestParams, Required<Pick<AppendParams, 'requestId' | 'order' | 'holds'>> {
   readonly framing: Framing;
   /**
    * The faults of `Rlog-Order` and `Rlog-Holds`, and of an `Idempotency-Key` that comes with an NDJSON body.

@@ -88,7 +88,7 @@ function retentionOf(bounds: Partial<RetentionBounds>, change: Change = {}) {
 
 async function trimmed(bounds: Partial<RetentionBounds>, change?: Change): Promise<number | null> {
   const { retention, trims } = retentionOf(bounds, change);
-  await retention.look();
+  await retention.check();
   return trims[0] ?? null;
 }
 
@@ -124,9 +124,9 @@ test('while any disk is full, entries and bytes are trimmed wherever the files o
 test('a refusal is reported until a trim succeeds', async () => {
   const { retention, trim } = retentionOf({ entries: 50 });
   trim.mockResolvedValueOnce({ outcome: 'not-known', nodes: ['secondary-2'] });
-  await retention.look();
+  await retention.check();
   expect(retention.obstacles).toEqual([expect.stringContaining('blocked by secondary-2')]);
-  await retention.look();
+  await retention.check();
   expect(retention.obstacles).toEqual([]);
 });
 
@@ -142,10 +142,10 @@ test('the entries of a restored log are as old as the restore', async () => {
 
 test('clocks that were set trim nothing, and operators are told', async () => {
   const { retention, trims, clocks } = retentionOf({ ageMs: 200 * HOUR });
-  await retention.look();
+  await retention.check();
   expect(retention.warnings).toEqual([]);
   jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 1_000 * HOUR);
-  await retention.look();
+  await retention.check();
   jest.restoreAllMocks();
   expect(trims).toEqual([]);
   expect(clocks.stepMs).toBeGreaterThan(999 * HOUR);
@@ -179,7 +179,7 @@ test.each([
     const bounds = { entries: 50, bytes: null, ageMs: null, ids: null };
     const retention = new Retention({ bounds, ...log, clocks: new VoterClocks(), trim, trace: jest.fn() });
     for (let minute = 0; minute < 30 * 24 * 60; minute += 1) {
-      await retention.look();
+      await retention.check();
       jest.advanceTimersByTime(60_000);
     }
     jest.useRealTimers();
@@ -234,12 +234,12 @@ describe('wrong clocks', () => {
     [{ restored: -YEAR }, /^the restore is dated .*, in the future/],
   ])('after a failover, %j is reported once and delays retention by one period', async (change, warning) => {
     const { retention, trims, trace } = retentionOf({ ageMs: HOUR }, change);
-    await retention.look();
-    await retention.look();
+    await retention.check();
+    await retention.check();
     expect(trims).toEqual([]);
     expect(retention.warnings).toEqual([expect.stringMatching(warning)]);
     jest.advanceTimersByTime(HOUR + 1);
-    await retention.look();
+    await retention.check();
     expect(trims).toEqual([101]);
     expect(trace.mock.calls).toEqual([
       ['warn', 'retention.clock-fault', { reason: expect.stringMatching(warning) }],
@@ -255,7 +255,7 @@ describe('wrong clocks', () => {
     const { retention, trims, clocks } = retentionOf({ ageMs: 50.5 * HOUR }, { voters: ['m', 'a', 'b'] });
     clocks.record('a', Date.now(), performance.now());
     clocks.record('b', Date.now() + hours * HOUR, performance.now());
-    await retention.look();
+    await retention.check();
     expect(trims).toEqual([51]);
     expect(retention.warnings).toEqual([expect.stringContaining(`b is 525600 min ${direction} that of m`)]);
   });
@@ -272,6 +272,6 @@ test.each([
   [{ damaged: 1, epoch: 1 }, []],
 ])('with %j, the losses of retention are %j', async (change, losses) => {
   const { retention } = retentionOf({ ageMs: 50.5 * HOUR }, change);
-  await retention.look();
+  await retention.check();
   expect(retention.losses).toEqual(losses);
 });

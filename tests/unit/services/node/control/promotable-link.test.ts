@@ -90,7 +90,7 @@ test("after a reconnection, the outbox's channel sends a probe before the inbox 
   const link = new PromotableLink(controlOptionsOf(adapter, 1_500), { trace: jest.fn(), callbackThrew: jest.fn() });
   const lost = new AmqpError('lost', { code: 'closed', blastRadius: 'connection' });
   const channel = { declareFanout: jest.fn(), publish: jest.fn() };
-  const session = { openEssential: async () => channel, persist: () => Promise.reject(lost) };
+  const session = { openEssential: async () => channel, retry: () => Promise.reject(lost) };
   await expect(link.setUp(session)).rejects.toBe(lost);
   expect(channel.publish).not.toHaveBeenCalled();
   jest.advanceTimersByTime(1);

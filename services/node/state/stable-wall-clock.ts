@@ -7,7 +7,7 @@
 /** The offset is corrected when the clocks have drifted apart by more than this limit. */
 const DRIFT_MS_MAX = 50;
 
-export class StillClock {
+export class StableWallClock {
   private offsetMs = 0;
 
   /**
