@@ -3,7 +3,7 @@
 import { masterValues } from '#master/config';
 import { MASTER } from '#master/role';
 import { openNode } from '#node/opening';
-import { printsConfig } from '#process/config/shown';
+import { printConfigIfAsked } from '#process/config/shown';
 import { reloadFiles } from '#process/file-watch';
 import { runProcess } from '#process/lifecycle';
 import { isPromotable, promotableValues } from '#promotable/config';
@@ -12,6 +12,6 @@ import { openPromotable } from '#promotable/opening';
 process.on('SIGHUP', reloadFiles);
 
 void runProcess(async (handle) => {
-  if (printsConfig(() => (isPromotable() ? promotableValues('master') : masterValues()))) return null;
+  if (printConfigIfAsked(() => (isPromotable() ? promotableValues('master') : masterValues()))) return null;
   return isPromotable() ? openPromotable(handle, 'master') : openNode(handle, MASTER);
 });

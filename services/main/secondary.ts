@@ -1,7 +1,7 @@
 /** Starts a secondary process. With PROMOTABLE=true, it starts a node that can also be elected master. */
 
 import { openNode } from '#node/opening';
-import { printsConfig } from '#process/config/shown';
+import { printConfigIfAsked } from '#process/config/shown';
 import { reloadFiles } from '#process/file-watch';
 import { runProcess } from '#process/lifecycle';
 import { isPromotable, promotableValues } from '#promotable/config';
@@ -12,6 +12,6 @@ import { SECONDARY } from '#secondary/role';
 process.on('SIGHUP', reloadFiles);
 
 void runProcess(async (handle) => {
-  if (printsConfig(() => (isPromotable() ? promotableValues('secondary') : secondaryValues()))) return null;
+  if (printConfigIfAsked(() => (isPromotable() ? promotableValues('secondary') : secondaryValues()))) return null;
   return isPromotable() ? openPromotable(handle, 'secondary') : openNode(handle, SECONDARY);
 });

@@ -32,24 +32,24 @@ export function queryIn({ querystring }: Pick<Context, 'querystring'>): Query {
 }
 
 /** A parameter with any text. A repeated parameter arrives as a list, and therefore fails. */
-export const once = z.string({ error: 'must be given once' });
+export const singleParameter = z.string({ error: 'must be given once' });
 
 /** A parameter that is `true` or `false`, in any case: Python and .NET write `True`. */
-export const isTrue = once
+export const isTrue = singleParameter
   .toLowerCase()
   .pipe(z.enum(['true', 'false'], { error: 'must be true or false' }))
   .transform((text) => text === 'true')
   .meta({ type: 'boolean' });
 
 /** A parameter that is the id of an entry. */
-export const idField = once.superRefine((text, context) => {
+export const idField = singleParameter.superRefine((text, context) => {
   const message = idFault(text);
   if (message !== null) context.addIssue({ code: 'custom', message });
 });
 
 /** Returns the schema of a parameter that is a whole number of `min` or more. `rule` is the error message. */
 export function wholeNumber(min: number, rule = `must be a whole number of ${min} or more`) {
-  return once
+  return singleParameter
     .transform((text, context): number => {
       const value = /^[0-9]{1,16}$/.test(text) ? Number(text) : Number.NaN;
       if (Number.isSafeInteger(value) && value >= min) return value;

@@ -62,7 +62,7 @@ export interface WaitingClient {
  * The `WaitingClient` of an HTTP request. It offers the part of an AbortSignal that an append needs, without
  * the cost of an EventTarget for each request.
  */
-export class HttpClient implements WaitingClient {
+export class HttpWaitingClient implements WaitingClient {
   hasLeft: boolean;
   private listener: (() => void) | null = null;
 

@@ -11,7 +11,7 @@ import type { ConcurrencyLimit } from '#http/concurrency-limit';
 import { invalidRequest, sendProblem } from '#http/problem';
 import { parseQuery, readsQuery } from '#http/query';
 import { noSuchEntry, permitSeq, seqParameter, setPosition } from '#http/reading/routes';
-import { HttpClient, WAIT_MS_MAX } from '#http/wait-signal';
+import { HttpWaitingClient, WAIT_MS_MAX } from '#http/wait-signal';
 import { REPLICATION_QUERY } from '#node/append/wait-query';
 import type { WriteConcern } from '#protocol/write-concern';
 import { committedAt, problemOfOutcome } from '../appends/answer';
@@ -49,7 +49,7 @@ async function sendReplication(ctx: Context, options: ReplicationOptions): Promi
   if (w === undefined && timeoutMs === undefined) return sendState(ctx, master, seq, null);
   const boundMs = Math.min(timeoutMs ?? waitMsMax, waitMsMax, WAIT_MS_MAX);
   const request = { seq, writeConcern: w ?? defaultWriteConcern, timeoutMs: boundMs };
-  const outcome = await waits.within(() => master.awaitConcern(request, new HttpClient(ctx.res)));
+  const outcome = await waits.within(() => master.awaitConcern(request, new HttpWaitingClient(ctx.res)));
   if (!isStillHeld()) return sendReplication(ctx, options);
   if (outcome === null || outcome.outcome === 'trimmed') throw noSuchEntry(seq, master.reader.position());
   if (outcome.outcome === 'acknowledged') return sendState(ctx, master, seq, outcome.w);

@@ -2,14 +2,14 @@
 import type Router from '@koa/router';
 import { z } from 'zod';
 import { invalidRequest, type RequestFault, sendProblem } from '#http/problem';
-import { once, parseQuery, readsQuery } from '#http/query';
+import { parseQuery, readsQuery, singleParameter } from '#http/query';
 import { nearestName } from '#process/nearest';
 import { refusedProblem } from '../appends/answer';
 import type { MasterPort } from '../ports';
 import { atLeader } from './at-leader';
 
 export const WHAT_IF_QUERY = z.strictObject({
-  lose: once
+  lose: singleParameter
     .transform((text) => text.split(',').map((name) => name.trim()))
     .describe('Names of the nodes, comma-separated; the master may be one.'),
 });

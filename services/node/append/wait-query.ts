@@ -3,7 +3,7 @@
  * `GET /messages/:seq/replication`. All of them take `w` and `timeoutMs`.
  */
 import { z } from 'zod';
-import { once, parseQuery, type Query, wholeNumber } from '#http/query';
+import { parseQuery, type Query, singleParameter, wholeNumber } from '#http/query';
 import { HOLDS_QUERY } from '#http/reading/query';
 import { parseWriteConcern, type WriteConcern } from '#protocol/write-concern';
 
@@ -11,7 +11,7 @@ export const W_RULE = 'must be a whole number of 1 or more, "majority" or "all"'
 export const EXPECTED_SEQ_RULE = 'must be the seq of an entry, or 0 for an empty log';
 export const TIMEOUT_RULE = 'must be a whole number of milliseconds, 0 or more';
 
-const writeConcern = once
+const writeConcern = singleParameter
   .transform((text, context): WriteConcern => {
     const value = parseWriteConcern(text);
     if (value !== null) return value;

@@ -16,7 +16,7 @@ import { z } from 'zod';
 import { ConcurrencyLimit } from '#http/concurrency-limit';
 import { onClose } from '#http/on-close';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError } from '#http/problem';
-import { once, parseQuery, readsQuery } from '#http/query';
+import { parseQuery, readsQuery, singleParameter } from '#http/query';
 import type { Read, Reads } from '#http/reading/limits/reads';
 import type { LogReader } from '#http/reading/log-reader';
 import { LOG_QUERY, READING_QUERY } from '#http/reading/query';
@@ -35,7 +35,7 @@ export const BACKUP_QUERY = z.strictObject({
   linearizable: READING_QUERY.shape.linearizable.describe(
     'At the master, once a quorum confirms it: every record that was committed before the request.',
   ),
-  since: once
+  since: singleParameter
     .transform((text, context) => {
       const position = text === 'commit' ? text : parseSince(text);
       if (position !== null) return position;

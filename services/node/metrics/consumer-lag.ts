@@ -1,6 +1,6 @@
 /** Reports how far the consumers in WATCHED_CONSUMERS are behind the committed log. */
 import { ProblemError } from '#http/problem';
-import { type Backlog, backlogOf, readOn } from '#http/reading/lists/backlog';
+import { type Backlog, backlogOf, readMoreBacklog } from '#http/reading/lists/backlog';
 import { type LogReader, windowOf } from '#http/reading/log-reader';
 import type { WatchedConsumer } from '#process/node-settings';
 import { StorageError } from '#storage/log-store';
@@ -53,7 +53,7 @@ export class ConsumerLag {
     const summary = await reader.lookUp(() => reader.streams.summary(name, window));
     let backlog = await backlogOf(reader, window, { summary, stream, known: this.backlogs.get(name) });
     for (let reads = 0; reads < READS_MAX && backlog.unread > 0; reads += 1)
-      ({ backlog } = await readOn(backlog, reader, window));
+      ({ backlog } = await readMoreBacklog(backlog, reader, window));
     this.backlogs.set(name, backlog);
     const seconds = Math.max(0, nowMs - (backlog.oldestMs ?? nowMs)) / 1000;
     return { consumer: name, entries: backlog.count + backlog.unread, seconds };

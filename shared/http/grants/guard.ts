@@ -7,7 +7,7 @@ import { hash } from 'node:crypto';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { GrantsFile } from '#process/grants/file';
-import { covers, type Grant, includes } from '#process/grants/grant';
+import { covers, type Grant, hasAllRightsOf } from '#process/grants/grant';
 import { OpenRequests } from '../open-requests';
 import type { Problem } from '../problem';
 import { notGranted } from './permit';
@@ -56,7 +56,7 @@ export class GrantGuard {
     this.grants.reload(reserved);
     this.requests.disconnect(({ digest, grant: former }) => {
       const grant = this.grants.ofDigest(digest);
-      return grant === undefined || !includes(grant, former);
+      return grant === undefined || !hasAllRightsOf(grant, former);
     });
   }
 }

@@ -11,14 +11,14 @@ import { IDENTITY_LENGTH_MAX } from '#protocol/identity';
 import { type Position, parsePosition } from '#protocol/position';
 import { STREAM_NAME, streamNameFault } from '#protocol/stream';
 import type { RequestFault } from '../problem';
-import { idField, isTrue, once, parseQuery, wholeNumber } from '../query';
+import { idField, isTrue, parseQuery, singleParameter, wholeNumber } from '../query';
 import { FILTER_FIELDS, type FilterName, prefixesField, REPEATABLE } from './filters/table';
 
-const logField = once.refine((text) => text !== '' && text.length <= IDENTITY_LENGTH_MAX, {
+const logField = singleParameter.refine((text) => text !== '' && text.length <= IDENTITY_LENGTH_MAX, {
   error: 'must be the id or the identity of a log',
 });
 
-const streamField = once
+const streamField = singleParameter
   .superRefine((text, context) => {
     const message = streamNameFault(text);
     if (message !== null) context.addIssue({ code: 'custom', message });
@@ -36,7 +36,7 @@ const positionsField = z.union([z.string(), z.array(z.string())]).transform((giv
   return z.NEVER;
 });
 
-const timeField = once
+const timeField = singleParameter
   .transform((text, context): number => {
     const time = isoTimeOf(text) ?? { fault: `must be a time in ISO 8601 with a zone, such as ${TIME_EXAMPLE}` };
     if ('ms' in time) return time.ms;

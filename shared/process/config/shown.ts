@@ -19,7 +19,7 @@ const SECRET = /(?:TOKEN|PASSWORD|SECRET)$/;
  * @param values returns the settings by variable, and throws a `ConfigError` if they are invalid
  * @param given the arguments of the process
  */
-export function printsConfig(
+export function printConfigIfAsked(
   values: () => Readonly<Record<string, unknown>>,
   given: readonly string[] = process.argv.slice(2),
   environment: Environment = process.env,

@@ -35,7 +35,7 @@ export function covers(prefixes: readonly string[], name = ''): boolean {
  * Returns whether `grant` has the name and all the rights of `former`. A request that was authorised under
  * `former` may then continue after a reload.
  */
-export function includes(grant: Grant, former: Grant): boolean {
+export function hasAllRightsOf(grant: Grant, former: Grant): boolean {
   return (
     grant.name === former.name &&
     former.append.every((prefix) => covers(grant.append, prefix)) &&

@@ -27,7 +27,7 @@ import { readJsonBytes } from '#http/body/json';
 import { PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '#http/problem';
 import { readsQuery } from '#http/query';
 import { sendRefusal } from '#http/refusal';
-import { HttpClient } from '#http/wait-signal';
+import { HttpWaitingClient } from '#http/wait-signal';
 import { BYTES_PER_COST, type Task } from '#master/requests/scheduler';
 import { StorageError } from '#storage/log-store';
 import { readLines } from './body-size';
@@ -122,7 +122,7 @@ function* appendTask({ ctx, requestHead, body, resolve, reject }: ReceivedReques
     if ('kind' in units) return resolve(units);
     const response = new AppendResponse(units, master);
     resolve(response);
-    yield* master.submission(units.takeRuns(), new HttpClient(ctx.res), response);
+    yield* master.submission(units.takeRuns(), new HttpWaitingClient(ctx.res), response);
   } catch (error) {
     reject(error);
   } finally {

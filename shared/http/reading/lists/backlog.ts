@@ -89,7 +89,7 @@ export async function backlogOf(reader: LogReader, window: ReadWindow, measured:
  * Reads one more chunk of the backlog, of at most `limit` entries. Returns the new state and the bytes that
  * were read.
  */
-export async function readOn(
+export async function readMoreBacklog(
   backlog: Backlog,
   reader: LogReader,
   window: ReadWindow,

@@ -5,7 +5,7 @@ import type { ReadWindow } from '#protocol/stream-lookup';
 import { CHUNK_BYTES } from '../limits/chunks';
 import type { Read } from '../limits/reads';
 import type { LogReader } from '../log-reader';
-import { type Backlog, backlogOf, readOn } from './backlog';
+import { type Backlog, backlogOf, readMoreBacklog } from './backlog';
 import { lookUpEach } from './look-up-each';
 
 /** The bytes of input after which one request stops reading, for all consumers together. */
@@ -120,7 +120,7 @@ export class ConsumerList {
     for (let [name, backlog] of [...backlogs].sort(([, a], [, b]) => a.unread - b.unread)) {
       while (needsReading(backlog) && bytesLeft > 0) {
         // A backlog that the index has counted needs only the time of its first entry.
-        const read = await readOn(backlog, this.reader, window, backlog.isCounted ? 1 : backlog.unread);
+        const read = await readMoreBacklog(backlog, this.reader, window, backlog.isCounted ? 1 : backlog.unread);
         bytesLeft -= read.bytes + READ_COST_BYTES;
         ({ backlog } = read);
         backlogs.set(name, backlog);

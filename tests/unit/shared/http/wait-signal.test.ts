@@ -1,8 +1,8 @@
 import type { ServerResponse } from 'node:http';
-import { HttpClient } from '#http/wait-signal';
+import { HttpWaitingClient } from '#http/wait-signal';
 
-function clientWith(headers: Record<string, string>): HttpClient {
-  return new HttpClient({ closed: false, on: () => undefined, req: { headers } } as unknown as ServerResponse);
+function clientWith(headers: Record<string, string>): HttpWaitingClient {
+  return new HttpWaitingClient({ closed: false, on: () => undefined, req: { headers } } as unknown as ServerResponse);
 }
 
 test('a client that waits is known by the trace of its request', () => {
@@ -12,7 +12,7 @@ test('a client that waits is known by the trace of its request', () => {
 
 test('a span describes the request without its query', () => {
   const req = { method: 'POST', url: '/messages?w=2', socket: { encrypted: true } };
-  const client = new HttpClient({ on: () => undefined, req } as unknown as ServerResponse);
+  const client = new HttpWaitingClient({ on: () => undefined, req } as unknown as ServerResponse);
   expect(client.spanAttributes()).toEqual({
     'http.request.method': 'POST',
     'url.path': '/messages',

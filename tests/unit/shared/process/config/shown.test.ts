@@ -1,4 +1,4 @@
-import { printsConfig, shownSettings } from '#process/config/shown';
+import { printConfigIfAsked, shownSettings } from '#process/config/shown';
 import { ConfigError } from '#process/settings';
 
 const shown = (values: Record<string, unknown>) => JSON.parse(shownSettings(values)) as unknown;
@@ -26,13 +26,13 @@ test.each([
 
 test.each(['--help', '--print-confi', 'start'])('%s is refused, and starts no node', (argument) => {
   const values = jest.fn(() => ({}));
-  expect(() => printsConfig(values, [argument])).toThrow(ConfigError);
-  expect(() => printsConfig(values, [argument])).toThrow(argument);
+  expect(() => printConfigIfAsked(values, [argument])).toThrow(ConfigError);
+  expect(() => printConfigIfAsked(values, [argument])).toThrow(argument);
   expect(values).not.toHaveBeenCalled();
 });
 
 test('without arguments nothing is printed, and the node starts', () => {
-  expect(printsConfig(() => ({}), [])).toBe(false);
+  expect(printConfigIfAsked(() => ({}), [])).toBe(false);
 });
 
 test("the password in a peer's URL is masked", () => {
