@@ -14,7 +14,7 @@ import type { Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import { type RequestSpec, withTimeout } from '../transport/request-spec';
 import { isRetriable } from '../transport/retries';
-import { type Held, heldOf } from './holds';
+import { type ParsedToken, parseToken } from './holds';
 import type { Outcome, PendingAppend } from './pending-append';
 
 /** The pause before a line that got a 503 is retried. Unlike a response, a line has no `Retry-After`. */
@@ -56,7 +56,7 @@ export class AppendRequest {
    * The resume token of the master's last entry. It is null unless a response has had `Rlog-Token`, which
    * only fail-stop requests get.
    */
-  head: Held | null = null;
+  head: ParsedToken | null = null;
   /** Whether a node has forwarded the request to the master. */
   isForwarded = false;
   /** Whether the master has refused a later request because this request had not arrived. */
@@ -143,7 +143,7 @@ export class AppendRequest {
     { lastWrite }: Nodes,
     tell: Producer['tell'],
   ): (line: Outcome) => boolean {
-    this.head = heldOf(headers.get('Rlog-Token') ?? '') ?? this.head;
+    this.head = parseToken(headers.get('Rlog-Token') ?? '') ?? this.head;
     this.isForwarded = headers.has('Rlog-Master');
     return (line) => {
       const append = this.appends[this.answered];

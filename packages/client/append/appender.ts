@@ -40,7 +40,7 @@ import { AppendRequest, type OrderHeaders } from './append-request';
 import { entryFault, membersFault } from './arguments';
 import { type BulkLine, isCheck, lacksChecks, withUpgradeAdvice } from './check-lines';
 import { Gathering } from './gathering';
-import { type Held, Holds, heldAt, heldOf, holdsHeader } from './holds';
+import { deriveToken, Holds, holdsHeader, type ParsedToken, parseToken } from './holds';
 import type { OwnEntries } from './own-entries';
 import {
   type AppendContent,
@@ -123,7 +123,7 @@ export class Appender {
    * The resume token of the newest acknowledged entry whose token is known. Only a fail-stop appender tracks
    * it.
    */
-  private held: Held | undefined;
+  private held: ParsedToken | undefined;
 
   constructor(
     private readonly nodes: Nodes,
@@ -147,7 +147,7 @@ export class Appender {
 
   /** @param token a resume token. If it is given, the entries are appended only to a log that holds it. */
   appendMany(lines: readonly BulkLine[], options: AppendOptions, token?: string): Promise<BulkReceipt> {
-    const holds = token === undefined ? undefined : heldOf(token);
+    const holds = token === undefined ? undefined : parseToken(token);
     if (holds === null) throw new TypeError(`"${token}" is not a resume token`);
     const fault = membersFault({ expectedSeq: options.expectedSeq });
     if (fault !== null) throw new TypeError(fault);
@@ -478,7 +478,8 @@ export class Appender {
     this.newest = position;
     // A repeated entry may belong to an earlier epoch than `head`, and then its token cannot be derived. The
     // previous token stays in that case. If there is none, a token with seq 0 at least names the log.
-    this.held = heldAt(position, head) ?? this.held ?? heldAt({ seq: 0, epoch: head?.epoch }, head) ?? undefined;
+    this.held =
+      deriveToken(position, head) ?? this.held ?? deriveToken({ seq: 0, epoch: head?.epoch }, head) ?? undefined;
   }
 
   /** Fails the append if it may not be retried, and otherwise starts the backoff before the next request. */

@@ -8,7 +8,7 @@
 import type { Position } from '../position';
 
 /** A parsed resume token. */
-export interface Held {
+export interface ParsedToken {
   readonly text: string;
   readonly seq: number;
   readonly epoch: number;
@@ -31,7 +31,7 @@ export function holdsHeader(): string {
 }
 
 /** Parses a resume token. Returns null if the text is not a token. */
-export function heldOf(text: string): Held | null {
+export function parseToken(text: string): ParsedToken | null {
   const [, seq, epoch = '', origin] = TOKEN.exec(text) ?? [];
   return origin === undefined ? null : { text, seq: Number(seq), epoch: Number.parseInt(epoch, 36), origin };
 }
@@ -40,17 +40,17 @@ export function heldOf(text: string): Held | null {
  * Derives the token of an entry from another token of the same log, by replacing the seq. Returns null unless
  * both belong to the same epoch.
  */
-export function heldAt({ seq, epoch }: Position, other: Held | null): Held | null {
+export function deriveToken({ seq, epoch }: Position, other: ParsedToken | null): ParsedToken | null {
   if (other === null || other.epoch !== epoch) return null;
   return { ...other, seq, text: other.text.replace(/^[0-9]+/, String(seq)) };
 }
 
 export class Holds {
-  private readonly byOrigin = new Map<string, Held>();
+  private readonly byOrigin = new Map<string, ParsedToken>();
   private length = 0;
 
   /** Adds a token, if one is given. Returns false, and adds nothing, if the header has no room for it. */
-  add(held: Held | undefined): boolean {
+  add(held: ParsedToken | undefined): boolean {
     if (held === undefined) return true;
     const known = this.byOrigin.get(held.origin);
     if (known === undefined) {
@@ -62,7 +62,7 @@ export class Holds {
   }
 
   /** The tokens for the header, with the highest seq first. */
-  get tokens(): readonly Held[] {
+  get tokens(): readonly ParsedToken[] {
     return [...this.byOrigin.values()].sort((a, b) => b.seq - a.seq);
   }
 }

@@ -9,7 +9,7 @@ import type { BulkReceipt, Receipt, WriteConcern } from '../answers';
 import { RlogError } from '../errors';
 import type { Attempt } from '../transport/attempt';
 import type { Call, CallOptions } from '../transport/call';
-import type { Held } from './holds';
+import type { ParsedToken } from './holds';
 
 /** The optional fields of a new entry. All but `id` need a log of format 3. */
 export interface EntryFields {
@@ -64,7 +64,7 @@ export interface AppendContent {
   readonly count: number;
   readonly options: AppendOptions;
   /** A resume token that the log must hold, or else the master refuses. Only a bulk append can have one. */
-  readonly holds?: Held | undefined;
+  readonly holds?: ParsedToken | undefined;
 }
 
 /** The result of a successful `appendEach`. */

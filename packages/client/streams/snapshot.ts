@@ -2,7 +2,7 @@
  * Checks and copies the snapshots from which an update (update.ts) starts, and builds the errors for a
  * snapshot that does not fit its stream.
  */
-import { heldOf } from '../append/holds';
+import { parseToken } from '../append/holds';
 import { RefusedError } from '../errors';
 import { withoutInput } from '../read/tail';
 import { hasPrivateFields, tagOf } from '../values/json-text';
@@ -57,7 +57,7 @@ export function snapshotsIn<State>(start: Start<State>, streams: readonly string
     };
     if (!Number.isSafeInteger(version) || version < 0)
       refuse(`a version that is a whole number of 0 or more, not the ${typeof version} ${String(version)}`);
-    if (token !== null && (typeof token !== 'string' || heldOf(token) === null))
+    if (token !== null && (typeof token !== 'string' || parseToken(token) === null))
       refuse('the token that update returned with it, or none');
     const copy = copyOf(state, new Map()) as State;
     if (copy === state && typeof state === 'object' && state !== null) {

@@ -7,7 +7,7 @@
  * If folding fails, the access to the states throws. The update itself must not reject, because it is stored.
  */
 import type { BulkReceipt, Entry } from '../answers';
-import { heldAt, heldOf } from '../append/holds';
+import { deriveToken, parseToken } from '../append/holds';
 import type { NewEntry } from '../append/pending-append';
 import { RlogError } from '../errors';
 import { isThenable, mapInOrder } from '../values/awaitable';
@@ -78,7 +78,7 @@ export async function appendedResult<State>(
   const { receipt } = summary;
   const { decode, evolve, keepsStates } = folds.folding;
   const last = { seq: receipt.last, epoch: receipt.epoch };
-  const token = receipt.token ?? heldAt(last, heldOf(folds.token ?? ''))?.text ?? folds.token;
+  const token = receipt.token ?? deriveToken(last, parseToken(folds.token ?? ''))?.text ?? folds.token;
   const byStream = new Map(folds.all.map((fold) => [fold.stream, fold]));
   const own = entries.flatMap((entry, at) => {
     const fold = byStream.get(entry.stream ?? '');
