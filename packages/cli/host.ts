@@ -14,11 +14,11 @@ export interface Host {
    */
   write(text: string | Uint8Array): Promise<void>;
   /** Writes a line to standard error. */
-  complain(line: string): void;
+  printToStderr(line: string): void;
   /** Reports progress on standard error. The host limits the rate and removes the line. */
   progress(line: string): void;
   /** Lowers the scheduling priority of this process for good, because nodes may run on the same machine. */
-  giveWay(): void;
+  lowerPriority(): void;
   /** Asks the user for a line at the terminal. Resolves with null if there is no terminal. */
   ask(question: string): Promise<string | null>;
   /** Returns the bytes of standard input. */

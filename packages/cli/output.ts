@@ -72,7 +72,7 @@ export class Output {
 
 /** Writes a notice to standard error that explains a result, such as why the result is empty. */
 export function notify({ host, output }: { readonly host: Host; readonly output: Output }, notice: string): void {
-  host.complain(output.isJson ? JSON.stringify({ notice }) : `rlog: ${notice}`);
+  host.printToStderr(output.isJson ? JSON.stringify({ notice }) : `rlog: ${notice}`);
 }
 
 /** Escapes control characters, so that a message cannot break the line or send commands to the terminal. */

@@ -45,7 +45,7 @@ export class ProcessHost implements Host {
     if (error.code !== 'EPIPE') throw new RlogError(`cannot write to standard output: ${fileReason(error)}`, false);
   }
 
-  complain(line: string): void {
+  printToStderr(line: string): void {
     this.clearProgress();
     process.stderr.write(`${line.replace(URL_PASSWORD, '$1:***@')}\n`);
   }
@@ -57,10 +57,10 @@ export class ProcessHost implements Host {
     this.progressAt = now;
     this.showsProgress = isTerminal;
     if (isTerminal) process.stderr.write(`${ERASE_LINE}${line}`);
-    else if (!this.isJson) this.complain(line);
+    else if (!this.isJson) this.printToStderr(line);
   }
 
-  giveWay(): void {
+  lowerPriority(): void {
     // The process may already have a lower priority under `nice`, and raising a priority needs privileges.
     setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
   }

@@ -312,7 +312,7 @@ class Producer {
     const named = linesNamedBy(error, unit);
     const advice = this.job.advice(isPrefixKnown ? line : null, error, unit);
     if (output.isJson) {
-      host.complain(
+      host.printToStderr(
         lineOf(error, true, {
           id: error.id,
           line,
@@ -332,7 +332,7 @@ class Producer {
       const blamed = isRefusal(error, 'ids-known') || !isPrefixKnown ? line : (named[0] ?? line);
       const cause = `${error instanceof InputError ? '' : `line ${blamed}: `}${inOneLine(messageOf(error))}`;
       const unitNote = blamed === line ? '' : ` Nothing of its atomic append, from line ${line}, was added.`;
-      host.complain(`rlog: ${cause.replace(/\.$/, '')}; ${state}${unitNote} ${advice}`);
+      host.printToStderr(`rlog: ${cause.replace(/\.$/, '')}; ${state}${unitNote} ${advice}`);
     }
     const code = exitCodeOf(error);
     // Exit code 4 promises that nothing was stored.

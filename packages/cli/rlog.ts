@@ -99,7 +99,7 @@ export async function rlog(args: readonly string[], host: Host): Promise<number>
     return await dispatch(args, host);
   } catch (error) {
     if (error instanceof UsageError) {
-      host.complain(error.message.replace(/\w+:\/\/\S+/g, withoutCredentials));
+      host.printToStderr(error.message.replace(/\w+:\/\/\S+/g, withoutCredentials));
       return error.exitCode;
     }
     debuglog('rlog')('%O', error);
@@ -107,7 +107,7 @@ export async function rlog(args: readonly string[], host: Host): Promise<number>
     const shown = isExpected
       ? error
       : new RlogError(`unexpected ${String(error)} (NODE_DEBUG=rlog shows details)`, 'unknown');
-    host.complain(lineOf(shown, args.includes('--json')));
+    host.printToStderr(lineOf(shown, args.includes('--json')));
     return isExpected ? exitCodeOf(error) : EXIT.refused;
   }
 }
@@ -118,7 +118,7 @@ async function dispatch(args: readonly string[], host: Host): Promise<number> {
   const command = COMMANDS.get(name);
   if (command === undefined) {
     const near = nearestName(name, [...PROGRAMS.keys(), ...COMMANDS.keys()]);
-    host.complain(
+    host.printToStderr(
       `rlog: there is no command ${withoutCredentials(name)}; ${near === null ? 'see rlog --help' : `did you mean ${near}?`}`,
     );
     return EXIT.usage;
@@ -141,6 +141,6 @@ async function help(args: readonly string[], topic: string | undefined, host: Ho
   const text = args[0] === '--version' ? VERSION : (COMMANDS.get(topic ?? '')?.usage ?? HELP);
   const isAsked = ['help', '--help', '-h', '--version'].some((word) => args.includes(word));
   if (isAsked) await host.write(`${text}\n`);
-  else host.complain(text);
+  else host.printToStderr(text);
   return isAsked ? EXIT.done : EXIT.usage;
 }

@@ -88,7 +88,7 @@ export class Waits {
 
   private tell(waiting: string): void {
     const { host, output } = this.context;
-    host.complain(output.isJson ? JSON.stringify({ waiting }) : `rlog: still waiting: ${waiting}`);
+    host.printToStderr(output.isJson ? JSON.stringify({ waiting }) : `rlog: still waiting: ${waiting}`);
   }
 }
 

@@ -27,11 +27,11 @@ export async function runRlog(args: readonly string[], { input = [], answer, ...
     write: async (written) => {
       out += written;
     },
-    complain: (line) => {
+    printToStderr: (line) => {
       complaints += `${line}\n`;
     },
     progress: () => undefined,
-    giveWay: () => undefined,
+    lowerPriority: () => undefined,
     ask: async (question) => {
       questions.push(question);
       return answer ?? null;

@@ -45,7 +45,7 @@ export async function confirmed<Result>(
     const losses = cause instanceof UnreachableError ? '' : lossesOf(await findNodes(context));
     const reason = `no master with a quorum confirms what is committed: ${cause.message}${losses}`;
     if (allowStale) {
-      context.host.complain(`rlog: warning: the copy may lack committed entries; ${reason}`);
+      context.host.printToStderr(`rlog: warning: the copy may lack committed entries; ${reason}`);
       return null;
     }
     const Failure = exitCodeOf(cause) === EXIT.unreachable ? UnreachableError : RlogError;
@@ -69,7 +69,7 @@ async function acrossFailover<Result>(confirm: Confirm<Result>, context: Context
     const nodes = await findNodes(context);
     if (nodes.every(({ health }) => health === null)) throw error;
     if (!output.isJson)
-      host.complain(`No master with a quorum yet; retrying for ${bulkRetryMs / 1_000} s${lossesOf(nodes)}.`);
+      host.printToStderr(`No master with a quorum yet; retrying for ${bulkRetryMs / 1_000} s${lossesOf(nodes)}.`);
     return confirm(bulkRetryMs - retryMs);
   }
 }
@@ -113,7 +113,7 @@ export async function holdersOfLog(context: Context, isStale: boolean): Promise<
 export function warnOfUncommitted({ name, health }: SeenNode, lastSeq: number, { host }: Context): void {
   const held = Number(health?.applied ?? health?.head);
   if (held > lastSeq)
-    host.complain(
+    host.printToStderr(
       `rlog: warning: the copy leaves out entries ${lastSeq + 1} to ${held}, which ${name} holds but does not know to be committed. rlog list --json prints them, and rlog force recovers them.`,
     );
 }

@@ -123,7 +123,7 @@ async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFi
     } catch (error) {
       if (!(error instanceof RlogError)) throw error;
       failure = error.withStored(false);
-      context.host.complain(`rlog: no backup from ${node.name}: ${failure.message}`);
+      context.host.printToStderr(`rlog: no backup from ${node.name}: ${failure.message}`);
       await unfinished.file.truncate();
     }
   }

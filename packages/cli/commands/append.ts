@@ -94,19 +94,19 @@ async function appendOne(
     return EXIT.done;
   } catch (error) {
     if (!(error instanceof RlogError)) throw error;
-    if (isSent) complain(error, context);
-    else host.complain(lineOf(error.withStored('unknown'), context.output.isJson, { id }));
+    if (isSent) reportFailure(error, context);
+    else host.printToStderr(lineOf(error.withStored('unknown'), context.output.isJson, { id }));
     return exitCodeOf(error);
   }
 }
 
 /** Reports a failed append, and how to retry it. */
-function complain(error: RlogError, { host, output }: Context): void {
+function reportFailure(error: RlogError, { host, output }: Context): void {
   const { id, stored, message } = error;
   const needsHint = stored !== false && !output.isJson && !message.includes(`id ${id}`);
   const line = lineOf(error, output.isJson, { id });
   const hint = `It ${stored === true ? 'is' : 'may be'} in the log. To retry safely: --id ${id}`;
-  host.complain(needsHint ? `${line.replace(/\.$/, '')}. ${hint}` : line);
+  host.printToStderr(needsHint ? `${line.replace(/\.$/, '')}. ${hint}` : line);
 }
 
 function report(receipts: readonly Receipt[], context: Context): Promise<void> {
@@ -182,7 +182,7 @@ async function appendLines(fields: EntryFields, options: AppendOptions, context:
 /** Splits the input into lines, and warns if it looks like pretty-printed JSON. */
 function messagesIn(input: Bytes, { host }: Context): Batches<Line> {
   return mapBatches(linesIn(input), (line) => {
-    if (line.line === 1 && INDENTED_JSON.test(line.text)) host.complain(SPLITS_JSON);
+    if (line.line === 1 && INDENTED_JSON.test(line.text)) host.printToStderr(SPLITS_JSON);
     return line;
   });
 }

@@ -49,7 +49,7 @@ Examples:
     const { '--rate': rate, '--overwrite': overwrite, '--since': since, '--allow-stale': allowStale } = values;
     if (isStandardOutput(path) && context.host.isTerminal)
       throw new WrongUse('a backup is binary: redirect standard output, or name a file');
-    context.host.giveWay();
+    context.host.lowerPriority();
     const bytesPerSecond = rate === null ? null : rate * MEBIBYTE;
     const { header, end, framesTo, stale } = await explained(
       path,
@@ -155,7 +155,7 @@ Examples:
     );
     if (untilTime !== undefined)
       await output.say(`--until means ${untilTime}.${last === 0 ? ' The log had no entry then.' : ''}`);
-    if (!output.isJson) for (const warning of restoreWarnings(restored)) host.complain(warning);
+    if (!output.isJson) for (const warning of restoreWarnings(restored)) host.printToStderr(warning);
     if (erased !== undefined) {
       await output.say(
         `Erased: ${erased.replaced} replaced, ${erased.trimmed} trimmed, ${erased.beyond} beyond the backup.`,

@@ -67,10 +67,10 @@ export const GET = defineCommand(
     const { seq, entry: wanted } = entryIn(operands[0] ?? '', values);
     const entry = await log.get(wanted);
     if (entry === null) {
-      host.complain(`rlog: there is no entry ${seq}`);
+      host.printToStderr(`rlog: there is no entry ${seq}`);
       return EXIT.refused;
     }
-    if (isErased(entry) && !output.isJson) host.complain(`rlog: entry ${seq} was erased`);
+    if (isErased(entry) && !output.isJson) host.printToStderr(`rlog: entry ${seq} was erased`);
     const text = host.isTerminal ? inOneLine(withBackslashesEscaped(entry.message)) : entry.message;
     await host.write(`${output.isJson ? JSON.stringify(entry) : text}\n`);
     return EXIT.done;
@@ -116,7 +116,7 @@ Examples:
       if (event.type === 'entry') await output.row(event.entry, cellsOf(event.entry, host.isTerminal));
       if (event.type !== 'reset') continue;
       if (output.isJson) await output.row(event, []);
-      else host.complain(`rlog: the entries from ${event.from} on were truncated (${event.reason})`);
+      else host.printToStderr(`rlog: the entries from ${event.from} on were truncated (${event.reason})`);
     }
     return EXIT.done;
   },

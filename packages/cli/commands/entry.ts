@@ -48,7 +48,7 @@ export const HISTORY = defineCommand(
     const { seq, entry } = entryIn(operands[0] ?? '', values);
     const history = await log.history(entry);
     if (history === null) {
-      host.complain(`rlog: there is no entry ${seq}, or its history is no longer kept`);
+      host.printToStderr(`rlog: there is no entry ${seq}, or its history is no longer kept`);
       return EXIT.refused;
     }
     const { acks, storedMs, publishedMs, confirmedMs, committedMs, receivedAt } = history;

@@ -81,7 +81,7 @@ async function* linesOf(entries: AsyncIterable<Entry>, isWholeLog: boolean, { ho
   let count = 0;
   for await (const entry of entries) {
     if (isWholeLog && count === 0 && entry.seq > 1)
-      host.complain(`The log was trimmed: the export begins with entry ${entry.seq}.`);
+      host.printToStderr(`The log was trimmed: the export begins with entry ${entry.seq}.`);
     count += 1;
     text += `${JSON.stringify(entry)}\n`;
     if (text.length < WRITE_LENGTH) continue;

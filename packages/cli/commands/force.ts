@@ -69,7 +69,7 @@ export async function forceLog(
   const found = (await findNodes(context)).flatMap(({ url, health }) => (health === null ? [] : url));
   const clients = [...new Set([...found, ...urls])].map((url) => connect([url], 0));
   const forced = await force({ ...target, timeoutMs: 1_000 * timeoutS, retryMs }, clients, {
-    tell: (text) => host.complain(text),
+    tell: (text) => host.printToStderr(text),
     confirm: isSure
       ? null
       : (logName) =>

@@ -80,13 +80,13 @@ function report(
   { omitted, skipped }: LeftOut,
   { host, output }: Context,
 ): Promise<void> {
-  if (skipped > 0) host.complain(`Omitted ${entryCount(skipped)} of skipped streams.`);
-  if (omitted > 0) host.complain(`Omitted ${entryCount(omitted)} of consumers, which start over.`);
-  else if (entries + skipped === 0) host.complain('The input has no entries.');
+  if (skipped > 0) host.printToStderr(`Omitted ${entryCount(skipped)} of skipped streams.`);
+  if (omitted > 0) host.printToStderr(`Omitted ${entryCount(omitted)} of consumers, which start over.`);
+  else if (entries + skipped === 0) host.printToStderr('The input has no entries.');
   // The terminal and JSON forms of the result include the number of repeated entries, but the row for a pipe
   // does not.
   if (repeated > 0 && !host.isTerminal && !output.isJson)
-    host.complain(`Skipped ${entryCount(repeated)} that the log already had, by id; added ${entries - repeated}.`);
+    host.printToStderr(`Skipped ${entryCount(repeated)} that the log already had, by id; added ${entries - repeated}.`);
   const counts = `${entries - repeated} new and ${repeated} already in the log, up to entry ${last}.`;
   const sentence = entries === 0 ? 'Nothing was imported.' : counts;
   return output.row(
@@ -107,7 +107,7 @@ function streamsBy(values: ImportValues, host: Context['host']): StreamOf {
     const isKept = stream === name && stream !== SKIPPED;
     if (stream === null || isKept || named.has(name) || named.size > NAMES_MAX) return stream;
     const change = `The stream ${inOneLine(quoted([name]))} is ${stream === SKIPPED ? 'skipped' : `renamed to ${stream}`}`;
-    host.complain(
+    host.printToStderr(
       `${named.add(name).size > NAMES_MAX ? 'Further streams are changed' : change}, first on line ${line}.`,
     );
     return stream;
@@ -116,7 +116,7 @@ function streamsBy(values: ImportValues, host: Context['host']): StreamOf {
 
 function eventsIn(input: Bytes, mapping: Mapping, values: ImportValues, { host }: Context): Batches<InputUnit> {
   const events = new RawEvents(mapping, streamsBy(values, host));
-  const texts = eventTextsIn(input, { keepArrays: values['--keep-arrays'], warn: (text) => host.complain(text) });
+  const texts = eventTextsIn(input, { keepArrays: values['--keep-arrays'], warn: (text) => host.printToStderr(text) });
   return mapBatches(texts, (text): InputUnit => [events.entryOf(text)]);
 }
 
@@ -139,14 +139,16 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
     const exported = exportedEntryIn(value, changes, isFirst);
     const { seq = 1, part, dropped } = exported;
     if (isFirst && seq > 1)
-      host.complain(`The input begins at entry ${seq} of its log; new entries get the next seqs of this log.`);
+      host.printToStderr(`The input begins at entry ${seq} of its log; new entries get the next seqs of this log.`);
     if (isFirst && part[0] > 1)
-      host.complain(
+      host.printToStderr(
         `The input begins inside an atomic append, and lacks the first ${part[0] - 1} of its ${part[1]} entries.`,
       );
     if (!isFirst && !hasGap && seq > lastSeq + 1) {
       hasGap = true;
-      host.complain(`The input lacks entry ${lastSeq + 1}. Later entries get other seqs, and may get other versions.`);
+      host.printToStderr(
+        `The input lacks entry ${lastSeq + 1}. Later entries get other seqs, and may get other versions.`,
+      );
     }
     isFirst = false;
     lastSeq = seq;
@@ -154,7 +156,7 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
       const name = inOneLine(quoted([member]));
       if (named.has(name) || named.size > NAMES_MAX) continue;
       const what = named.add(name).size > NAMES_MAX ? 'Further members are' : `The member ${name} is`;
-      host.complain(`${what} not stored, first on line ${value.line}.`);
+      host.printToStderr(`${what} not stored, first on line ${value.line}.`);
     }
     return exported;
   });

@@ -34,7 +34,7 @@ Examples:
       const found = await inspectStore(nodeFileSystem, directory, withEntries ? print : null);
       if (found === null) throw new RlogError(await nothingIn(directory), false);
       const summary = output.isJson ? JSON.stringify(found, null, 2) : summaryOf(found);
-      if (withEntries) host.complain(summary);
+      if (withEntries) host.printToStderr(summary);
       else await host.write(`${summary}\n`);
     } catch (cause) {
       if (cause instanceof RlogError) throw cause;

@@ -53,7 +53,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     const member = await new Waits(context).changed(log.call<Member>('POST', '/members', { id: named(node) }));
     await output.row(member, [named(node), 'is a member'], `${capitalLabel(named(node))} is a member.`);
     if (member.lastSeenMs === null)
-      host.complain(
+      host.printToStderr(
         `The master has had no heartbeat from ${nodeLabel(named(node))} yet. Until it runs, appends with w=all wait for it.`,
       );
   },

@@ -57,7 +57,7 @@ async function show(nodes: readonly SeenNode[], { host, output }: Context): Prom
   await output.table(value, TITLES, rows);
   if (output.isJson) return;
   for (const note of [...outdatedWarnings(nodes), upgradeHint(nodes)])
-    if (note !== null) host.complain(`rlog: ${note}`);
+    if (note !== null) host.printToStderr(`rlog: ${note}`);
 }
 
 function absenceOf(denial: SeenNode['denial']): string {

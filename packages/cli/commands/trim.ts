@@ -33,7 +33,7 @@ Examples:
       .connect(context.urls, 0)
       .health({ timeoutMs: 1_000 })
       .catch(() => null);
-    for (const loss of health?.losses ?? []) host.complain(`Warning: ${health?.node}: ${loss}.`);
+    for (const loss of health?.losses ?? []) host.printToStderr(`Warning: ${health?.node}: ${loss}.`);
     if (!values['--yes'])
       await confirmChange(
         `This deletes the entries before ${before} on all nodes. This cannot be undone.`,
@@ -45,7 +45,7 @@ Examples:
     const trimmed = await new Waits(context).changed(trim);
     const purged = purge ? ` The entries before ${before} are purged from every member's disk.` : '';
     await output.row(trimmed, [trimmed.first], `The log begins with entry ${trimmed.first}.${purged}`);
-    if (!purge && !output.isJson) host.complain(BYTES_STAY);
+    if (!purge && !output.isJson) host.printToStderr(BYTES_STAY);
     return EXIT.done;
   },
 );

@@ -33,7 +33,7 @@ export class RelayReport {
   readonly trace: Trace = (_, __, { reason }) => this.say(`The last valid setting stays in use: ${String(reason)}`);
 
   say(notice: string): void {
-    this.local.host.complain(this.local.output.isJson ? JSON.stringify({ notice }) : inOneLine(notice));
+    this.local.host.printToStderr(this.local.output.isJson ? JSON.stringify({ notice }) : inOneLine(notice));
   }
 
   connected(exchange: string): void {

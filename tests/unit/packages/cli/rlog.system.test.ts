@@ -111,12 +111,12 @@ describe('rlog append', () => {
     master.report = () => ({ ...report, waiting: [waiting] });
     const interrupt = new AbortController();
     let said = '';
-    const complain = (line: string) => {
+    const printToStderr = (line: string) => {
       said += `${line}\n`;
       interrupt.abort();
     };
     const { code } = await run(['append', 'a', '--id', 'a', '--url', services[1].url], {
-      complain,
+      printToStderr,
       signal: interrupt.signal,
     });
     expect([code, said]).toEqual([
@@ -434,11 +434,11 @@ it.each([
   const isBack = once(back, 'majority');
   master.onTrim = async () => isBack.then(() => ({ outcome: 'done', first: 5 }));
   master.removeMember = async () => isBack.then(() => ({ outcome: 'done', isNew: true }));
-  const complain = (line: string) => {
+  const printToStderr = (line: string) => {
     said += line;
     back.dispatchEvent(new Event('majority'));
   };
-  expect(await run(args, { complain })).toMatchObject({ code: 0, out });
+  expect(await run(args, { printToStderr })).toMatchObject({ code: 0, out });
   const bytesStay = 'The bytes of trimmed entries stay on the disks for a while; --purge removes them now.';
   expect(said).toBe(`rlog: still waiting: ${promise}1 of 3 is alive.${args[0] === 'trim' ? bytesStay : ''}`);
 });

@@ -207,11 +207,11 @@ describe.each(['backup', 'export'])('rlog %s without a quorum', (command) => {
     master.reader.moveHead(ENTRIES);
     await loseQuorum();
     const complaints = [];
-    const complain = (line) => {
+    const printToStderr = (line) => {
       complaints.push(line);
       master.onRead = onRead;
     };
-    const { code } = await runRlog([command, file, '--url', services[0].url], { complain });
+    const { code } = await runRlog([command, file, '--url', services[0].url], { printToStderr });
     expect([code, complaints]).toEqual([0, ['No master with a quorum yet; retrying for 30 s.']]);
     expect(await readFile(file, 'utf8')).toContain('"seq":600');
   });
