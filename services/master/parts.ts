@@ -17,7 +17,7 @@ import { CommittedStream } from './broker/committed/stream';
 import { MasterBroker } from './broker/master-broker';
 import { QueueWatch } from './broker/queue-watch';
 import type { MasterSettings } from './config';
-import type { MasterEvent, Trim, TrimWay } from './core/events';
+import type { MasterEvent, Trim, TrimOptions } from './core/events';
 import { MasterMachine } from './core/master';
 import type { MasterCoreSettings as CoreSettings } from './core/settings';
 import type { MasterView } from './core/view';
@@ -59,9 +59,9 @@ export function createParts(context: Context) {
   const queues = createQueueWatch(view, context);
   const { retention: bounds } = settings;
   const stream = createStream(core, context);
-  const trim = async (before: number, way?: TrimWay): Promise<Trim> => {
+  const trim = async (before: number, options?: TrimOptions): Promise<Trim> => {
     const lastInput = await lastInputBelow(before, view, store);
-    return operators.trim(before, stream?.published, { ...way, lastInput });
+    return operators.trim(before, stream?.published, { ...options, lastInput });
   };
   const trace = traceTo(context.logger);
   const retention =

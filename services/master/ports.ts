@@ -9,7 +9,7 @@ import type { MasterReport } from '#node/state/report';
 import type { BackupSource } from '#storage/backup/source';
 import type { ConcernRequest, Outcome, UnitListener, UnitRun } from './core/append';
 import type { ForcePlan } from './core/election/force';
-import type { MemberChange, ReadIndex, Transfer, Trim, TrimWay, Upgrade } from './core/events';
+import type { MemberChange, ReadIndex, Transfer, Trim, TrimOptions, Upgrade } from './core/events';
 import type { Exposure } from './core/members/exposure';
 import type { WhatIf } from './core/members/what-if';
 import type { Refused } from './core/refusals';
@@ -100,7 +100,7 @@ export interface MasterPort {
    * Trims the entries below the seq `before`. Resolves when readers no longer see them, or with the reason
    * for a failure. A purge also waits for the nodes to delete the bytes.
    */
-  trim(before: number, way?: Pick<TrimWay, 'purge'>): Promise<Trim>;
+  trim(before: number, options?: Pick<TrimOptions, 'purge'>): Promise<Trim>;
   /** Returns the leases of the current leadership, or a refusal if this node does not lead. */
   leases(): LeaseTable | Refused;
   /**

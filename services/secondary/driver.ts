@@ -74,7 +74,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     // A starting node consumes its queue only after a fetch has shown that its log matches the master's. A
     // copy without records shows that too, so it skips the injected delay. Otherwise a queued entry would
     // wait for the delay of this answer, and then for its own.
-    if (injector.settings.delayMs > 0 && !machine.view.isSynced && hasEntries(message))
+    if (injector.settings.delayMs > 0 && !machine.view.matchesMaster && hasEntries(message))
       this.dispatch({ type: 'wire', message: { ...message, records: [] }, replyTo, fail: false });
     const injected = lines?.arrive(message, 'fetched');
     injector.take({ hasEntries: hasEntries(message), hand, lose: () => undefined, injected });

@@ -9,7 +9,7 @@ import type { SecondaryEffect, SecondaryEvent } from './core/events';
 import type { SecondaryView } from './core/view';
 import type { FaultyDelivery } from './faults/injector';
 
-type View = Pick<SecondaryView, 'applied' | 'outline' | 'counters' | 'bufferedRanges' | 'head' | 'isSynced'>;
+type View = Pick<SecondaryView, 'applied' | 'outline' | 'counters' | 'bufferedRanges' | 'head' | 'matchesMaster'>;
 
 const INJECTED = {
   delay: 'replication.delay-injected',
@@ -88,11 +88,11 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
    * counts only once the node fetches, because until then the batch is usually on its way.
    */
   private gap(isFetching: boolean): Seqs | null {
-    const { outline, bufferedRanges, head, isSynced } = this.view;
+    const { outline, bufferedRanges, head, matchesMaster } = this.view;
     const first = outline.lastSeq + 1;
     const [early] = bufferedRanges;
     const fetchedHead = isFetching ? head : 0;
     const seq = early === undefined ? fetchedHead : early.from - 1;
-    return isSynced && seq >= first ? { first, seq } : null;
+    return matchesMaster && seq >= first ? { first, seq } : null;
   }
 }

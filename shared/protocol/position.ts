@@ -20,10 +20,10 @@ import { idFault } from './entry';
 import { extendsLog, type Identity, isForeign } from './identity';
 import {
   type LogShape,
+  type NodePosition,
   type Presence,
   parseResumePoint,
   presenceOfForeign,
-  type ResumePosition,
   reignRunAt,
 } from './resume-token';
 
@@ -53,12 +53,7 @@ export function parsePosition(text: string): Position | null {
  * @param here the node's own position in its log
  * @param idHere the id of the node's entry with that seq, or null if the node has none or did not read it
  */
-export function presenceOf(
-  position: Position,
-  here: ResumePosition,
-  outline: LogShape,
-  idHere: string | null,
-): Presence {
+export function presenceOf(position: Position, here: NodePosition, outline: LogShape, idHere: string | null): Presence {
   const { seq, epoch, id, log = here.log } = position;
   if (isForeign(log, here.log)) return presenceOfForeign(position, here, outline);
   const hasOtherId = id !== undefined && idHere !== null && id !== idHere;

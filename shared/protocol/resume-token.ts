@@ -77,7 +77,7 @@ export type ResumePoint =
   { readonly kind: 'token'; readonly token: ResumeToken } | { readonly kind: 'seq'; readonly seq: number };
 
 /** The position of a node in its log. */
-export interface ResumePosition {
+export interface NodePosition {
   /** Identity of the log; null when the node is blank. */
   readonly log: Identity | null;
   /** First seq that is visible to readers; those below it were trimmed. */
@@ -174,7 +174,7 @@ export function reignRunAt(outline: LogShape, seq: number): ReignRun | null {
  * Returns the token of a reader that has everything up to `seq`, which may be 0. Returns null if the node is
  * blank or has no entry with this seq.
  */
-export function tokenAt(seq: number, { log, commit }: ResumePosition, outline: LogShape): ResumeToken | null {
+export function tokenAt(seq: number, { log, commit }: NodePosition, outline: LogShape): ResumeToken | null {
   const run = seq === 0 ? { epoch: 0, reign: '' } : reignRunAt(outline, seq);
   return run === null || log === null ? null : { seq, epoch: run.epoch, reign: run.reign, commit, log };
 }
@@ -183,7 +183,7 @@ export function tokenAt(seq: number, { log, commit }: ResumePosition, outline: L
  * Decides how a reader with this token continues, by the rules at the head of this file. After `wait`, the
  * caller asks again whenever the node's log, or what the node knows of the log, has changed.
  */
-export function judge(token: ResumeToken, here: ResumePosition, outline: LogShape): ResumeVerdict {
+export function judge(token: ResumeToken, here: NodePosition, outline: LogShape): ResumeVerdict {
   return afterTrims(judgeUntrimmed(token, here, outline), here);
 }
 
@@ -194,7 +194,7 @@ export function judge(token: ResumeToken, here: ResumePosition, outline: LogShap
  */
 export function presenceOfForeign(
   { seq, reign, log = '' }: Pick<ResumeToken, 'seq'> & Partial<ResumeToken>,
-  { head, logHead }: Pick<ResumePosition, 'head' | 'logHead'>,
+  { head, logHead }: Pick<NodePosition, 'head' | 'logHead'>,
   outline: LogShape,
 ): Presence {
   if (!outline.formerLogs.includes(logIdOf(log))) return 'lost';
@@ -207,13 +207,13 @@ export function presenceOfForeign(
  * Turns `goOn` into a reset if the reader's next entry was trimmed. A reset stays as it is, even if its
  * `from` is below the first retained entry.
  */
-function afterTrims(verdict: ResumeVerdict, { first }: ResumePosition): ResumeVerdict {
+function afterTrims(verdict: ResumeVerdict, { first }: NodePosition): ResumeVerdict {
   if (verdict.verdict !== 'goOn' || verdict.from >= first) return verdict;
   return { verdict: 'reset', reason: 'trimmed', from: first };
 }
 
 /** Returns the verdict as if nothing had been trimmed. */
-function judgeUntrimmed(token: ResumeToken, here: ResumePosition, outline: LogShape): ResumeVerdict {
+function judgeUntrimmed(token: ResumeToken, here: NodePosition, outline: LogShape): ResumeVerdict {
   const { log, head, commit } = here;
   if (log === null) return WAIT;
   const foreign = isForeign(token.log, log) ? presenceOfForeign(token, here, outline) : null;
@@ -235,7 +235,7 @@ function judgeUntrimmed(token: ResumeToken, here: ResumePosition, outline: LogSh
  * Decides how a reader that names only a seq continues. Its history cannot be checked, so it goes on unless
  * the log does not reach that seq or its next entry was trimmed.
  */
-export function judgeSeq(seq: number, here: ResumePosition): ResumeVerdict {
+export function judgeSeq(seq: number, here: NodePosition): ResumeVerdict {
   const { head, logHead } = here;
   if (seq <= Math.max(head, logHead ?? 0)) return afterTrims({ verdict: 'goOn', from: seq + 1 }, here);
   return logHead === null ? WAIT : { verdict: 'reset', reason: 'cut', from: Math.max(head, logHead) + 1 };

@@ -1,5 +1,5 @@
 /** Full disks and purges: who is refused, who is named, and what a trim frees. */
-import type { Trim, TrimWay } from '#master/core/events';
+import type { Trim, TrimOptions } from '#master/core/events';
 import { SimCluster, type SimOptions } from '../support/fakes/sim-cluster';
 
 const SECONDARIES = ['secondary-1', 'secondary-2'];
@@ -24,9 +24,9 @@ function append(cluster: SimCluster, w: number | 'all', count = 1) {
   return cluster.answers.get(request);
 }
 
-function trim(cluster: SimCluster, before: number, way: TrimWay = {}, at = cluster.leader ?? 'master'): Trim {
+function trim(cluster: SimCluster, before: number, options: TrimOptions = {}, at = cluster.leader ?? 'master'): Trim {
   const trims: Trim[] = [];
-  cluster.world.masterOf(at)?.trim(before, (told) => trims.push(told), undefined, way);
+  cluster.world.masterOf(at)?.trim(before, (told) => trims.push(told), undefined, options);
   cluster.runUntil('the trim is answered', () => trims.length > 0);
   return trims[0] as Trim;
 }

@@ -59,7 +59,7 @@ export class CommitBook {
     const { commit } = shown;
     // A secondary that turns to a later branch keeps its former identity here until it is synced. The records
     // that it is still storing were committed before the force.
-    if (!(shown instanceof SecondaryView) || shown.isSynced) known.log = shown.identity;
+    if (!(shown instanceof SecondaryView) || shown.matchesMaster) known.log = shown.identity;
     this.commitOf.set(shown, known);
     if (commit === known.seq) return;
     if (commit < known.seq) throw new Violation('S6', `${node} moves commit back from ${known.seq} to ${commit}`);

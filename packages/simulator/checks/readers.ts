@@ -13,7 +13,7 @@
  */
 import { type Identity, isPrefixOf } from '#protocol/identity';
 import { entryOf, type LogRecord } from '#protocol/record';
-import { judge, type ResumePosition, type ResumeToken, tokenAt } from '#protocol/resume-token';
+import { judge, type NodePosition, type ResumeToken, tokenAt } from '#protocol/resume-token';
 import type { SeededRandom } from '#simulator/seeded-random';
 import { isSame, lineOf } from '../model/records';
 import type { SimProcess } from '../model/sim-process';
@@ -192,7 +192,7 @@ class Tail {
   }
 }
 
-function positionAt({ shown, head }: SimProcess): ResumePosition & { readonly log: Identity | null } {
+function positionAt({ shown, head }: SimProcess): NodePosition & { readonly log: Identity | null } {
   const { outline, firstVisible: first, commit } = shown;
   return { log: outline.identity, first, head, commit, logHead: null };
 }

@@ -15,7 +15,7 @@ import type {
   ReadIndex,
   Reply,
   Trim,
-  TrimWay,
+  TrimOptions,
   Upgrade,
 } from '#master/core/events';
 import type { MasterMachine } from '#master/core/master';
@@ -144,10 +144,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
    * Requests a trim of the entries below the seq `before`, as an operator would.
    * @param published the last seq that was published to the committed stream, if there is such a stream
    */
-  trim(before: number, onOutcome: (trim: Trim) => void, published?: number, way: TrimWay = {}): void {
+  trim(before: number, onOutcome: (trim: Trim) => void, published?: number, options: TrimOptions = {}): void {
     const request = this.world.nextRequest();
     this.replies.set(request, onOutcome);
-    this.enter(() => this.dispatch({ type: 'trim', request, before, published, ...way }));
+    this.enter(() => this.dispatch({ type: 'trim', request, before, published, ...options }));
   }
 
   upgrade(onOutcome: (upgrade: Upgrade) => void): void {

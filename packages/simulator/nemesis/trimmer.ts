@@ -6,7 +6,7 @@
  * - Retention trims by the age of the entries, while the clock of one node is ahead. Some of these trims are
  *   *unrecorded*: they move the trim point without appending a trim record.
  */
-import type { Trim, TrimWay } from '#master/core/events';
+import type { Trim, TrimOptions } from '#master/core/events';
 import { entryOf } from '#protocol/record';
 import type { SeededRandom } from '#simulator/seeded-random';
 import { Violation } from '../checks/violation';
@@ -74,15 +74,15 @@ export class Trimmer {
   }
 
   /** Requests a trim of the entries below `before`. If it succeeds, checks the result and calls `done`. */
-  ask(process: MasterProcess, before: number, way: TrimWay, done: () => void = () => undefined): void {
+  ask(process: MasterProcess, before: number, options: TrimOptions, done: () => void = () => undefined): void {
     const onOutcome = (trim: Trim): void => {
       if (trim.outcome !== 'done') return;
       this.done += 1;
-      if (!way.isUnrecorded) this.check(process, trim.first, before);
-      if (!way.isUnrecorded && way.purge) this.checkPurged(process, before);
+      if (!options.isUnrecorded) this.check(process, trim.first, before);
+      if (!options.isUnrecorded && options.purge) this.checkPurged(process, before);
       done();
     };
-    process.trim(before, onOutcome, undefined, way);
+    process.trim(before, onOutcome, undefined, options);
   }
 
   /**

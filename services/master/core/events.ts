@@ -72,7 +72,7 @@ export interface BeginRead {
 }
 
 /** The options of a trim. */
-export interface TrimWay {
+export interface TrimOptions {
   /**
    * If true, the entries' bytes are deleted from the disks too. The reply to a recorded trim waits for that.
    */
@@ -87,7 +87,7 @@ export interface TrimWay {
 }
 
 /** An operator or the retention policy trims the entries below `before`. */
-export interface TrimLog extends TrimWay {
+export interface TrimLog extends TrimOptions {
   readonly type: 'trim';
   readonly request: number;
   /** The seq of the first entry to keep, which is at least 1. */

@@ -4,7 +4,7 @@
  */
 
 import type { ForcePlan } from '../core/election/force';
-import type { ChangeMember, MemberChange, Transfer, Trim, TrimWay, Upgrade } from '../core/events';
+import type { ChangeMember, MemberChange, Transfer, Trim, TrimOptions, Upgrade } from '../core/events';
 import type { PendingRequests } from './pending-requests';
 
 /**
@@ -51,8 +51,8 @@ export class OperatorRequests {
    * Resolves when readers see the log from `before` on, or with the reason why they do not.
    * @param published the seq up to which entries have reached the committed stream, if that stream is enabled
    */
-  trim(before: number, published?: number, way: TrimWay = {}): Promise<Trim> {
-    return this.pending.ask<'trim'>((request) => ({ type: 'trim', request, before, published, ...way }));
+  trim(before: number, published?: number, options: TrimOptions = {}): Promise<Trim> {
+    return this.pending.ask<'trim'>((request) => ({ type: 'trim', request, before, published, ...options }));
   }
 
   /** Resolves when the format record is committed, or with the reason why it is not. */

@@ -13,7 +13,7 @@
  */
 import type { Trace } from '#amqp/trace';
 import { type LogStore, StorageError } from '#storage/log-store';
-import type { Trim, TrimWay } from '../core/events';
+import type { Trim, TrimOptions } from '../core/events';
 import type { MasterView } from '../core/view';
 import { Expiry, type ExpiryParts } from './expiry';
 
@@ -52,7 +52,7 @@ interface RetentionParts extends ExpiryParts {
   readonly store: Pick<LogStore, 'dropPoints' | 'indexKeeping'>;
   readonly view: ExpiryParts['view'] & Pick<MasterView, 'fullNodes'>;
   readonly trace: Trace;
-  readonly trim: (before: number, way?: TrimWay) => Promise<Trim>;
+  readonly trim: (before: number, options?: TrimOptions) => Promise<Trim>;
 }
 
 export class Retention {

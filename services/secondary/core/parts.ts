@@ -75,14 +75,14 @@ export function secondaryParts(settings: SecondarySettings, start: SecondaryStar
   // holds.
   const hasLed = hardState.votedFor === `${node}/${store}`;
   const isFollowed = ballot.follows({ epoch: outline.lastEpoch, reign: outline.lastReign });
-  const isSynced = hardState.epoch > 0 && isFollowed && !hasLed;
+  const matchesMaster = hardState.epoch > 0 && isFollowed && !hasLed;
   const buffer = new ReorderBuffer(settings.reorderBytesMax);
   const master = new MasterWatch(intervalMs);
   return {
     self,
     counters,
     log,
-    placement: new Placement({ log, counters, buffer, isSynced }),
+    placement: new Placement({ log, counters, buffer, matchesMaster }),
     deliveries: new Deliveries(),
     gap: new GapRepair(settings.gapTimeoutMs),
     ballot,

@@ -95,7 +95,7 @@ export class Replication {
     const { ballot, integrity, log, gap } = this.parts;
     if (!ballot.isDurable || !ballot.follows(ends)) return;
     if (!integrity.agrees) return integrity.recordDiverged(now, ends, out);
-    if (this.view.isSynced) return;
+    if (this.view.matchesMaster) return;
     const truncation = log.truncateFor(ends, { epoch: ends.epoch }, out);
     if (truncation === null) return;
     if (truncation.isRefused) {
@@ -121,7 +121,7 @@ export class Replication {
   /** Compares the master's running checksum at its announced head with this node's, if both are known. */
   compare(now: number, { headIndex, checksum }: MessageOf<'announce'>, out: SecondaryEffect[]): void {
     const { integrity, log } = this.parts;
-    if (!this.view.isSynced || !integrity.agrees || headIndex > log.durableIndex) return;
+    if (!this.view.matchesMaster || !integrity.agrees || headIndex > log.durableIndex) return;
     const ours = log.checksumAt(headIndex);
     if (ours === null || checksum === undefined || ours === checksum) return;
     this.becomeDiffering(now, headIndex, out);
@@ -138,28 +138,29 @@ export class Replication {
   /** Checks whether records are missing, and sends a fetch if one is due. It runs after every event. */
   repair(now: number, random: number | null, out: SecondaryEffect[]): void {
     const { session, master, ballot, integrity, placement, log, gap, counters } = this.parts;
-    const { isSynced, isRemoved } = this.view;
+    const { matchesMaster, isRemoved } = this.view;
     const isFollowing = session.connected && !session.lockedOut && master.isKnown && ballot.isDurable && !isRemoved;
     const isBehind = master.headIndex > log.outline.lastIndex && this.inHand === 0;
-    const isIncomplete = !isSynced || !placement.buffer.isEmpty || isBehind;
+    const isIncomplete = !matchesMaster || !placement.buffer.isEmpty || isBehind;
     const hasGap = isFollowing && !session.paused && integrity.agrees && isIncomplete;
-    const opened = gap.observe(now, { hasGap, urgent: !isSynced });
-    if (opened && isSynced) counters.gaps += 1;
+    const opened = gap.observe(now, { hasGap, urgent: !matchesMaster });
+    if (opened && matchesMaster) counters.gaps += 1;
     if (gap.isDue(now) && log.trimPoint.isSaved) this.fetch(now, random ?? 0.5, out);
   }
 
   /** Starts to consume the entries queue, once the log is synced and the master is known. */
   consume(out: SecondaryEffect[]): void {
     const { master, integrity, session, log } = this.parts;
-    const { isSynced, isRemoved } = this.view;
-    if (isSynced && master.isKnown && integrity.agrees && !isRemoved && log.trimPoint.isSaved) session.consume(out);
+    const { matchesMaster, isRemoved } = this.view;
+    if (matchesMaster && master.isKnown && integrity.agrees && !isRemoved && log.trimPoint.isSaved)
+      session.consume(out);
   }
 
   /** Checks whether the node has caught up with the master, and logs `node.ready` once it is ready. */
   becomeReady(out: SecondaryEffect[]): void {
-    const { applied, isSynced } = this.view;
+    const { applied, matchesMaster } = this.view;
     const { log, master } = this.parts;
-    if (isSynced && log.trimPoint.isSaved && master.reaches(applied, log.durableIndex)) this.isReadyDue = true;
+    if (matchesMaster && log.trimPoint.isSaved && master.reaches(applied, log.durableIndex)) this.isReadyDue = true;
     if (!this.isReadyDue || !this.view.ready) return;
     this.isReadyDue = false;
     out.push(trace('info', 'node.ready', { applied }));
@@ -184,7 +185,7 @@ export class Replication {
    */
   private place(now: number, batch: MessageOf<'entries'>, fetched: boolean, out: SecondaryEffect[]): boolean {
     const { placement, ballot, log, gap } = this.parts;
-    const isFirstMatch = !placement.isSynced && ballot.isDurable && log.isFollowedBy(batch);
+    const isFirstMatch = !placement.matchesMaster && ballot.isDurable && log.isFollowedBy(batch);
     if (isFirstMatch) this.becomeSynced(out);
     const appended = placement.place(batch, out);
     // The first answer of an epoch counts as progress even if it is empty. The epoch's record may have been
@@ -209,8 +210,8 @@ export class Replication {
 
   private ack(out: SecondaryEffect[]): void {
     const { ballot, reporter, session } = this.parts;
-    const { isSynced, ackedIndex } = this.view;
-    if (isSynced && session.connected && ballot.isDurable) reporter.ack(ackedIndex, out);
+    const { matchesMaster, ackedIndex } = this.view;
+    if (matchesMaster && session.connected && ballot.isDurable) reporter.ack(ackedIndex, out);
   }
 
   private fetch(now: number, random: number, out: SecondaryEffect[]): void {

@@ -162,7 +162,7 @@ export class SecondaryMachine {
     if (now >= this.nextCommitSaveAt) {
       this.nextCommitSaveAt = now + SAVE_COMMIT_MS;
       ballot.saveCommit(out);
-      if (this.view.isSynced && integrity.agrees) log.followTrimPoint(out);
+      if (this.view.matchesMaster && integrity.agrees) log.followTrimPoint(out);
       log.drop({ now, hasSpace: reporter.hasSpace, isHeld: () => true }, out);
     }
     if (!session.connected || session.lockedOut || !reporter.isHeartbeatDue(now)) return;
@@ -368,7 +368,7 @@ export class SecondaryMachine {
     master.record(now, message);
     log.drops.learnPurge(message.purge);
     this.checkRemoval(out);
-    if (placement.isSynced) log.recordCommit(message.commit);
+    if (placement.matchesMaster) log.recordCommit(message.commit);
     if (log.trimPoint.learn(message.log, message.first, message.lastInput)) ballot.saveCommit(out);
     this.replication.compare(now, message, out);
     this.proceed(out);

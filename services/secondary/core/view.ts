@@ -59,7 +59,7 @@ export class SecondaryView {
    * saved.
    */
   get ackedIndex(): number {
-    return this.isSynced && this.parts.ballot.isDurable && this.parts.integrity.agrees ? this.durableIndex : 0;
+    return this.matchesMaster && this.parts.ballot.isDurable && this.parts.integrity.agrees ? this.durableIndex : 0;
   }
 
   /** The number of records in the reorder buffer. */
@@ -186,7 +186,7 @@ export class SecondaryView {
     if (this.isRemoved) return 'removed';
     if (session.lockedOut) return 'passive';
     if (!session.connected) return 'disconnected';
-    if (!master.isKnown || !this.isSynced) return 'joining';
+    if (!master.isKnown || !this.matchesMaster) return 'joining';
     return master.isReached && !this.awaitsPromotion ? 'ok' : 'catching-up';
   }
 
@@ -218,8 +218,8 @@ export class SecondaryView {
   }
 
   /** Whether the log is known to be a prefix of the current master's. The node may still lag. */
-  get isSynced(): boolean {
-    return this.parts.placement.isSynced;
+  get matchesMaster(): boolean {
+    return this.parts.placement.matchesMaster;
   }
 
   /** Whether an operator has removed this node from the log. */
@@ -243,7 +243,7 @@ export class SecondaryView {
   /** Returns a one-line summary for traces and failed tests. */
   toString(): string {
     const { self, session, log, placement, gap } = this.parts;
-    const state = `${this.isSynced ? 'synced' : 'unchecked'}${session.consuming ? ' consuming' : ''}`;
+    const state = `${this.matchesMaster ? 'synced' : 'unchecked'}${session.consuming ? ' consuming' : ''}`;
     return `${self.node} ${state} e${this.epoch} ${log} ${placement.buffer} ${gap}`;
   }
 }

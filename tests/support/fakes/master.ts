@@ -3,7 +3,7 @@
 import type { WaitingClient } from '#http/wait-signal';
 import type { AppendRequest, ConcernRequest, Outcome, UnitListener, UnitRun } from '#master/core/append';
 import { type ForcePlan, ifApproved } from '#master/core/election/force';
-import type { MemberChange, ReadIndex, Trim, TrimWay, Upgrade } from '#master/core/events';
+import type { MemberChange, ReadIndex, Trim, TrimOptions, Upgrade } from '#master/core/events';
 import type { Exposure } from '#master/core/members/exposure';
 import type { WhatIf } from '#master/core/members/what-if';
 import type { Refused } from '#master/core/refusals';
@@ -222,13 +222,13 @@ export class FakeMaster implements MasterPort {
     return { outcome: 'done' };
   }
 
-  onTrim = async (before: number, _way?: TrimWay): Promise<Trim> => {
+  onTrim = async (before: number, _way?: TrimOptions): Promise<Trim> => {
     this.reader.first = Math.max(this.reader.first, before);
     return { outcome: 'done', first: this.reader.first };
   };
 
-  trim(before: number, way?: TrimWay): Promise<Trim> {
-    return this.onTrim(before, way);
+  trim(before: number, options?: TrimOptions): Promise<Trim> {
+    return this.onTrim(before, options);
   }
 
   async forcePlan(begin: 'best' | 'new'): Promise<ForcePlan> {

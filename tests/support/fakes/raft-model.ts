@@ -6,8 +6,8 @@ import { LogOutline } from '#protocol/log/outline';
 import type { Control } from '#protocol/record';
 import {
   judge,
+  type NodePosition,
   parseResumePoint,
-  type ResumePosition,
   type ResumeVerdict,
   tokenAt,
   tokenText,
@@ -35,7 +35,7 @@ export class ModelNode {
     return this.log.filter(({ control }) => control === null);
   }
 
-  get position(): ResumePosition {
+  get position(): NodePosition {
     const { outline, commit } = this;
     return { log: outline.identity, first: 1, head: outline.lastSeq, commit: outline.seqAt(commit), logHead: null };
   }

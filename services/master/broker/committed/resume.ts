@@ -9,13 +9,13 @@
  * assumed to be in the stream (stream.ts names the exceptions). Once the stream has a message of this branch,
  * the messages of other branches no longer count, because readers have left those branches.
  */
-import { judge, type LogShape, parseResumePoint, type ResumePosition, type ResumeToken } from '#protocol/resume-token';
+import { judge, type LogShape, type NodePosition, parseResumePoint, type ResumeToken } from '#protocol/resume-token';
 
 /**
  * Returns the next seq to publish, which is the first retained seq if the stream has no entries. Returns null
  * if the stream has entries from a branch of the log that this node does not know yet.
  */
-export function nextSeq(found: readonly ResumeToken[], here: ResumePosition, outline: LogShape): number | null {
+export function nextSeq(found: readonly ResumeToken[], here: NodePosition, outline: LogShape): number | null {
   const ofThisBranch = found.filter(({ log }) => log === here.log);
   let next = here.first;
   let isReset = false;

@@ -6,7 +6,7 @@
  * - If the batch continues or overlaps the end, the records that the log already has are dropped and the rest
  *   is appended.
  * - If the batch would leave a gap, it waits in the reorder buffer. So does every batch until the log has
- *   been compared with the master's (`isSynced`).
+ *   been compared with the master's (`matchesMaster`).
  * - If the batch contradicts the log, nothing is appended (Raft's log matching, §5.3).
  */
 import type { OutlineView } from '#protocol/log/outline';
@@ -25,7 +25,7 @@ interface PlacementParts {
   readonly counters: Pick<Counters, 'duplicates'>;
   readonly buffer: ReorderBuffer;
   /** Whether the log is known from the start to be a prefix of the master's (see parts.ts). */
-  readonly isSynced: boolean;
+  readonly matchesMaster: boolean;
 }
 
 /**
@@ -36,7 +36,7 @@ export class Placement {
    * Whether the log is known to be a prefix of the current master's. It is false from the start of a new
    * epoch until the logs have been compared, and says nothing about fsync or about lag.
    */
-  isSynced: boolean;
+  matchesMaster: boolean;
   /** The batches of the current epoch that cannot be appended yet. */
   readonly buffer: ReorderBuffer;
   /** The number of entries discarded as duplicates. `counters.duplicates` counts control records too. */
@@ -44,21 +44,21 @@ export class Placement {
   private readonly log: ReplicaLog;
   private readonly counters: Pick<Counters, 'duplicates'>;
 
-  constructor({ log, counters, buffer, isSynced }: PlacementParts) {
+  constructor({ log, counters, buffer, matchesMaster }: PlacementParts) {
     this.log = log;
     this.counters = counters;
     this.buffer = buffer;
-    this.isSynced = isSynced;
+    this.matchesMaster = matchesMaster;
   }
 
   /** Records that the log matches the master's, so that batches are appended from now on. */
   becomeSynced(): void {
-    this.isSynced = true;
+    this.matchesMaster = true;
   }
 
   /** Records that a new epoch has begun, and drops the buffered batches of the former epoch. */
   becomeUnchecked(): void {
-    this.isSynced = false;
+    this.matchesMaster = false;
     this.buffer.clear();
   }
 
@@ -67,7 +67,7 @@ export class Placement {
    */
   place(batch: Batch, out: SecondaryEffect[]): boolean {
     const { outline } = this.log;
-    if (!this.isSynced || batch.prevIndex > outline.lastIndex) {
+    if (!this.matchesMaster || batch.prevIndex > outline.lastIndex) {
       this.buffer.put(batch);
       return false;
     }

@@ -3,8 +3,8 @@ import { LogOutline } from '#protocol/log/outline';
 import {
   judge,
   judgeSeq,
+  type NodePosition,
   parseResumePoint,
-  type ResumePosition,
   type ResumeToken,
   reignRunAt,
   tokenAt,
@@ -32,7 +32,7 @@ function logOf(text: string): LogOutline {
   return outline;
 }
 
-function positionOf(outline: LogOutline, commit: number, head = outline.lastSeq, first = 1): ResumePosition {
+function positionOf(outline: LogOutline, commit: number, head = outline.lastSeq, first = 1): NodePosition {
   return { log: outline.identity, first, head, commit, logHead: null };
 }
 

@@ -1,4 +1,4 @@
-import type { Trim, TrimWay } from '#master/core/events';
+import type { Trim, TrimOptions } from '#master/core/events';
 import { Retention, type RetentionBounds } from '#master/retention/retention';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import { LogOutline } from '#protocol/log/outline';
@@ -72,9 +72,9 @@ function retentionOf(bounds: Partial<RetentionBounds>, change: Change = {}) {
   const records: number[] = [];
   const purges: number[] = [];
   const log = logOf(change);
-  const trim = jest.fn(async (first: number, way?: TrimWay): Promise<Trim> => {
-    if (way?.purge) purges.push(first);
-    if (!way?.isUnrecorded) records.push(first);
+  const trim = jest.fn(async (first: number, options?: TrimOptions): Promise<Trim> => {
+    if (options?.purge) purges.push(first);
+    if (!options?.isUnrecorded) records.push(first);
     else if (first > log.view.first) trims.push(first);
     log.view.first = first;
     return { outcome: 'done', first };
@@ -172,8 +172,8 @@ test.each([
     jest.useFakeTimers();
     const log = logOf({ fullNodes });
     let records = 0;
-    const trim = async (first: number, way?: TrimWay): Promise<Trim> => {
-      if (!way?.isUnrecorded) records += 1;
+    const trim = async (first: number, options?: TrimOptions): Promise<Trim> => {
+      if (!options?.isUnrecorded) records += 1;
       return { outcome: 'done', first };
     };
     const bounds = { entries: 50, bytes: null, ageMs: null, ids: null };
@@ -205,7 +205,9 @@ describe('a quiet log', () => {
   test('goes on expiring while a trim record waits for a quorum', async () => {
     const { retention, trim, trims } = retentionOf({ entries: 50, ageMs: 60_000 }, { epoch: 1 });
     const answer = trim.getMockImplementation();
-    trim.mockImplementation((first, way) => (way === undefined ? new Promise(() => undefined) : answer(first, way)));
+    trim.mockImplementation((first, options) =>
+      options === undefined ? new Promise(() => undefined) : answer(first, options),
+    );
     retention.start();
     await jest.advanceTimersByTimeAsync(70_000);
     expect(trims).toEqual([40, 101]);

@@ -179,11 +179,11 @@ describe('a log that is not checked against the epoch followed', () => {
   test('takes what was buffered, acks and consumes, as soon as a batch fits its end', () => {
     const node = uncheckedNode();
     expect(told(node.deliver(7, batch(LENGTH + 1, 1, NEXT)))).toEqual(['settle 7']);
-    expect([node.view.isSynced, node.view.outline.lastIndex]).toEqual([false, LENGTH]);
+    expect([node.view.matchesMaster, node.view.outline.lastIndex]).toEqual([false, LENGTH]);
     const fitting = node.deliver(8, batch(LENGTH, 1, NEXT));
     expect(told(fitting)).toEqual(['log.synced', 'ack', 'consume', 'store']);
     expect(sentIn(fitting, 'ack')).toMatchObject([{ ...NEXT, index: LENGTH }]);
-    expect([node.view.isSynced, node.view.outline.lastIndex]).toEqual([true, LENGTH + 2]);
+    expect([node.view.matchesMaster, node.view.outline.lastIndex]).toEqual([true, LENGTH + 2]);
   });
 
   test('is checked by an empty answer, too', () => {
@@ -199,14 +199,14 @@ describe('a log that is not checked against the epoch followed', () => {
   ])('is not checked by a batch that %s', (_, message) => {
     const node = uncheckedNode();
     expect(told(node.deliver(7, message))).toEqual(['settle 7']);
-    expect([node.view.isSynced, node.view.outline.lastIndex]).toEqual([false, LENGTH]);
+    expect([node.view.matchesMaster, node.view.outline.lastIndex]).toEqual([false, LENGTH]);
   });
 
   test('is not checked before the hard state is durable', () => {
     const node = follower();
     node.adoptEpoch();
     node.deliver(7, batch(LENGTH, 1, NEXT));
-    expect(node.view.isSynced).toBe(false);
+    expect(node.view.matchesMaster).toBe(false);
   });
 });
 

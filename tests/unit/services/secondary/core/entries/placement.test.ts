@@ -19,13 +19,18 @@ function batch(prevIndex: number, records: readonly LogRecord[], rest: object = 
 }
 
 /** Three records of epoch 1. */
-function placementOfThree(isSynced = true) {
+function placementOfThree(matchesMaster = true) {
   const outline = new LogOutline();
   for (const index of [1, 2, 3]) outline.append(record(index));
   const log = new ReplicaLog({ outline, checksum: 0, commit: 0 });
   const counters = noCounts();
   const out: SecondaryEffect[] = [];
-  return { log, counters, out, placement: new Placement({ log, counters, buffer: new ReorderBuffer(), isSynced }) };
+  return {
+    log,
+    counters,
+    out,
+    placement: new Placement({ log, counters, buffer: new ReorderBuffer(), matchesMaster }),
+  };
 }
 
 test.each<
@@ -93,5 +98,5 @@ test('while the log is unchecked every batch is buffered, and another epoch drop
   expect(placement.place(batch(3, [record(4), record(5)]), out)).toBe(true);
   placement.place(batch(6, [record(7)]), out);
   placement.becomeUnchecked();
-  expect([placement.isSynced, placement.buffer.size, log.outline.lastIndex]).toEqual([false, 0, 5]);
+  expect([placement.matchesMaster, placement.buffer.size, log.outline.lastIndex]).toEqual([false, 0, 5]);
 });
