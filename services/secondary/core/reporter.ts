@@ -14,7 +14,7 @@ interface ReporterParts {
   /** The store is in memory, and ends with the process. */
   readonly inMemory: boolean;
   readonly log: ReplicaLog;
-  /** The ballot. Its `id` is the current epoch, reign and log, which every message names. */
+  /** The ballot. Its `sender` is the current epoch, reign and log, which every message names. */
   readonly following: { readonly sender: Sender };
   /** The master's queue (null for the lock's queue), and whether it asks full disks to use their reserve. */
   readonly master: { readonly queue: string | null; readonly needsReserve?: boolean };

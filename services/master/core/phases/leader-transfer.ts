@@ -1,9 +1,9 @@
 /**
  * Transfers the leadership to another node (Raft thesis §3.10), and answers the request for the transfer.
  *
- * The successor must first answer an announcement, which shows that it is alive (`awaitsSuccessor`). The leader
- * then refuses appends until the successor holds the whole log. leadership/handover.ts keeps these states and
- * their timeouts.
+ * The successor must first answer an announcement, which shows that it is alive (`awaitsSuccessor`). The
+ * leader then refuses appends until the successor holds the whole log. leadership/handover.ts keeps these
+ * states and their timeouts.
  */
 import { trace } from '#protocol/trace';
 import type { EventOf, Step } from '../events';

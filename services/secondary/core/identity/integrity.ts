@@ -22,7 +22,7 @@ interface IntegrityParts {
   readonly node: string;
   readonly outline: OutlineView;
   readonly log: Pick<ReplicaLog, 'baseIndex'>;
-  /** The ballot. Its `id` is the current epoch, reign and log, which every fetch names. */
+  /** The ballot. Its `sender` is the current epoch, reign and log, which every fetch names. */
   readonly following: { readonly sender: Sender };
 }
 

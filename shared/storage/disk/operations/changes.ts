@@ -1,8 +1,8 @@
 /**
  * Admits and orders the changes to an open store, and decides which of their faults stop the store.
  *
- * There are two queues. Changes of small files, such as the hard state, go through `changeSmallFiles`. Changes of
- * segments go through the writer, between two groups (`inTurn`).
+ * There are two queues. Changes of small files, such as the hard state, go through `changeSmallFiles`.
+ * Changes of segments go through the writer, between two groups (`inTurn`).
  */
 import { closedFault, fatalFault, isDamage, isOutOfSpace, isTransient, storageFault } from '#storage/storage-fault';
 import type { StoreFiles } from '../format/files';

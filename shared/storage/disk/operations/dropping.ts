@@ -120,7 +120,8 @@ export class Dropping {
   }
 
   /**
-   * Saves the consumers of the records up to `baseIndex` in consumers.json. The caller must be inside `changeSmallFiles`.
+   * Saves the consumers of the records up to `baseIndex` in consumers.json. The caller must be inside
+   * `changeSmallFiles`.
    */
   keepConsumers(baseIndex: number, location = this.parts.location): Promise<void> {
     const { indexes, outline } = this.parts;
@@ -211,7 +212,8 @@ export class Dropping {
     const { location, files, outline, indexes, log, changeSmallFiles, flushableIndex, invalidateReads } = this.parts;
     const base = log.baseUpTo(index);
     if (base.index <= log.base.index) return;
-    // The indexes are written outside `changeSmallFiles`, because a large merge would delay saves of the hard state.
+    // The indexes are written outside `changeSmallFiles`, because a large merge would delay saves of the hard
+    // state.
     await indexes.flushTo(base.index, flushableIndex);
     await indexes.ids.forgetTo(forgottenIndexOf(outline, files.hardState.commit));
     const encoded = await encodeBase(baseAt(base, outline, indexes.ids.salt));
