@@ -106,7 +106,6 @@ function withoutGapRepair(): () => void {
   const { observe } = GapRepair.prototype;
   return replace(GapRepair.prototype, 'observe', {
     value(now: number, { hasGap, urgent }: Parameters<GapRepair['observe']>[1]) {
-      // `hole` means a gap here, and not damaged records.
       return observe.call(this, now, { hasGap: hasGap && urgent, urgent });
     },
   });
