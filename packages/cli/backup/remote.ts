@@ -51,8 +51,8 @@ export async function download(url: string, since: string | undefined, context: 
 }
 
 /**
- * Learns the last committed record from the master. It starts a backup, returns the header, which names that
- * record, and discards the rest.
+ * Returns a backup header from the master, which names the last committed record. The function requests a
+ * backup, and discards everything after the header.
  * @param since the position after which the caller's incremental backup begins, if any
  * @throws RlogError if no master with a quorum answers
  */
@@ -71,10 +71,10 @@ export async function committedHeader(context: Context, retryMs: number, since?:
     throw error;
   };
   // `since=commit` asks for a backup without records. The fallbacks are, in order:
-  // - A master up to release 0.4.0 rejects `since=commit`, and has to begin a full backup.
-  // - A master that also rejects `linearizable` here was confirmed by the read above.
-  // - A master with a damaged snapshot (`lost`) cannot begin a full backup, but an incremental one needs no
-  //   snapshot.
+  // - A master up to release 0.4.0 rejects `since=commit`, so a full backup is requested.
+  // - If the master also rejects `linearizable`, that is left out. The read above has confirmed the master.
+  // - A master with a damaged snapshot (`lost`) cannot begin a full backup. The caller's incremental backup,
+  //   if any, is requested instead, because it needs no snapshot.
   return headerFor({ linearizable: true, since: 'commit' })
     .catch(orElse('invalid-request', { linearizable: true }))
     .catch(orElse('invalid-request', {}))

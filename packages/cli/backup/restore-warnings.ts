@@ -1,5 +1,5 @@
 /**
- * Words the warnings of `rlog restore`. They say where the restored log differs from the log as it was at
+ * Builds the warnings of `rlog restore`. They say where the restored log differs from the log as it was at
  * `--until`, and where an erasure did not have the effect that the operator may expect.
  */
 import { keptEntries } from '#protocol/entry';

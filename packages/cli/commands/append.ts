@@ -84,7 +84,8 @@ async function appendOne(
   let isSent = false;
   const append = async (signal: AbortSignal): Promise<Receipt> => {
     // If the caller supplies the id, the client reports every outage as "may be stored", even if it has sent
-    // nothing. This request detects an unreachable log before the append is attempted.
+    // nothing. This request detects an unreachable log before the append is attempted, so that the exit code
+    // can show that this run has stored nothing.
     if (id !== null) await log.call('GET', '/livez', undefined, { signal });
     isSent = true;
     return new Waits(context).explained(log.append(message, { ...options, ...given({ id }), signal }), given({ id }));
@@ -94,6 +95,8 @@ async function appendOne(
     return EXIT.done;
   } catch (error) {
     if (!(error instanceof RlogError)) throw error;
+    // Even if nothing was sent, the JSON error says `stored: "unknown"`, because an earlier run may have
+    // stored an entry with the user's id.
     if (isSent) reportFailure(error, context);
     else host.printToStderr(lineOf(error.withStored('unknown'), context.output.isJson, { id }));
     return exitCodeOf(error);

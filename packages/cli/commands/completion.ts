@@ -7,8 +7,9 @@ import { type Command, defineLocal, type Local } from '../command';
 import { EXIT, WrongUse } from '../outcome';
 
 /**
- * The parts of a command that completion uses. The separate programs in ../programs.ts, such as `rlog up`,
- * declare no options or words.
+ * The parts of a command that completion uses. `words` are the fixed choices for the first operand, such as
+ * `add` and `remove`. The separate programs in ../programs.ts, such as `rlog up`, have neither `options` nor
+ * `words`.
  */
 interface Completable {
   readonly does: string;

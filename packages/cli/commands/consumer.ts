@@ -152,6 +152,11 @@ function nullIfDenied(error: unknown): null {
   throw error;
 }
 
+/**
+ * Prints a consumer's position, input and lag. The input is unknown (null) if neither a position entry nor
+ * the list of consumers supplies it. The lag is unknown if the input is unknown, may have been trimmed, or is
+ * not covered by the caller's grant.
+ */
 async function show(name: string, { log, output }: Context): Promise<void> {
   const { position, message } = await storedConsumer(log, name);
   const input = message === null ? await keptInput(log, name) : inputOfMessage(message);

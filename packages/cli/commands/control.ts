@@ -18,8 +18,8 @@ interface Definition {
   readonly synopsis: string;
   readonly example: string;
   /**
-   * If the user names no node, the command applies to all nodes in `state`, and prints `none` if there are
-   * none. Without this field, the user must name a node.
+   * The default for a user who names no node: the command applies to all nodes in `state`, and prints the
+   * text in `none` if no node is in that state. Without this field, the user must name a node.
    */
   readonly unnamed?: { readonly state: LaunchedNode['state']; readonly none: string };
 }

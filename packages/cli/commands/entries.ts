@@ -132,6 +132,7 @@ function cellsOf(entry: Entry, isTerminal: boolean): (string | number)[] {
   const marks = isErased(entry) ? ['erased'] : [];
   const writer = writerOf(entry);
   if (stream === undefined && type === undefined && writer === undefined && marks.length === 0) return [seq, message];
+  // In a pipe, the "erased" column stays empty if necessary, so that the writer's column does not move.
   const further = writer === undefined ? marks : [marks.join(), writer];
   if (!isTerminal) return [seq, message, stream ?? '', version ?? '', type ?? '', ...further];
   const labels = [stream && `${stream}#${version}`, type, ...marks, writer && `by ${writer}`].filter(Boolean);
@@ -160,6 +161,7 @@ async function explainGaps(selection: Selection, count: number, context: Context
     if (version === 0) notify(context, `there is no stream "${stream}"; rlog streams lists those that exist`);
     else if (firstVersion > version) notify(context, `all entries of the stream "${stream}" were trimmed`);
   } else if ((from ?? fromTime) === undefined && isFiltering({ ...selection, positions: true })) {
+    // The read had no start and searched with a filter. `--no-positions` alone does not count as a search.
     const { first = 1 } = await log.health();
     if (first > 1) notify(context, `the entries before ${first} were trimmed, and not searched`);
   }

@@ -59,8 +59,9 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
       ({ stream }) => stream === SKIPPED,
       () => (left.skipped += 1),
     );
-  // A position entry can be appended only with an expected version, which is unknown with --renumber. So the
-  // consumers' entries are then omitted: a consumer without entries starts over too.
+  // `--drop-positions` makes consumers start over, normally by importing their positions as 0. But a position
+  // entry needs an expected version, which is unknown with `--renumber`. The consumers' entries are then
+  // omitted, which also makes the consumers start over.
   if (values['--drop-positions'])
     units = values['--renumber']
       ? without(units, isOfConsumer, () => (left.omitted += 1))

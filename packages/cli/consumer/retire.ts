@@ -1,6 +1,9 @@
 /**
  * Takes an inactive consumer off the list of consumers, for `rlog consumer retire`. It appends a fence entry
  * with the message `RETIRED`, which leaves the position unchanged.
+ *
+ * An active instance of a consumer holds a *lease* at the master. The command claims that lease to learn
+ * whether an instance runs. Unlike the list of consumers, this also works for a name that is not listed.
  */
 import { randomName } from '#client/append/appender';
 import type { RlogClient } from '#client/client';
@@ -17,8 +20,7 @@ import { storedConsumer } from './stored-consumer';
 const CLAIMS_MAX = 9;
 
 /**
- * Retires the consumer, and returns its position. It first claims the consumer's lease, because the lease
- * shows whether an instance runs even if the list of consumers lacks the name.
+ * Retires the consumer, and returns its position.
  * @throws RlogError if an instance is active, or the name is not a consumer's
  */
 export async function retire(log: RlogClient, name: string): Promise<number> {

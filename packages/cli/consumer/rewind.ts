@@ -28,11 +28,10 @@ function notRewound(name: string, cause: string): RlogError {
  * Converts the seq or time that the user has asked for into a target.
  *
  * A consumer need not store its position when it passes entries that are not its input. A point beyond the
- * stored position is therefore acceptable if no input lies between the two.
- * @returns the target, or `idleAt` with the current position if no input follows it, so that there is nothing
- * to repeat
- * @throws RlogError for a time that would skip input or may be trimmed, and for a seq beyond the end of the
- * log
+ * stored position is therefore acceptable if no input lies between the two. If no input follows the stored
+ * position at all, such a point needs no rewind, and the result is `{ idleAt: position }`.
+ * @throws RlogError if a seq lies beyond the end of the log, if a time would skip input, or if entries from
+ * that time on may have been trimmed
  */
 export async function resolveTarget(
   log: RlogClient,
@@ -84,8 +83,8 @@ async function positionAtTime(log: RlogClient, name: string, time: Date): Promis
 
 /**
  * Checks that the consumer can be rewound to `to`, and changes nothing. It returns the consumer's current
- * position and version, with the `message` and the position (`to`) of the entry to append. `isInputKnown` is
- * false if the consumer's input cannot be found, and the message then names the whole log.
+ * position and version, with the `message` and the position (`to`) of the entry to append. If the consumer's
+ * input cannot be found, `isInputKnown` is false, and `message` declares the whole log as the input.
  * @throws RlogError if the rewind would skip entries, or needs entries that were trimmed
  */
 export async function rewindable(
@@ -97,6 +96,7 @@ export async function rewindable(
   const known = message === null ? await keptInput(log, name) : inputOfMessage(message);
   const input = known ?? {};
   const stored = { position, version, isInputKnown: known !== null };
+  // For `oldest`, the stored position is the seq just before the log's first retained entry.
   if (to === 'oldest')
     return { ...stored, message: withOldestStart(input), to: (await inputStart(log, {}, 0)).from - 1 };
   const refusal = (cause: string) => notRewound(name, cause);
@@ -107,6 +107,8 @@ export async function rewindable(
   if (message === null) throw refusal(`the log is trimmed beyond its position ${position}; ${TO_OLDEST}`);
   const { from, isLost } = await inputStart(log, input, to);
   if (isLost) throw refusal(`its input before entry ${from} was trimmed; ${TO_OLDEST}`);
+  // An earlier rewind to `oldest` has marked the message. That mark is removed, so that the consumer starts
+  // after `to`.
   return { ...stored, message: hasOldestStart(message) ? inputJson(input) : message, to };
 }
 

@@ -75,6 +75,7 @@ export async function inputStart(
     await firstEntry(log, stream, from);
     return { from, isLost: false };
   } catch (error) {
+    // `isInputTrimmed` rethrows unrelated errors, so only a refusal reaches the cast below.
     const isLost = isInputTrimmed(error, { stream }, position);
     return { from: Number((error as RefusedError).problem.first ?? from), isLost };
   }
@@ -134,7 +135,7 @@ export async function lagOf(log: RlogClient, input: Input, from: number): Promis
 
 /**
  * Returns a consumer's input from the list of consumers, where it survives a trim of the position entry.
- * Returns null if the list lacks the input, the grant does not permit the list, or the node has none
+ * Returns null if the list lacks the input, the grant does not permit the list, or the node has no such list
  * (releases up to 0.4.0).
  */
 export async function keptInput(log: RlogClient, name: string): Promise<Input | null> {

@@ -6,8 +6,8 @@ import type { Finding } from './finding';
 
 const DAY_MS = 86_400_000;
 /**
- * A certificate that expires within this time gets a warning. ACME clients renew 30 days ahead, so by then
- * the renewal has been failing for a while.
+ * A certificate that expires within this time gets a warning. ACME clients renew 30 days before the expiry,
+ * so a warning means that their renewal has been failing for a while.
  */
 const WARN_MS = 14 * DAY_MS;
 const HANDSHAKE_MS_MAX = 3_000;
@@ -33,8 +33,8 @@ async function examine(url: URL, now: number): Promise<readonly Finding[]> {
   const socket = connect({ host, port, rejectUnauthorized: false, ...(isIP(host) === 0 && { servername: host }) });
   try {
     await once(socket, 'secureConnect', { signal: AbortSignal.timeout(HANDSHAKE_MS_MAX) });
-    // If the chain verifies, any expired certificate in it is a cross-signature that the chain does not
-    // depend on.
+    // A server may send an expired certificate that verification does not need, such as an old
+    // cross-signature. So expired certificates are ignored if the chain verifies.
     const expiries = expiriesOf(socket).filter((at) => at > now || !socket.authorized);
     return [findingOf(url.host, Math.min(...expiries), now)];
   } catch {

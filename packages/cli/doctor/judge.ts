@@ -62,13 +62,17 @@ type Problems = (
 ) => Iterable<readonly [Exclude<Finding['result'], 'ok'>, string]>;
 
 /**
- * The words with which an `ok` finding names the nodes. It must not speak for a node that has not answered.
+ * The grammatical subject of an `ok` finding. If a node is silent, the finding covers only the nodes that
+ * answer.
  */
 type Subject = typeof ALL;
 const ALL = { all: 'All nodes', every: 'Every node' };
 const ANSWERING: Subject = { all: 'All nodes that answer', every: 'Every node that answers' };
 
-/** Each check with its name, and with the function that words its `ok` finding. */
+/**
+ * Each row has the name of a check, the function that finds its problems, and the function that returns the
+ * text of its `ok` finding.
+ */
 const CHECKS: readonly (readonly [Check, Problems, (nodes: readonly AnsweringNode[], subject: Subject) => string])[] = [
   ['log', logProblems, logOf],
   ['state', stateProblems, () => 'A master leads, and every member is healthy.'],
@@ -99,8 +103,8 @@ export function judge(nodes: readonly Examined[]): readonly Finding[] {
 }
 
 /**
- * Words the broker's `ok` finding. It mentions the queues only if a master has answered, because only a
- * master knows them.
+ * Returns the text of the broker's `ok` finding. The text mentions the queues only if a master has answered,
+ * because only a master knows them.
  */
 function brokerOf(nodes: readonly AnsweringNode[], { every }: Subject): string {
   return `${every} is connected${masterOf(nodes) === null ? '' : '; no queue overflows, and no policy limits one'}.`;

@@ -21,8 +21,9 @@ const HEARTBEAT_S = 3;
 const CONFIRM_MS = 30_000;
 const CLOSE_MS = 1_000;
 /**
- * The longest time for which `close` waits for a blocked connection to be unblocked. It is long because each
- * attempt to publish to a blocked broker leaves a duplicate in the broker's socket.
+ * The longest time for which `close` waits for a blocked connection to be unblocked. It is long so that the
+ * relay retries rarely: each retry leaves another copy of the message in a socket of the blocked broker, and
+ * so causes a duplicate.
  */
 const UNBLOCK_MS = 60_000;
 

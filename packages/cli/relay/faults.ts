@@ -1,6 +1,6 @@
 /**
- * Separates the failures that a relay retries from those that need an operator, and words the error messages
- * of the latter.
+ * Classifies a relay's failures as transient, which the relay retries, or as permanent, which need an
+ * operator. It also builds the error messages for permanent failures.
  */
 import { AmqpError } from '#amqp/error';
 import { isConnectionLimit, sizeLimitIn } from '#amqp/refusal';
@@ -17,17 +17,15 @@ export function isOutage(error: unknown): error is Error {
   return error instanceof UnreachableError || error instanceof TimeoutError;
 }
 
-/**
- * Converts a permanent failure into the error that ends the command. An `RlogError` is marked as "not
- * stored", because a relay can resume from any stored position.
- */
+/** Converts a permanent failure into the error that ends the command. */
 export function fatalError(error: unknown, name: string): unknown {
   if (isRefusal(error, 'other-history') || (error instanceof ConsumerError && error.reason === 'other-history')) {
     const remedy = `check the queues against it, then start the relay again; see rlog consumer ${name}`;
     return new RlogError(`the log was replaced, restored or forced: ${remedy}`, false, { cause: error });
   }
-  // An append with an id is reported as "may be stored" if a node refuses the token. That would mislead here,
-  // because a relay appends only its own bookkeeping and no entry of the user.
+  // The client may report a failed append as "may be stored", for example if it has an id and a node refuses
+  // the token. That would mislead here: a relay appends no entry of the user, and can resume from any stored
+  // position.
   if (!(error instanceof AmqpError || error instanceof ConsumerError || isRefusal(error, 'position-ahead')))
     return error instanceof RlogError ? error.withStored(false) : error;
   // The client's messages name options of its API, which are replaced with those of the command.

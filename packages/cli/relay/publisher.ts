@@ -2,8 +2,8 @@
  * Publishes a relay's batches in seq order, with up to `inFlight` confirms outstanding. If a queue refuses an
  * entry, the publisher backs off and starts again at that entry.
  *
- * With more than one message in flight, a full queue can refuse one message and accept the next. No retry
- * repairs that order.
+ * With more than one message in flight, a full queue can refuse one message and accept the next. The retried
+ * message then arrives in that queue out of order.
  *
  * The publisher outlives the links and consumers that relay.ts creates. After an outage it can therefore
  * continue a batch without repeating the entries that were confirmed.

@@ -24,9 +24,9 @@ import { Publisher, type PublisherSettings, RETRY_MS } from './publisher';
 import type { RelayReport } from './report';
 
 /**
- * A batch holds up to `windows` times `inFlight` entries, but the limit is at least `sizeMin`. Batches are
- * small because a standby that takes over repeats the unfinished batch. But they span several windows,
- * because each batch must end with no message in flight.
+ * The consumer's batch size is the larger of `sizeMin` and `windows` * `inFlight`. This is a compromise. A
+ * standby that takes over repeats the unfinished batch, which favours small batches. The pipeline of
+ * publishes must drain at the end of each batch, which favours large ones.
  */
 const BATCH = { sizeMin: 100, windows: 10 };
 /**
@@ -118,7 +118,8 @@ export class Relay {
       throw link.broken.aborted && isOutage(error) ? link.broken.reason : error;
     } finally {
       for (const unwatch of watches) unwatch();
-      // A connection that has lasted resets the backoff, even if it had nothing to publish.
+      // A connection that has outlasted the longest delay resets the backoff, even if it had nothing to
+      // publish.
       if (performance.now() - startedAt > RETRY_MS.last) this.publisher.failures = 0;
     }
   }
