@@ -50,7 +50,7 @@ interface Wanted {
 interface Task {
   readonly wanted: Wanted;
   /** The backup that `wanted.since` names, or null for a full backup. */
-  readonly before: BackupFile | null;
+  readonly earlier: BackupFile | null;
   /**
    * The master's header, whose last record the backup must reach. Null means that the backup may be stale.
    */
@@ -65,14 +65,14 @@ interface Task {
 export async function takeBackup(wanted: Wanted, context: Context): Promise<BackupFile & { readonly stale: boolean }> {
   const { path, since, allowStale } = wanted;
   const { host } = context;
-  const before = since === null ? null : await baseAt(since, context);
+  const earlier = since === null ? null : await earlierBackupAt(since, context);
   const take = async (unfinished: Unfinished): ReturnType<typeof takeBackup> => {
     const required = await confirmed(
-      (retryMs) => committedHeader(context, retryMs, sinceOf(before)),
+      (retryMs) => committedHeader(context, retryMs, sinceOf(earlier)),
       allowStale,
       context,
     );
-    const taken = await takeAcrossFailovers(unfinished, { wanted, before, required, context });
+    const taken = await takeAcrossFailovers(unfinished, { wanted, earlier, required, context });
     return { ...taken, path, stale: required === null };
   };
   if (await isSink(path)) return writeThrough(wanted, host, (write) => spoolTo(write, host, take));
@@ -81,11 +81,11 @@ export async function takeBackup(wanted: Wanted, context: Context): Promise<Back
   return writeNewFile(wanted, take);
 }
 
-function sinceOf(before: BackupFile | null): string | undefined {
-  return before === null ? undefined : sinceText(before.end);
+function sinceOf(earlier: BackupFile | null): string | undefined {
+  return earlier === null ? undefined : sinceText(earlier.end);
 }
 
-async function baseAt(path: string, { host }: Context): Promise<BackupFile> {
+async function earlierBackupAt(path: string, { host }: Context): Promise<BackupFile> {
   return { ...(await withSeekable(path, host, (file) => readBackup(nodeFileSystem, file))), path };
 }
 
@@ -103,7 +103,7 @@ async function takeAcrossFailovers(
     return await takeFromAny(unfinished, task);
   } catch (error) {
     if (!(error instanceof RlogError) || required === null || failoversLeft === 0) throw error;
-    const current = await committedHeader(context, context.bulkRetryMs, sinceOf(task.before));
+    const current = await committedHeader(context, context.bulkRetryMs, sinceOf(task.earlier));
     if (current.log !== required.log || current.last.epoch === required.last.epoch) throw error;
     return takeAcrossFailovers(unfinished, { ...task, required: current }, failoversLeft - 1);
   }
@@ -116,7 +116,7 @@ async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFi
   let failure = new RlogError('no node sent a backup', false);
   for (const node of required === null ? holders : [...holders].sort((a, b) => rankOf(a) - rankOf(b))) {
     try {
-      await save(await currentDownload(node, task), unfinished, task);
+      await save(await upToDateDownload(node, task), unfinished, task);
       const backup = await verified(unfinished.path, node.url, task);
       if (required === null) warnOfUncommitted(node, backup.end.seq, context);
       return backup;
@@ -140,10 +140,10 @@ function rankOf({ health }: SeenNode): number {
  * Starts a download that reaches the required record. A node that is behind or not ready is polled for
  * `CATCH_UP_MS`.
  */
-async function currentDownload({ url }: SeenNode, { before, required, context }: Task): Promise<Download> {
+async function upToDateDownload({ url }: SeenNode, { earlier, required, context }: Task): Promise<Download> {
   const deadline = performance.now() + CATCH_UP_MS;
   for (;;) {
-    const begun = await download(url, sinceOf(before), context).catch((error: unknown) => {
+    const begun = await download(url, sinceOf(earlier), context).catch((error: unknown) => {
       if (error instanceof RefusedError && error.kind === 'not-ready') return error;
       throw error;
     });
@@ -187,10 +187,10 @@ async function save({ size, start, rest }: Download, { file }: Unfinished, { wan
   }
 }
 
-async function verified(path: string, url: string, { before, context }: Task): Promise<BackupFile> {
+async function verified(path: string, url: string, { earlier, context }: Task): Promise<BackupFile> {
   try {
     const backup = await readBackup(nodeFileSystem, path);
-    if (before !== null) checkFollows(backup, before);
+    if (earlier !== null) checkFollows(backup, earlier);
     await scanBackup(nodeFileSystem, backup, undefined, async (offset) =>
       context.host.progress(`${sizeOf(offset)} of ${sizeOf(backup.framesTo)} verified`),
     );

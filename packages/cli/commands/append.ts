@@ -25,7 +25,7 @@ const ONE_MESSAGE = 'one message at most: put it in quotes';
  * Advice for an append whose outcome is unknown. An entry that waits for a disk or a quorum may be missing
  * from a read and still be committed later, so an immediate check could mislead.
  */
-const SETTLE_AND_CHECK = 'wait until the log commits again, then check';
+const WAIT_AND_CHECK = 'wait until the log commits again, then check';
 
 const UTF_16_MARK = /^(?:\xff\xfe|\xfe\xff)/;
 /** Matches the first line of a pretty-printed JSON object or array. */
@@ -148,7 +148,7 @@ async function appendAll(fields: EntryFields, options: AppendOptions, context: C
     const isConditional = (options.expectedSeq ?? fields.expectedVersion) !== undefined;
     if (!(error instanceof RlogError) || error.stored === false || isConditional) throw error;
     // The master advises a retry with the same ids, but every run of this command generates new ones.
-    const lead = `This command would append the lines again. Before you repeat it, ${SETTLE_AND_CHECK}`;
+    const lead = `This command would append the lines again. Before you repeat it, ${WAIT_AND_CHECK}`;
     const advice = checkAdvice(lead, fields, context.args);
     throw copyOf(error, `${error.message.replace(/\.$/, '')}. ${advice}`);
   });
@@ -206,7 +206,7 @@ interface LinesRun {
  * unknown.
  */
 function adviceFor(line: number | null, error: RlogError, { fields, args, isUtf16 }: LinesRun): string {
-  if (line === null) return checkAdvice(`Before you resume, ${SETTLE_AND_CHECK}`, fields, args);
+  if (line === null) return checkAdvice(`Before you resume, ${WAIT_AND_CHECK}`, fields, args);
   if (fields.expectedVersion !== undefined) return checkAdvice('Before you resume, check', fields, args);
   const isBadLine = error instanceof InputError || isRefusal(error, 'too-large');
   const lead = isBadLine ? 'Fix that, then resume at that line' : 'To resume at that line';

@@ -70,7 +70,8 @@ async function entriesFrom(
     });
   if ((await confirmed(probe, allowStale, context)) !== null)
     return connect(urls, bulkRetryMs).read({ ...selection, linearizable: true });
-  const [survivor] = await holdersOfLog(context, true);
+  const isStale = true;
+  const [survivor] = await holdersOfLog(context, isStale);
   warnOfUncommitted(survivor, survivor.commit, context);
   return connect([survivor.url], bulkRetryMs).read({ ...selection, committed: true });
 }

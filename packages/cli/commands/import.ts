@@ -47,24 +47,28 @@ interface LeftOut {
 export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [path = '-'] }, context) => {
   const mapping = mappingIn(values);
   checkEncoding([values['--type'], values['--id-prefix']], context.host.environment);
-  const ids = mapping?.paths.id === undefined ? 'hash' : 'field';
-  const run: ImportRun = { args: context.args, isPiped: isStandardInput(path), ids: mapping === null ? 'export' : ids };
+  const rawIds = mapping?.paths.id === undefined ? 'hash' : 'field';
+  const run: ImportRun = {
+    args: context.args,
+    isPiped: isStandardInput(path),
+    ids: mapping === null ? 'export' : rawIds,
+  };
   const ended = new AbortController();
   const input = bytesFrom(path, context.host, ended.signal);
-  const left: LeftOut = { omitted: 0, skipped: 0 };
+  const leftOut: LeftOut = { omitted: 0, skipped: 0 };
   let units = mapping === null ? exportedUnitsIn(input, values, context) : eventsIn(input, mapping, values, context);
   if (values['--skip-stream'] !== null || values['--invalid-streams'] === 'skip')
     units = without(
       units,
       ({ stream }) => stream === SKIPPED,
-      () => (left.skipped += 1),
+      () => (leftOut.skipped += 1),
     );
   // `--drop-positions` makes consumers start over, normally by importing their positions as 0. But a position
   // entry needs an expected version, which is unknown with `--renumber`. The consumers' entries are then
   // omitted, which also makes the consumers start over.
   if (values['--drop-positions'])
     units = values['--renumber']
-      ? without(units, isOfConsumer, () => (left.omitted += 1))
+      ? without(units, isOfConsumer, () => (leftOut.omitted += 1))
       : withConditionalPositions(units, context.connect(context.urls, context.bulkRetryMs), ended.signal);
   const produced = await produce(units, context, {
     options: given({ w: values['--w'] }),
@@ -72,7 +76,7 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
     check: formatCheck(context),
     advice: (_, error, unit) => importAdvice(error, unit, run),
   }).finally(() => ended.abort());
-  if (produced.code === EXIT.done) await report(produced, left, context);
+  if (produced.code === EXIT.done) await report(produced, leftOut, context);
   return produced.code;
 });
 

@@ -74,9 +74,9 @@ const ANSWERING: Subject = { all: 'All nodes that answer', every: 'Every node th
  * text of its `ok` finding.
  */
 const CHECKS: readonly (readonly [Check, Problems, (nodes: readonly AnsweringNode[], subject: Subject) => string])[] = [
-  ['log', logProblems, logOf],
+  ['log', logProblems, logOkText],
   ['state', stateProblems, () => 'A master leads, and every member is healthy.'],
-  ['broker', brokerProblems, brokerOf],
+  ['broker', brokerProblems, brokerOkText],
   ['clock', clockProblems, () => 'The clocks agree with that of this machine.'],
   ['version', versionProblems, ([node], { all }) => `${all} run version ${node?.health.version}.`],
   ['disk', diskProblems, leastFree],
@@ -87,8 +87,9 @@ export function judge(nodes: readonly Examined[]): readonly Finding[] {
   const silent = nodes.filter(({ health }) => health === null);
   const answering = nodes.filter((node): node is AnsweringNode => node.health !== null);
   const reached: Finding[] = silent.map(({ name, url, trouble, denial }) => {
-    const isNamed = name === url && denial === undefined;
-    return { check: 'nodes', result: 'fault', says: isNamed ? `${trouble}.` : `${name}: ${trouble}.` };
+    // An unreachable node's `trouble` already contains its URL.
+    const troubleNamesNode = name === url && denial === undefined;
+    return { check: 'nodes', result: 'fault', says: troubleNamesNode ? `${trouble}.` : `${name}: ${trouble}.` };
   });
   if (silent.length === 0) reached.push({ check: 'nodes', result: 'ok', says: `${nodes.length} answer.` });
   if (answering.length === 0) return reached;
@@ -106,11 +107,11 @@ export function judge(nodes: readonly Examined[]): readonly Finding[] {
  * Returns the text of the broker's `ok` finding. The text mentions the queues only if a master has answered,
  * because only a master knows them.
  */
-function brokerOf(nodes: readonly AnsweringNode[], { every }: Subject): string {
+function brokerOkText(nodes: readonly AnsweringNode[], { every }: Subject): string {
   return `${every} is connected${masterOf(nodes) === null ? '' : '; no queue overflows, and no policy limits one'}.`;
 }
 
-function logOf(nodes: readonly AnsweringNode[], { all }: Subject): string {
+function logOkText(nodes: readonly AnsweringNode[], { all }: Subject): string {
   const holders = nodes.filter(({ health }) => health.log !== null);
   const log = holders[0]?.health.log ?? '(none has begun)';
   const isShared = holders.length === 0 || holders.length === nodes.length;

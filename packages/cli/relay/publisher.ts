@@ -17,7 +17,7 @@ import { publicationOf } from './publication';
 import type { RelayReport } from './report';
 
 /** The first and the longest delay of the exponential backoff. */
-export const RETRY_MS = { first: 250, last: 5_000 };
+export const RETRY_MS = { first: 250, max: 5_000 };
 
 export interface PublisherSettings {
   readonly inFlight: number;
@@ -111,7 +111,7 @@ export class Publisher {
   }
 
   backOff(): Promise<void> {
-    const delayMs = Math.min(RETRY_MS.last, RETRY_MS.first * 2 ** this.failures);
+    const delayMs = Math.min(RETRY_MS.max, RETRY_MS.first * 2 ** this.failures);
     this.failures += 1;
     return pause(delayMs, this.interrupt);
   }

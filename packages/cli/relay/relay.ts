@@ -120,7 +120,7 @@ export class Relay {
       for (const unwatch of watches) unwatch();
       // A connection that has outlasted the longest delay resets the backoff, even if it had nothing to
       // publish.
-      if (performance.now() - startedAt > RETRY_MS.last) this.publisher.failures = 0;
+      if (performance.now() - startedAt > RETRY_MS.max) this.publisher.failures = 0;
     }
   }
 
