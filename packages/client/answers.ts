@@ -18,11 +18,16 @@ export interface Entry {
   readonly id: string;
   /** The time at which the master received the entry, in ISO 8601. */
   readonly ts: string;
-  /** The entry's position in an atomic append of two or more entries, counted from 1. */
+  /**
+   * The entry's number within its atomic append, counted from 1, and that append's size. The second of three
+   * entries has `[2, 3]`. An entry that was appended alone has no `part`.
+   */
   readonly part?: readonly [number: number, count: number];
+  /** The name of the stream to which the entry belongs, if any. */
   readonly stream?: string;
   /** The entry's number within `stream`, counted from 1. An entry without a stream has no version. */
   readonly version?: number;
+  /** The kind of event, if the append gave one. */
   readonly type?: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** The last seq that the consumer named by `stream` has processed. Only a consumer's entries have it. */
@@ -97,7 +102,10 @@ export interface Receipt extends Partial<Omit<Entry, 'seq' | 'id'>> {
   readonly trimmed?: true;
 }
 
-/** The result of a successful `appendMany`. Wherever a call takes an entry, it stands for the last entry. */
+/**
+ * The result of a successful `appendMany`. You can pass this receipt to `get`, to `waitFor` or as `minSeq`,
+ * where it names the last entry.
+ */
 export interface BulkReceipt {
   /** The seq of the first entry, or 0 if the list was empty. */
   readonly first: number;
@@ -166,6 +174,10 @@ export interface History {
 /** A node that the master replicates to, as the master sees it. */
 export interface Member {
   readonly id: string;
+  /**
+   * `Healthy`, `Suspected` or `Unhealthy`, mainly by the time since the member's last message. It is
+   * `Unknown` while the member's first message is not yet overdue.
+   */
   readonly status: string;
   /** The seq up to which the member holds the log, or null if this master has not heard from the member. */
   readonly acked: number | null;
@@ -182,6 +194,7 @@ export interface Member {
 export interface Health {
   readonly node: string;
   readonly role: 'master' | 'secondary';
+  /** `ok`, or a word for the node's condition, such as `degraded`, `read-only` or `catching-up`. */
   readonly status: string;
   readonly epoch: number;
   /** The seq of the first retained entry. Nodes of earlier releases omit it. */
@@ -198,7 +211,10 @@ export interface Health {
   readonly format?: number | null;
   /** The members whose release cannot read the log's format. Only the master reports them. */
   readonly outdated?: readonly string[];
-  /** A sentence for each piece of data that this node has lost to corruption. */
+  /**
+   * Messages that describe the data which corruption has destroyed on this node, and which no repair has
+   * restored yet.
+   */
   readonly losses?: readonly string[];
   /**
    * The time at which the node last finished verifying its whole store (a scrub), in ISO 8601. It is absent

@@ -81,7 +81,8 @@ export interface ClientOptions {
   readonly token?: string | TokenSource | undefined;
   /**
    * How long a call retries consecutive failures, or waits at a node that answers nothing, in milliseconds.
-   * The default is 30,000. If this process is stopped or blocked, only the start of that pause counts.
+   * The default is 30,000. Time in which your process is suspended, or its event loop is blocked, does not
+   * count, apart from the first moments of each such pause.
    */
   readonly retryMs?: number | undefined;
   /**
@@ -106,8 +107,8 @@ const WAIT: Names<WaitOptions> = { ...CALL, w: true };
 
 const RETRY_MS = 30_000;
 /**
- * The lower limit of `StreamLog.requestTimeoutMs`. A healthy log commits within this time, so a short
- * `retryMs` does not make updates and consumers time out.
+ * Updates and consumers use `retryMs` as the timeout of their requests, but never less than this. A healthy
+ * log commits within this time, so their requests succeed however short `retryMs` is.
  */
 const REQUEST_TIMEOUT_MS_MIN = 5_000;
 const JSON_TYPE = { 'Content-Type': 'application/json' };
@@ -125,8 +126,10 @@ export type WaitOptions = Pick<AppendOptions, 'w' | 'timeoutMs' | 'signal'>;
  * The client finds the master by itself, and retries safely across failovers. Share one client in your
  * process, so that it can combine concurrent calls.
  *
- * A call with an invalid argument or an unknown option fails with a `TypeError` before anything is sent. The
- * client's other errors are `RlogError`s, whose `stored` says whether the entry is in the log.
+ * A call with an unknown option, or with a value that JSON would change, fails with a `TypeError` before
+ * anything is sent. A value that only a node checks, such as an id that is too long, gets a `RefusedError`.
+ * That error and the client's other errors are `RlogError`s, whose `stored` says whether the entry is in the
+ * log.
  */
 export class RlogClient {
   private readonly nodes: Nodes;
@@ -191,9 +194,11 @@ export class RlogClient {
   }
 
   /**
-   * Yields the entries that exist when the read begins, in log order unless `order` is `'desc'`. The read
-   * yields all selected entries from one history of the log, or else it throws. After a lost connection, it
-   * resumes at any node. Concurrent reads of whole streams share requests.
+   * Yields the entries that exist when the read begins, in log order unless `order` is `'desc'`. After a lost
+   * connection, the read resumes at any node. It never skips a selected entry or mixes entries from two
+   * histories of the log, but throws instead.
+   *
+   * Concurrent reads share requests if each reads one `stream` to its end, without a filter.
    */
   read(options: ReadOptions & OfStreams): AsyncGenerator<Entry & InStream, void>;
   read(options?: ReadOptions): AsyncGenerator<Entry, void>;
@@ -227,9 +232,9 @@ export class RlogClient {
   }
 
   /**
-   * Yields the streams that have a retained entry, most recently written first. The list describes one
-   * commit, so each stream appears once.
-   * @throws RefusedError `trimmed` if a trim overtakes the listing
+   * Yields the streams that have a retained entry, most recently written first. The list shows the log at one
+   * point in time, so each stream appears once even while others append.
+   * @throws RefusedError `trimmed` if a trim during the listing deletes entries that the listing still needs
    */
   streams(options: StreamsOptions = {}): AsyncGenerator<StreamInfo, void> {
     return Iteration.of((iteration) =>
@@ -263,7 +268,7 @@ export class RlogClient {
   /**
    * Starts a consumer, which passes committed entries to `handler` in batches. The consumer stores its
    * position in the log under `name`, and continues from there. The entries that `handler` returns are
-   * appended exactly once.
+   * appended exactly once. After a crash, `handler` may get a batch again, so its other effects can repeat.
    *
    * The new consumer stops an earlier instance with the same name. With `standby`, it waits to take over
    * instead.
@@ -423,7 +428,8 @@ export class RlogClient {
   }
 
   /**
-   * Returns a session. At any node, its reads show at least what was appended and read through that session.
+   * Returns a session, which reads its own writes. Whichever node answers, each read of the session shows at
+   * least the entries that the session has appended or read before.
    */
   session(): Session {
     return new Session({
@@ -434,7 +440,8 @@ export class RlogClient {
   }
 
   /**
-   * Replaces `minSeq` with its position, so that a bare seq of this client's append names that very entry.
+   * Returns the options with `minSeq` as a `Position`. If `minSeq` is the seq of one of this client's recent
+   * appends, the position also has that entry's epoch and id.
    */
   private withMinSeqPosition<Options extends Pick<ReadOptions, 'minSeq'>>(
     options: Options,

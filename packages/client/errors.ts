@@ -36,7 +36,10 @@ export class RlogError extends Error {
 
   constructor(
     message: string,
-    /** Whether the entry is in the log. This covers all attempts of the call, not only the last. */
+    /**
+     * Whether the append's entry is in the log: `true`, `false` or `'unknown'`. The value covers all attempts
+     * of the call, not only the last. After `'unknown'`, you can safely append again with the error's `ids`.
+     */
     readonly stored: Stored,
     options?: ErrorOptions,
   ) {
@@ -97,6 +100,7 @@ export class RefusedError extends RlogError {
 
 /** An append was refused because a stream did not have the `expectedVersion`. */
 export class ConflictError extends RefusedError {
+  /** The name of the stream whose version did not match. */
   get stream(): string {
     return this.problem.stream as string;
   }
@@ -246,7 +250,7 @@ export function refusalIn(response: TransportResponse, body: string): RlogError 
   // This title is only a fallback, because a node's problem has its own.
   const title = `${response.url || 'the address'} is not answered by a node`;
   const problem = problemIn(body);
-  // The query is dropped, because that of a sign-in page can hold secrets.
+  // The redirect's query is dropped, because the URL of a sign-in page can hold secrets.
   const target = response.headers.get('Location')?.split(/[?#]/)[0];
   const redirect = target !== undefined &&
     problem.type === undefined && { detail: `it redirects to ${withoutCredentials(target)}` };
@@ -274,10 +278,12 @@ function problemIn(text: string): Partial<Problem> {
  *
  * - `fenced`: another instance of the consumer has taken over.
  * - `trimmed`: entries after the position were trimmed.
- * - `other-history`: the log was replaced, restored or forced, and lacks what was read or committed.
- * - `too-large`: the output for one entry or atomic append exceeds the limits of an append.
+ * - `other-history`: the log lacks entries that were already read or committed. It was replaced or restored
+ *   from a backup, or an operator has forced it to continue without a majority.
+ * - `too-large`: the handler's output for one entry, or for one atomic append, exceeds the limits of an
+ *   append.
  * - `not-a-consumer`: an ordinary stream has the consumer's name.
- * - `other-input`: the position belongs to another `stream`, `prefix` or `types`.
+ * - `other-input`: the position was reached with other values of `stream`, `prefix` or `types`.
  * - `stop-timeout`: a batch outlasted `stopTimeoutMs`, and may be handled again.
  * - `handler-timeout`: the handler outlasted `handlerTimeoutMs`.
  */
@@ -296,7 +302,10 @@ export function subjectOf(consumer: string): string {
   return consumer === '' ? 'the subscription' : `consumer "${consumer}"`;
 }
 
-/** A consumer or a subscription has stopped. Its stored position says which batches were committed. */
+/**
+ * A consumer or a subscription has stopped, and `reason` says why. To learn which batches a consumer has
+ * committed, read its position with `streamInfo`.
+ */
 export class ConsumerError extends RlogError {
   constructor(
     /** The name of the consumer, or '' for a subscription. */

@@ -13,10 +13,11 @@ export interface Position {
 }
 
 /**
- * The ways to name an entry in a call. A bulk receipt names its last entry.
+ * The ways to name an entry in a call: a seq, an entry or a receipt. A bulk receipt names its last entry.
  *
- * If a recent append of this client got a seq, that bare seq names the append's entry in `waitFor`, `history`
- * and `minSeq`. Pass `{ seq }` to mean whichever entry has the seq now.
+ * A failover can give a seq to another entry, so the client remembers the seqs of its recent appends. If you
+ * pass such a seq as a plain number to `waitFor`, to `history` or as `minSeq`, it means the entry that this
+ * client appended. Pass `{ seq }` to mean whichever entry has the seq now.
  */
 export type EntryRef = number | Position | BulkReceipt;
 

@@ -17,16 +17,16 @@ export type OfStreams = { readonly stream: string } | { readonly prefix: string 
 export type TypeOf<Read extends Entry> = NonNullable<Read['type']>;
 
 /**
- * The option `types` of a view. The compiler accepts only the event types that the view knows, but it does
- * not check a list of the type `string[]`.
+ * The option `types` of a view. In a list of literals such as `['paid']`, the compiler accepts only the event
+ * types that the view knows. A list that is declared as `string[]` is accepted unchecked.
  */
 export interface OfTypes<Read extends Entry, Type extends string> {
   readonly types?: (readonly Type[] & (string extends Type ? unknown : readonly TypeOf<Read>[])) | undefined;
 }
 
 /**
- * The variants of `Read` that have one of the event types `Type`, or all of `Read` if either side allows any
- * string.
+ * The entries that a read with the option `types` yields: the variants of `Read` whose `type` is in `Type`.
+ * If `Type` or `Read['type']` is just `string`, nothing is narrowed.
  */
 export type Selected<Read extends Entry, Type extends string> = string extends Type | TypeOf<Read>
   ? Read

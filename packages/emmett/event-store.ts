@@ -4,8 +4,9 @@
  * Each event is an entry. Its `data` is the entry's JSON value, and its `metadata` is JSON in a header.
  * Emmett's stream position is the entry's version, and its global position is the seq.
  *
- * Emmett's ES and CommonJS modules have separate error classes, so this file is built in both formats. It
- * therefore recognises the client's errors by their members, not by their classes.
+ * Emmett's ES and CommonJS modules have separate error classes. This file is built in both formats, so that
+ * it throws the classes that the application has loaded. The client may then come from the other format, so
+ * this file recognises the client's errors by their members, not by their classes.
  */
 
 import {
@@ -52,8 +53,8 @@ export interface RlogEventStore extends EventStore<Metadata> {
    * Appends the events atomically, and resolves once a majority of the nodes holds them. With an empty list,
    * it only checks the version, and `lastEventGlobalPosition` is that of the stream's last event.
    * @throws ExpectedVersionConflictError if the stream does not have the `expectedStreamVersion`
-   * @throws ConflictError instead, if an earlier attempt of this call may be stored. Emmett does not retry
-   * after this error.
+   * @throws ConflictError if the version does not match, but an earlier attempt of this call may have stored
+   * the events. Emmett does not retry after this error, so the command does not run twice.
    */
   appendToStream<Written extends Event, Stored extends Event = Written>(
     streamName: string,
@@ -64,8 +65,8 @@ export interface RlogEventStore extends EventStore<Metadata> {
 
 const METADATA_HEADER = 'emmett-metadata';
 /**
- * The metadata that a store assigns when it records an event. An event that was read has these members and
- * may be appended again, so they are not stored.
+ * The members of the metadata that a store assigns by itself. They are removed before an append, because an
+ * application may append an event that it has read, which still has the old values.
  */
 const RECORDED = ['streamName', 'streamPosition', 'globalPosition', 'checkpoint'];
 /** The client's default `retryMs`. */

@@ -14,7 +14,8 @@ const RANGE = { from: 10_100, to: 20_000 };
  * The distance between the first ports that two processes with consecutive pids try.
  *
  * A row stays unbound until its nodes start, so concurrent processes must search far apart. Test workers have
- * nearly consecutive pids, and a step of the range's golden section spreads them evenly.
+ * nearly consecutive pids. The step is about 0.382 of the range (the golden section), so its multiples spread
+ * evenly over the range.
  */
 const PORTS_PER_PID = 3_781;
 

@@ -77,8 +77,7 @@ export interface TestLog {
 }
 
 /**
- * The limit and the polling interval of the wait from the nodes' first answers until all of them are voters.
- * The limit allows for a busy machine.
+ * After the nodes answer, `startLog` polls until all of them are voters. The limit allows for a busy machine.
  */
 const VOTES_WAIT = { boundMs: 30_000, everyMs: 50 };
 
@@ -90,8 +89,9 @@ const VOTES_WAIT = { boundMs: 30_000, everyMs: 50 };
  *     await log.stopNode('secondary-1');
  *     await log.dispose();
  *
- * The call resolves once every node is a voter, so that the log survives the loss of any minority. Appends
- * continue after the loss of `master` only with `equal`. The nodes exit with your process, however it ends.
+ * The call resolves once every node is a voter, so that the log survives the loss of any minority. If you
+ * stop `master`, another node takes over only if you have passed `equal: true`. The nodes exit with your
+ * process, however it ends.
  * @throws Error if the log does not start. The message names the cause and a remedy, and nothing is left
  * running.
  */

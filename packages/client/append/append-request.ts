@@ -42,7 +42,8 @@ export interface Producer {
   readonly mayCopy: () => boolean;
   /**
    * Returns the order headers for a copy of the request.
-   * @param mayAppend whether the request's own lines allow the copy to store what the original has not stored
+   * @param mayAppend false if the copy must not store entries, and may only fetch the receipts of the entries
+   * that the original has stored
    */
   readonly orderOfCopy: (mayAppend: boolean) => OrderHeaders;
 }
@@ -168,8 +169,9 @@ export class AppendRequest {
     // All appends have been answered, and only the end of the original's response is missing.
     if (this.answered === this.appends.length) return { graceMs: GRACE_MS.none, take: () => spec.baseUrl ?? '' };
     const sentAt = nodes.clock.now();
-    // If the original has refused a line for its condition, that condition could hold by now. The copy would
-    // then store the line after the lines that follow it, and so break the call order.
+    // The master may have refused a line of the original because its condition failed, and stored the later
+    // lines. If the condition holds by now, the copy would store that line after them, against the call
+    // order.
     const hasSeveral = this.appends.length > 1 || this.first.lineCount > 1;
     const mayAppend = this.linesRead === 0 && !(hasSeveral && this.mayHaveCondition);
     for (const { call } of this.appends) call.hedged();
@@ -212,8 +214,9 @@ export class AppendRequest {
   }
 
   /**
-   * Returns the receipt of a repeated append if an import conflicts only with an erased entry, and otherwise
-   * null. An import skips what an earlier import has stored, even if that was erased since.
+   * Turns an import's `id-conflict` with an erased entry into the receipt of a repeated append, because an
+   * import skips what an earlier import has stored, even if it was erased since. Returns null for any other
+   * outcome.
    */
   private receiptIfErased(append: PendingAppend, error: unknown): Receipt | BulkReceipt | null {
     if (!this.isImport || !isRefusal(error, 'id-conflict') || error.problem.erased !== true) return null;
@@ -223,6 +226,7 @@ export class AppendRequest {
     return { ...entries, id: ids[0], acks: [], repeated: true } as Receipt | BulkReceipt;
   }
 
+  /** Returns whether the next append has accepted this line of the response without parsing it. */
   private skims(line: string): boolean {
     return this.appends[this.answered]?.skims(line) === true;
   }
@@ -231,6 +235,7 @@ export class AppendRequest {
     const { form } = this;
     const { w, expectedSeq } = this.first.content.options;
     const { leftMs } = this.first.call;
+    // An infinite or huge `leftMs` means that there is in effect no deadline.
     const hasOneDeadline =
       leftMs > Number.MAX_SAFE_INTEGER / 2 || this.appends.every((append) => this.deadlineOffsetMs(append) === 0);
     // If the deadlines differ, each line gets its own timeout. A line that timed out before its deadline

@@ -4,14 +4,16 @@
  * states:
  *
  *     queued     → in flight   when the previous request has ended or has waited for a while (the *hold*),
- *                              or when the next request is complete
+ *                              or when a longer wait would gain little (`Gathering.mayOverlap`)
  *     in flight  → settled     when the call gets a final answer
  *                → queued      after a transient failure, together with all later calls (go-back-N)
+ *
+ * To *recall* a request is to abort it and queue its unsettled calls again.
  *
  * Requests overlap, so that an append that waits for an absent node does not block the others. To keep their
  * order, the requests are numbered, and each names its *predecessor*, the last request that is still in
  * flight (`Rlog-Order`). A master that has not accepted the predecessor refuses with `out-of-order`. Kafka's
- * idempotent producer works in the same way.
+ * idempotent producer uses the same idea.
  *
  * A silent request is hedged. Its copy has a higher number, so the master refuses an original that arrives
  * late.
@@ -56,19 +58,20 @@ import {
  */
 const APPEND_HOLD_MS = 100;
 /**
- * Requests whose calls have already been held leave at least this far apart, so that they usually arrive in
- * order.
+ * The minimum time between a request and the next held request. Several requests may be due at once, and the
+ * gap makes them usually arrive in order.
  */
 const REQUEST_GAP_MS_MIN = 2;
 /**
- * A usual link (8 Mbit/s) carries this much of a body's `length` per millisecond. A call with another `w` is
- * also held for the previous request's upload at this rate, so that the two do not compete for the link.
+ * The upload rate of a usual link (8 Mbit/s), in UTF-16 code units per millisecond. If calls differ in `w`,
+ * the hold is extended by the predecessor's upload time at this rate, so that the two requests do not compete
+ * for the link.
  */
 const USUAL_LINK_LENGTH_PER_MS = 1_000;
 /**
- * A very slow link (160 kbit/s) carries this much of a body's `length` per millisecond. The upload time at
- * this rate extends the hold of a call with the same `w`, which could not be acknowledged sooner anyway. It
- * also extends the time until a request counts as lost.
+ * The upload rate of a very slow link (160 kbit/s), in UTF-16 code units per millisecond. If the calls have
+ * the same `w`, the hold is extended by the predecessor's upload time at this rate, because they could not be
+ * acknowledged before the predecessor anyway. That upload time also extends `LOST_AFTER_MS`.
  */
 const SLOW_LINK_LENGTH_PER_MS = 20;
 /**
@@ -106,8 +109,9 @@ export class Appender {
   /** The end of the backoff after a failure. No request leaves before this time. */
   private pausedUntil = 0;
   /**
-   * The number of the request whose oldest call has set the backoff. Its other calls must not set the backoff
-   * again, or the appender would pause after each node that it tries.
+   * The number of the request whose failure has set `pausedUntil`. Only a request's oldest call sets the
+   * backoff. If all its calls did, they would together pause after each node instead of once per round of the
+   * nodes, and would find a new master late.
    */
   private pausedBy: number | null = null;
   private isAdvanceScheduled = false;
@@ -291,8 +295,9 @@ export class Appender {
     // A request to a stalled master could overtake its predecessor, and the master would spend work on
     // refusing it.
     if (this.isMasterSilent) return this.nodes.clock.now() + APPEND_HOLD_MS;
-    // `next` is being retried while later requests are in flight. Those are about to fail too, and their
-    // answers say more than a recall would, so they get some time to arrive.
+    // `next` is being retried while later requests are in flight. Those are about to fail too, so they get
+    // some time to do so. A refusal says whether their entries are stored, whereas a recall leaves that
+    // unknown.
     if (last.first.order > next.order) return Math.max(this.pausedUntil, this.failedAt + APPEND_HOLD_MS);
     if (this.mayOverlap(last)) return this.pausedUntil;
     // Calls with the same `w` could not be acknowledged before the predecessor anyway. They assume a slower
@@ -315,10 +320,12 @@ export class Appender {
   }
 
   /**
-   * Returns the end of the hold of `next` behind the request `last`.
+   * Returns the time at which the hold of `next` behind the request `last` ends.
    *
-   * A call is normally held once, and not once for each blocked request before it. If requests may overtake
-   * each other, the hold counts from the moment when `last` was sent.
+   * The hold begins at the latest when `last` was sent. If `next` was already waiting behind an earlier
+   * request in flight, that time counts too, so a call is held once and not once for each blocked request
+   * before it. The time does not count shortly after a failure or while the window is 1 or less, because
+   * requests may then overtake each other.
    */
   private heldUntil(last: AppendRequest, next: PendingAppend): number {
     const [oldest = last] = this.inFlight;
@@ -408,6 +415,7 @@ export class Appender {
       orderOfCopy: (mayAppend) => this.orderOfCopy(request, after, mayAppend),
     });
     for (const { newest } of request.appends) this.follow(newest, request);
+    // If the request was recalled meanwhile, its calls have already been queued again.
     if (!this.inFlight.includes(request)) return;
     const unanswered = request.appends.slice(request.answered);
     if (this.gathering.learnFrom(failure, request)) {
@@ -428,11 +436,13 @@ export class Appender {
   /**
    * Returns the order headers for a copy of `request`.
    *
-   * Only the copy of the newest request may store entries. The master would take the higher number of another
-   * request's copy as proof that it has accepted the requests in between. Such a copy therefore names a
-   * predecessor that is never sent, so that it can only wait for entries that are already stored.
+   * A copy gets a number above those of all requests so far. If the master accepted the copy of an older
+   * request, it would conclude that it has also accepted the requests in between. So only the copy of the
+   * newest request may store entries. Any other copy names a predecessor that is never sent, and can thus
+   * only wait for entries that are already stored.
    */
   private orderOfCopy(request: AppendRequest, after: AppendRequest | undefined, mayAppend: boolean): OrderHeaders {
+    // One number is skipped, to serve as the predecessor that is never sent.
     this.counts.requests += 2;
     const { requests: number, lastOriginal } = this.counts;
     if (mayAppend && request.number === lastOriginal) return this.orderOf(request.appends, number, after?.number);

@@ -1,11 +1,13 @@
 /**
  * Decides for the appender (appender.ts) which queued appends form the next request, which `Form` that
- * request has, and whether it may overlap the requests in flight.
+ * request has, and whether it may overlap the requests in flight. A request that may not overlap is *held*:
+ * it waits for a short time for those requests to end.
  *
  * A small bulk append that shares a request travels as one line (`atomic=lines`). A request that overlaps
- * another has that form too, unless it is one large bulk append. A master of an earlier release refuses the
- * form as a whole, so it can neither split a bulk append nor let such a request overtake another. For a while
- * after that refusal, each bulk append is sent alone, and no request leaves before its hold has passed.
+ * another has that form too, unless it is one large bulk append. A master of an earlier release refuses such
+ * a request as a whole. That is intended, because this master must neither split a bulk append nor store a
+ * request that has overtaken another. For a while after the refusal, each bulk append is sent alone, and
+ * every request is held.
  */
 
 import { RefusedError, type RlogError } from '../errors';
@@ -20,8 +22,10 @@ const LINES_MAX = 1_000;
 const LINE_ENTRIES_MAX = 1_000;
 /**
  * While at most this many calls are in flight, the queued calls leave at once. More calls are a sign of a
- * busy log, where a request for each call would lengthen everybody's wait. Queued calls do not count, because
- * after a burst they would then wait for every response instead of only the first.
+ * busy log, where a request for each call would lengthen everybody's wait.
+ *
+ * Only calls in flight count. If queued calls counted too, the calls of a burst would wait for all requests
+ * in flight, instead of leaving at the first response.
  */
 const OVERLAPPED_CALLS_MAX = 3;
 /** The `window` of a new client, in requests. */

@@ -25,8 +25,9 @@ export interface EntryFields {
   /** Up to 32 headers with lower-case names, and 8 KiB in all. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /**
-   * The version that `stream` must have, or else the append fails with a `ConflictError`. 0 means never
-   * written. In a bulk append, the earlier lines count.
+   * The version that `stream` must have, or else the append fails with a `ConflictError`. Pass 0 to require a
+   * stream that was never written. In `appendMany`, the version includes the earlier entries of the same
+   * call.
    */
   readonly expectedVersion?: number | undefined;
   /** The last seq that the consumer named by `stream` has processed. It requires `expectedVersion`. */
@@ -44,8 +45,8 @@ export interface AppendOptions extends BulkOptions, EntryFields {}
 /** The options of `appendMany`, which `append` takes too. */
 export interface BulkOptions extends CallOptions {
   /**
-   * How many nodes must hold an entry before the call resolves. For an append, the default is the master's
-   * setting DEFAULT_W.
+   * How many nodes, including the master, must hold an entry before the call resolves. The default is the
+   * master's setting DEFAULT_W, except in `waitFor`, where it is `'majority'`.
    */
   readonly w?: WriteConcern | undefined;
   /**
@@ -80,8 +81,8 @@ export interface EachReceipt {
 export type Outcome = Receipt | BulkReceipt | RlogError;
 
 /**
- * A bulk append with another `timeoutMs` can share a request only if the deadlines are at most this far
- * apart.
+ * A bulk append can join a request whose first call has a different `timeoutMs`, if their deadlines are at
+ * most this far apart.
  */
 const DEADLINES_APART_MS_MAX = 50;
 /**
@@ -228,7 +229,8 @@ export class PendingAppend {
     attempt.answers += 1;
     if (outcome instanceof RlogError) attempt.error ??= outcome;
     else if (attempt.error === null) this.acknowledge(outcome as Receipt);
-    // A master of an earlier release continues after a refused line, so the call may have stored entries.
+    // A master of an earlier release stores further lines after a refused line. `returned(null)` records that
+    // the call may have stored entries, so that its error does not say `stored: false`.
     else if (!outcome.repeated) this.call.returned(null);
     if (attempt.answers < this.lineCount) return 'more';
     return attempt.error ?? (this.linesLeft > 0 ? 'unfinished' : outcome);

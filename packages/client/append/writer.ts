@@ -12,10 +12,12 @@ import type { OwnEntries } from './own-entries';
 import type { AppendOptions, BulkOptions, EachReceipt, NewEntry } from './pending-append';
 
 /**
- * Appends a sequence without gaps: the log always holds a prefix of a writer's calls.
+ * Appends a sequence without gaps: an entry is stored only if the entries of all earlier calls of this writer
+ * are in the log.
  *
  * After a call is rejected, all later calls reject with an `AbortedError`. If the log has lost an
- * acknowledged entry or was replaced, the next call rejects with `predecessor-lost`.
+ * acknowledged entry or was replaced, the next call rejects with a `RefusedError` of the kind
+ * `predecessor-lost`.
  */
 export interface Writer {
   /** Appends a message after the writer's earlier calls, and resolves once `w` nodes hold it. */
@@ -38,9 +40,11 @@ export type EachOptions = Pick<AppendOptions, 'w' | 'signal'>;
 /** The options of `RlogClient.writer`. */
 export interface WriterOptions {
   /**
-   * Whether the entries come from an export. The default is false. If it is true, the fields that an export
-   * adds do not count against the master's MAX_BODY_BYTES. An entry that this log has stored and then erased
-   * is skipped, and counts as repeated.
+   * Whether the entries come from an export of a log. The default is false. If it is true:
+   *
+   * - What an export adds to an entry, such as its generated id, does not count against the master's
+   *   MAX_BODY_BYTES.
+   * - An entry that this log has stored and then erased is skipped, and counts as repeated.
    */
   readonly importing?: boolean | undefined;
 }

@@ -31,7 +31,7 @@ export interface Fold<State> {
    * snapshot at first, and then from the reads.
    */
   token: string | null;
-  /** Whether `token` is a snapshot's token that no node has yet been found to hold. */
+  /** Whether `token` comes from a snapshot, and no read has yet confirmed that the log holds it. */
   isUnproven: boolean;
 }
 
@@ -88,8 +88,8 @@ export class Folds<State> {
    */
   private masterEnd: MasterEnd | null = null;
   /**
-   * The silence that ended the last shared request. The ordinary read that follows counts it against its
-   * retry budget.
+   * The error of the last `GET /stream-pages`, if its node did not answer. The ordinary read that follows
+   * counts that wait against its retry budget.
    */
   private silence: SilenceError | undefined;
 
@@ -121,7 +121,8 @@ export class Folds<State> {
   }
 
   /**
-   * Does the first read. If the plain read fails or its node is behind, the streams are read linearizably.
+   * Does the first read, a plain read at the presumed master. If that read fails, or the node reports that it
+   * is behind, the streams are read linearizably instead.
    */
   async load(): Promise<void> {
     if (await this.readTogether('master')) return;

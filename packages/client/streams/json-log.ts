@@ -95,7 +95,8 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
   }
 
   /**
-   * Appends the entries atomically, and resolves once `w` nodes hold them. See `RlogClient.appendMany`.
+   * Appends the entries, atomically in a log of format 3, and resolves once `w` nodes hold them. See
+   * `RlogClient.appendMany`.
    */
   async appendMany(entries: readonly (Line | CheckLine)[], options: BulkOptions = {}): Promise<BulkReceipt> {
     if (!Array.isArray(entries)) throw new TypeError('appendMany takes a list of entries, each with a value');
@@ -106,8 +107,9 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
   }
 
   /**
-   * Validates the values as `append` does, and resolves with their entries without appending them. The
-   * handler of any consumer may return these entries, even if that consumer belongs to another view.
+   * Validates the values as `append` does, and returns them as entries with a `message`, without appending
+   * them. Any consumer's handler may return these entries, so a consumer of one view can write the events of
+   * another.
    */
   async encode(entries: readonly (Line | CheckLine)[]): Promise<(NewEntry | CheckLine)[]> {
     return this.codec.encode(entries);

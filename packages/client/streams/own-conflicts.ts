@@ -1,9 +1,10 @@
 /**
  * Detects a conflict that no retry can resolve, so that an update or a consumer does not use up its attempts.
  *
- * A callback may claim a stream with `expectedVersion: 0`, for example to reserve a unique name. After a
- * conflict, the callback runs again once its client shows the stream, because it may have looked that version
- * up. If it then makes the same claim, the conflict is final.
+ * A callback may claim a stream with `expectedVersion: 0`, for example to reserve a unique name. The callback
+ * may have read that 0 from a stale node. After a conflict, the client therefore waits until its reads show
+ * the conflicting entry, and runs the callback again. If the callback makes the same claim, the conflict is
+ * final.
  *
  * Any other expected version may come from a projection that lags, so such a conflict gets all attempts.
  */

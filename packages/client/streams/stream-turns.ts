@@ -7,8 +7,9 @@
  */
 
 /**
- * Resolves when an update and all updates before it have ended their turns. The value is true if the log is
- * unavailable, and an earlier update's outage resolves it at once.
+ * Resolves when an update and all updates before it have ended their turns, with true if the log was found
+ * unavailable. If an earlier update has found that, the promise does not wait for this update's own turn to
+ * end.
  */
 type Ended = Promise<boolean>;
 

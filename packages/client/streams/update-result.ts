@@ -35,7 +35,10 @@ export interface UpdateResult<State = unknown, Stream extends string = string> e
    * update is stored but its entries could not be folded, as when `evolve` fails on them.
    */
   readonly states: { readonly [Name in Stream]: State };
-  /** The version of each stream after the update. */
+  /**
+   * The version of each stream after the update. Accessing it throws if the update was already stored, and
+   * the streams could not be read up to its entries.
+   */
   readonly versions: { readonly [Name in Stream]: number };
   /**
    * The snapshot of each stream after the update, which you can save and pass as `start` to a later update.

@@ -8,9 +8,9 @@
  * more entries.
  *
  * In every attempt, one entry carries the update's id. If an attempt was stored but its response was lost,
- * the next read finds that entry, or the next append fails on the id. The reads miss the entry if a snapshot
- * covers it, or if its stream is not read. So an update that may be stored also looks up its id before it
- * ends without an append.
+ * the next read finds that entry, or the next append fails on the id. However, the reads miss an entry that
+ * lies before the end of a snapshot, or in a stream outside `streams`. An update that may already be stored
+ * therefore looks up its id before it ends without an append.
  */
 import type { Entry } from '../answers';
 import { randomName } from '../append/appender';
@@ -50,7 +50,7 @@ export interface UpdateOptions<State, Streams extends readonly string[], Read = 
   readonly evolve: (state: State, entry: Read) => Awaitable<State>;
   /**
    * Returns the entries to append, or nothing. It gets the states in the order of `streams`, and must not
-   * change them. The entries have no `id`, and may omit `stream` if the update has only one stream.
+   * change them. Give the entries no `id`. They may omit `stream` if the update has only one stream.
    *
    * `decide` runs again after each conflict. It also runs again if the states turn out to be stale, even if
    * it threw.
@@ -65,8 +65,9 @@ export interface UpdateOptions<State, Streams extends readonly string[], Read = 
   /** The number of conflicts after which the update rejects with a `ConflictError`. The default is 25. */
   readonly attempts?: number | undefined;
   /**
-   * Whether the append may succeed although a stream that `decide` has only read has changed meanwhile. The
-   * default is false, so a change to any of `streams` is a conflict.
+   * Whether to skip the version check of the streams to which `decide` appends nothing. Those streams may
+   * then have changed by the time of the append. The default is false, so a change to any of `streams` is a
+   * conflict.
    */
   readonly allowUnchecked?: boolean | undefined;
 }
@@ -234,7 +235,10 @@ export class Update<State> {
   /**
    * Returns whether the entry that was found under the id is this update's. If so, the streams are folded up
    * to it.
-   * @param isErasedRetry whether the master has said that the append matches an entry that was erased
+   * @param found the entry, `trimmed`, `foreign` if the caller's grant may not read it, or null for an
+   * unknown id
+   * @param isErasedRetry whether the master's `id-conflict` says that the append repeats an entry which was
+   * erased since
    */
   private async isOwn(found: FoundId, isErasedRetry = false): Promise<boolean> {
     const { streams, snapshots } = this.folding;
