@@ -5,8 +5,8 @@
  * Emmett's stream position is the entry's version, and its global position is the seq.
  *
  * Emmett's ES and CommonJS modules have separate error classes. This file is built in both formats, so that
- * it throws the classes that the application has loaded. The client may then come from the other format, so
- * this file recognises the client's errors by their members, not by their classes.
+ * it throws the classes that the application has loaded. The ES build is a bundle (tools/bundles.ts) that
+ * does not share the client's classes, so this file recognises the client's errors by their members.
  */
 
 import {
