@@ -1,7 +1,8 @@
 /**
- * Reads and writes `consumers.json`, which keeps the names and inputs of the consumers that have dropped
- * records. The checkpoint has them too, but the store deletes a checkpoint whenever it is in doubt, and could
- * not derive these consumers from the remaining log again.
+ * Reads and writes `consumers.json`, which keeps the consumers' names and inputs
+ * (shared/storage/consumer-names.ts) after the store has dropped the entries that stated them. The checkpoint
+ * has them too. But the store deletes a checkpoint whenever it is in doubt, and could not derive these
+ * consumers from the remaining log again.
  */
 import { join } from 'node:path';
 import type { ConsumerNames, SavedConsumer } from '#storage/consumer-names';
@@ -21,21 +22,22 @@ export async function readDroppedConsumers({
 }
 
 /**
- * Saves the consumers as of the seq `baseSeq`, unless the file is current. A full disk must not block the
- * drop that frees space, so the file is then removed instead: the old file may hold a purged name. Any other
- * failure rejects.
+ * Saves the consumers as of the seq `baseSeq`, unless the file is current. Rejects if the write fails, except
+ * on a full disk, which must not block the drop that frees space.
  */
 export async function keepDroppedConsumers(
   { fileSystem, directory }: StoreLocation,
   { saved }: ConsumerNames,
   baseSeq: number,
 ): Promise<void> {
+  // A consumer is saved if the entry that states its facts is dropped. Without facts, its last entry decides.
   const dropped = saved.names.filter(([, seq, facts]) => (facts?.since || seq) <= baseSeq);
   const content = checkedLine(dropped.map(([each, seq, facts]) => [each, Math.min(seq, baseSeq), facts]));
   const found = await fileSystem.readAll(join(directory, name));
   if (found === null ? dropped.length === 0 : found.equals(content)) return;
   await replaceSmallFile(fileSystem, { directory, name }, content).catch((error: unknown) => {
     if (!isTransient(error)) throw error;
+    // The outdated file must not stay, because it may hold a name that has been purged.
     return removeSmallFile(fileSystem, { directory, name });
   });
 }

@@ -4,14 +4,14 @@
  *
  *     store.json     the manifest: {format, storeId, logName, log}, where `log` is the identity of the log
  *     base.json      where the log begins, if its first records were dropped (base.ts)
- *     promise.json   the hard state without the identity, and `controlCount`
+ *     promise.json   the hard state without the identity, and the number of committed control records
  *     begin          the one-time permission to bootstrap a log (../../begin-permission.ts)
  *     renew          a request that the next open give this store a new id (repair/)
  *
- * store.json is the authority on the identity, because records can be truncated and an identity cannot. A
- * force makes the identity longer. store.json is then written before promise.json, so a crash in between
- * leaves the new identity with the old hard state, and never a hard state for a log that the store does not
- * know.
+ * store.json is the authority on the identity, because records can be truncated and an identity cannot. The
+ * identity changes when the store learns its log id, and with each force (an operator's unclean election).
+ * store.json is then written before promise.json. A crash in between leaves the new identity with the old
+ * hard state, and never a hard state for a log that the store does not know.
  *
  * A store without its promise.json counts as damaged: a node that forgot its vote could elect two masters in
  * one epoch.
@@ -34,7 +34,10 @@ import { SyncMarker } from './sync-marker';
 const WHOLE_FORMAT = 1;
 /** The format of a store whose log has a trim record or a base (base.ts). Release 0.1 refuses it. */
 export const TRIMMED_FORMAT = 2;
-/** The format of a store whose log has or had the format record. Releases without streams refuse it. */
+/**
+ * The format of a store whose log has or had the control record `format`, which enables streams. Releases
+ * without streams refuse this format.
+ */
 export const STREAMS_FORMAT = 3;
 
 export const MANIFEST = 'store.json';
@@ -108,9 +111,9 @@ export function isRenewalAsked({ fileSystem, directory }: StoreLocation): Promis
 }
 
 /**
- * Reads the decision to set records aside that led to the renewal request. The result has neither `damage`
- * nor `keptIndex` if the request had another reason or its file is damaged. Release 0.5.0 wrote no
- * `keptIndex`.
+ * Reads the details of a request for a new store id: the last record to keep, and the damage for which the
+ * later records are set aside. The result has neither field if the request had another reason or its file is
+ * damaged. Release 0.5.0 wrote no `keptIndex`.
  */
 export async function readRenewal({ fileSystem, directory }: StoreLocation): Promise<Partial<Abandonment>> {
   return (await unlessDamaged(readSmallFile(fileSystem, { directory, name: RENEW }))) ?? {};

@@ -5,6 +5,12 @@
  * No record contains the magic of a frame, and each header has its own CRC, its index and the running CRC. So
  * a read at any offset can recognize a header, and learns from it the position after that frame. The position
  * is wrong only if the disk has written the sector to the wrong place (segments/damaged-ranges.ts).
+ *
+ * The search takes two kinds of steps:
+ *
+ * - A *probe* reads where the record is estimated to be. It is a *hit* if it finds a header, and otherwise a
+ *   *miss*.
+ * - A *hop* reads only the next header after a read point, which is cheaper among large records.
  */
 import type { OpenFile } from '../io/file-system';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, readFrameHeader } from './frame';
@@ -74,12 +80,8 @@ export function foundIn({ position, end, lastIndex }: Span, frame: Frame, start:
 }
 
 /**
- * Adds read points to the segment until one is near the record `index`. Each step is one of two kinds:
- *
- * - A *probe* reads where the record is estimated to be. It is a *hit* if it finds a header, and otherwise a
- *   *miss*.
- * - A *hop* reads only the next header after a read point, which is cheaper among large records. A miss is
- *   followed by hops that read as many bytes as a repeated probe.
+ * Probes and hops, and adds read points to the segment until one is near the record `index`. After each miss,
+ * the search spends `RETRY_BYTES` on hops before it probes again.
  *
  * Resolves with null on success. If a hop finds a damaged or unreadable header, it resolves with the position
  * before that header.
@@ -126,6 +128,7 @@ function aimAt({ position, end, lastIndex }: Span, index: number, tries: { hits:
   const { hits, misses } = tries;
   const bytes = end - position.offset;
   const bisects = hits >= INTERPOLATIONS && hits % 2 === 1;
+  // Interpolation aims two records of average size before the start of the wanted frame.
   const share = bisects ? 0.5 : (index - 3 - position.index) / (lastIndex - position.index);
   const radius = misses === 0 ? 0 : WINDOW_BYTES * 2 ** misses;
   const low = Math.max(0, share * bytes - radius);

@@ -1,8 +1,8 @@
 /**
  * Extracts and verifies the records of consecutive frames, in place, for the reads in segments/reading/.
  *
- * zlib checksums 4 bytes per nanosecond, but a call for each record would cost more than the record's bytes
- * do. So the records are *packed*: moved together to the start of the buffer, over the headers. One CRC then
+ * zlib checksums 4 bytes per nanosecond, but for a single record the overhead of the call exceeds that work.
+ * So the records are *packed*: moved together to the start of the buffer, over the headers. One CRC then
  * verifies all of them, and must equal the running CRC of the last frame. Each header is verified by its own
  * CRC before it is overwritten.
  */

@@ -21,8 +21,9 @@ export function* framesIn(bytes: Buffer, start: Start): Generator<readonly [fram
   const frame = new Frame();
   let previous = start;
   /**
-   * The running CRC of each damaged frame, by the offset in `bytes` at which the frame ends. `previous` is
-   * not enough, because misplaced frames may be found inside a damaged frame.
+   * The running CRC of each damaged frame, by the offset in `bytes` at which the frame ends. The next frame
+   * is verified with that CRC. `previous` may no longer hold it by then, because the scan may have found a
+   * misplaced frame inside the damaged one.
    */
   const damaged = new Map<number, number>();
   for (let at = 0; at >= 0 && at + FRAME_HEADER_BYTES <= bytes.length; ) {
@@ -34,6 +35,8 @@ export function* framesIn(bytes: Buffer, start: Start): Generator<readonly [fram
     const isComplete = at + frame.size <= bytes.length;
     const isAfterGap = isComplete && frame.offset >= previous.offset + FRAME_HEADER_BYTES;
     const gap = isAfterGap ? bytes.subarray(previous.offset - start.offset, at + frame.size) : null;
+    // The CRC before this frame comes from a damaged frame that ends here, or else from the unreadable frame
+    // in the gap, or else from the frame that was found last.
     frame.runningBefore = damaged.get(at) ?? (gap && runningAcross(gap, previous.running, frame)) ?? previous.running;
     const isIntact = isComplete && frame.isIntact;
     previous = { offset: frame.offset + frame.size, running: frame.running };

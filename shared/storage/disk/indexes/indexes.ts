@@ -5,7 +5,7 @@
  *
  *     ids/*       a client's id     →  the hash of the entry's content (text-hash.ts)
  *     streams/*   a stream's name   →  the entry's version
- *                 "#" and the name  →  the entry's position, if it has one
+ *                 "#" and the name  →  the consumer's position (last processed seq), if the entry has one
  *
  * The indexes are separate because ids may expire, while the newest version of a stream never does. The
  * folder `streams` is created with its first run, so a store of format 2 never has it.
@@ -67,14 +67,18 @@ interface Gap {
  * `StreamLookups`, or applies the `KeyIndex` method of the same name to both indexes.
  */
 export class StoreIndexes implements StreamLookups {
+  /**
+   * The consumers' names. The callback returns the first seq that is not trimmed, and the first that is not
+   * purged.
+   */
   readonly consumers = new ConsumerNames(() => {
     const { outline, streams } = this;
     const first = Math.max(outline.firstSeqAt(outline.lastIndex), outline.seqAt(streams.compactTo) + 1);
     return { first, purge: outline.purgeAt(outline.lastIndex) };
   });
   /**
-   * The last record that the open has not decoded although it may have a consumer's name, or 0 if there is
-   * none.
+   * The index of the last record that may name a consumer and that the open has not decoded, or 0 if there is
+   * none. `endRecovery` leaves the records up to it to a later search.
    */
   private undecodedIndex = 0;
   /**
@@ -181,13 +185,13 @@ export class StoreIndexes implements StreamLookups {
     // The hole has only control records, which are not indexed.
     if (this.outline.seqAt(last) === this.outline.seqAt(before.index)) return;
     // If the hole is a single record with an intact header, that header says which indexes the record belongs
-    // in.
+    // in. A plain `entry` has no client's id.
     const soleHeader = header?.index === first ? header : null;
     const lacksIds = last > this.ids.completeTo && soleHeader?.kind !== FrameKind.entry;
     const mayHaveStream = soleHeader?.hasStream ?? this.outline.formatAt(last) === 3;
     const lacksStreams = last > this.streams.completeTo && mayHaveStream;
-    // The consumers' names in the hole are unknown, even if it becomes a gap: `fill` runs only after the
-    // repair, and skips the records that the runs already have.
+    // The hole may name consumers, so it must be searched later. `fill` does not replace that search: it runs
+    // only after the repair, and skips the records that the runs already have.
     if (mayHaveStream) this.undecodedIndex = last;
     if (lacksIds || lacksStreams) this.gaps.push({ first, last, lacksIds, lacksStreams });
   }
@@ -274,8 +278,8 @@ export class StoreIndexes implements StreamLookups {
   }
 
   /**
-   * Notes up to which entry the log still has to be searched for consumers' names, because recovery did not
-   * decode it.
+   * Tells `consumers` up to which seq the log still has to be searched for names. Recovery has not decoded
+   * all of those entries.
    */
   endRecovery(): void {
     const { consumers, outline } = this;

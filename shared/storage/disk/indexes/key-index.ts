@@ -77,15 +77,18 @@ export interface SavedPostings {
 }
 
 /**
- * A number of full memtables. A flush sorts at most that many postings at once, and a backlog of that size
- * interrupts a merge.
+ * The largest backlog of postings, in multiples of the memtable's size. A flush sorts at most that many
+ * postings at once, and a long merge pauses for a flush when that many wait.
  */
 const BACKLOG_MEMTABLES = 4;
-/** Sorting this many postings takes some milliseconds. */
+/**
+ * A flush of more postings than this first yields to the event loop, because their sort takes some
+ * milliseconds.
+ */
 const LARGE_FLUSH = 10_000;
 /**
- * A number of full memtables. The open does not read the Bloom filter of a run with at least that many
- * postings, because the filter has 1 MB or more.
+ * The size of a run, in multiples of the memtable's size, from which the open does not read its Bloom filter.
+ * Such a filter has 1 MB or more.
  */
 const LAZY_FILTER_MEMTABLES = 32;
 /**
@@ -146,7 +149,8 @@ export class KeyIndex {
    */
   static async open(options: KeyIndexOptions): Promise<KeyIndex> {
     const { fileSystem, directory, storeId, neededTo = 0 } = options;
-    // A damage mark may stand for damaged fences, so all fences and filters are then verified at once.
+    // A damage mark (runs/damage-marks.ts) may refer to a run's fences, which are verified only together with
+    // the filter. So if there is any mark, the open reads all filters.
     const isMarked = (await readMarks(options)).length > 0;
     const lazyFrom = isMarked ? undefined : LAZY_FILTER_MEMTABLES * (options.memtableSize ?? MEMTABLE_POSTINGS);
     const { runs, unusable } = await openRuns(options, storeId, lazyFrom);
@@ -315,6 +319,7 @@ export class KeyIndex {
         // A large atomic append may just have become durable. Acknowledging it and sorting its postings in
         // the same turn would block the event loop for too long.
         if (this.memtable.count > LARGE_FLUSH) await nextTurn();
+        // Not even the memtable's oldest posting may be flushed yet.
         if (this.memtable.indexOf(1) > stableIndex()) return;
         await this.flush(stableIndex());
         await this.mergeAll(stableIndex);
@@ -364,8 +369,8 @@ export class KeyIndex {
     try {
       await this.enqueue(async () => {
         const old = this.runs.filter(({ visibleTo }) => visibleTo <= index);
-        // A run's file is named after its range. The replacement for a single run would get the same name,
-        // and would be deleted in its place.
+        // A run's file is named after its range. The replacement for a single run would get the old run's
+        // name, so deleting the old run would delete the replacement.
         if (old.length > 1) await this.replaceByEmpty(old);
       });
     } catch (cause) {

@@ -5,9 +5,9 @@
  * Lookups are synchronous, because the master's core makes each decision in one step. A lookup that misses
  * the cache would thus block on the disk. There are two ways to avoid that:
  *
- * - A reader can wait, so `lookUp` runs its lookups against the cache alone. The first missing block
- *   interrupts them with an exception. That block is fetched together with the key's block in every other
- *   run, and the lookups start again.
+ * - A read request wraps its lookups in `lookUp`, which runs them against the cache alone. The first missing
+ *   block interrupts them with an exception. That block is fetched asynchronously, together with the key's
+ *   block in every other run, and the lookups start again.
  * - An append waits for `prefetch` before the core sees it.
  */
 import type { FileRange, Gatherer } from '#storage/disk/io/gathering/gatherer';
@@ -50,8 +50,8 @@ export class BlockCache {
   /** The blocks that the running `lookUp` or `prefetch` lacks, or null if neither is running. */
   private missing: RunBlock[] | null = null;
   /**
-   * Whether a miss also fetches the key's blocks in the other runs. A reader goes on to those blocks, but an
-   * append needs only the newest posting.
+   * Whether a miss also fetches the key's blocks in the other runs. A read request will need those blocks
+   * next, but an append needs only the newest posting.
    */
   private wantsAll = true;
   private readonly fetches = new Set<Promise<unknown>>();
@@ -59,8 +59,9 @@ export class BlockCache {
   constructor(private readonly gatherer: Gatherer) {}
 
   /**
-   * Runs `find` without blocking on the disk, and resolves with its result or rejects with its error. `find`
-   * may run several times, and must rethrow any error that it does not know.
+   * Runs `find`, and resolves with its result or rejects with its error. It blocks on the disk only after a
+   * failed fetch or too many fetches. `find` may run several times, and must rethrow any error that it does
+   * not know.
    */
   async lookUp<T>(find: () => T): Promise<T> {
     for (let fetches = 0; fetches < FETCHES_MAX; fetches += 1) {

@@ -10,18 +10,21 @@ import type { KeyHash } from './hash';
 
 const BITS_PER_POSTING = 10;
 /**
- * Most runs are small, and each false positive costs a read. With these bits, 1 hash in 1,400 is a false
- * positive.
+ * A small run gets more bits per posting, because most runs are small and each false positive costs a read.
+ * Only 1 hash in 1,400 is then a false positive.
  */
 const SMALL_RUN = { postingsMax: 4_000_000, bitsPerPosting: 16 };
 const PROBES = 7;
 /**
- * The number of bits that are read before the first test. The branch is then predictable, and the CPU's cache
- * misses for the filters of all runs overlap.
+ * `mayHold` reads this many bits of the filter before it may return early. Its branch is then predictable,
+ * and the CPU's cache misses for the filters of all runs overlap.
  */
 const FIRST_PROBES = 3;
 
-/** This limit keeps the sum of two bit positions within 31 bits, as `next` requires. */
+/**
+ * The maximum size of a filter, which keeps the sum of two bit positions within 31 bits, as `next` requires.
+ * Lookups never use a filter this large (sorted-run.ts), so the limit costs them nothing.
+ */
 const BYTES_MAX = 2 ** 27;
 
 /** Returns the size in bytes of a filter for this many postings. */

@@ -31,10 +31,7 @@ export interface RunPlan extends RecordRange {
   readonly storeId: string;
   readonly salt: string;
   readonly level: number;
-  /**
-   * An upper bound of the number of postings in the run, in either index. It determines the size of the Bloom
-   * filter.
-   */
+  /** An upper bound of the number of postings in the run. It determines the size of the Bloom filter. */
   readonly postingsMax: number;
 }
 
@@ -156,7 +153,7 @@ class BlockWriter {
   }
 }
 
-/** The number of postings in a piece. */
+/** The maximum number of postings in one buffer that a `Postings` generator yields. */
 const PIECE_POSTINGS = 1024;
 
 /** Yields postings that are in memory, in pieces. */

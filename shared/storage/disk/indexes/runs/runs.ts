@@ -59,8 +59,9 @@ export async function openRuns(
 }
 
 /**
- * Returns the last record that the runs in the folder of either index cover, or 0 if there is no usable run.
- * Changes no file. Rejects with the system error of a file operation.
+ * Returns the last record that the runs in the folder cover, or 0 if there is no usable run. It works for the
+ * stream index as well as for the id index. Changes no file. Rejects with the system error of a file
+ * operation.
  */
 export async function idsUpTo(location: StoreLocation, storeId: string | null): Promise<number> {
   const { runs } = await openRuns(location, storeId);

@@ -45,9 +45,9 @@ export const SALT_LENGTH = 16;
 const NAME = /^([0-9]{16})-([0-9]{16})\.ids$/;
 
 /**
- * A larger filter is not kept in memory, which limits the memory of all filters. Few runs have such a filter,
- * and each of them costs a lookup one read. The limit is in bytes, because a merge sizes the filter for its
- * inputs, and may then leave out most of their postings.
+ * The size of the largest filter that stays in memory. This limits the memory of all filters. Few runs have a
+ * larger filter, and every lookup in such a run reads a block. The limit counts bytes rather than postings,
+ * because a merge sizes the filter for its inputs, and may then leave out most of their postings.
  */
 const KEPT_FILTER_BYTES_MAX = filterBytesFor(12_000_000);
 
