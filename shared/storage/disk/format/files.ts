@@ -154,14 +154,14 @@ export async function createStore(
   const marker = await SyncMarker.open(fileSystem, join(directory, MARKER));
   await marker.close();
   await writeHardState({ fileSystem, directory }, NO_HARD_STATE);
-  const format = formatFor((await readSmallFile(fileSystem, { directory, name: BASE })) as Outlined | null);
+  const format = formatOfNewStore((await readSmallFile(fileSystem, { directory, name: BASE })) as BaseOutline | null);
   const manifest: Manifest = { format, storeId, logName, log: null };
   await writeManifest({ fileSystem, directory }, manifest);
   return manifest;
 }
 
 /** The part of a base that decides the format. */
-interface Outlined {
+interface BaseOutline {
   readonly outline: OutlineFacts;
 }
 
@@ -169,18 +169,18 @@ interface Outlined {
  * Whether the records up to a base include the upgrade to format 3, so that dropped entries may belong to
  * streams.
  */
-export function isUpgraded({ outline }: Outlined): boolean {
+export function isUpgraded({ outline }: BaseOutline): boolean {
   return outline.controls.some(({ control }) => control.control === 'format');
 }
 
 /** Returns the lowest format that a store needs for this log and base. */
-export function formatOfRecords(log: OutlineView, base: Outlined): Manifest['format'] {
+export function formatOfRecords(log: OutlineView, base: BaseOutline): Manifest['format'] {
   if (log.formatIndex !== null) return STREAMS_FORMAT;
   const hasTrim = log.factsUpTo(log.lastIndex).controls.some(({ control }) => control.control === 'trim');
   return hasTrim || base.outline.lastIndex > 0 ? TRIMMED_FORMAT : WHOLE_FORMAT;
 }
 
-function formatFor(base: Outlined | null): Manifest['format'] {
+function formatOfNewStore(base: BaseOutline | null): Manifest['format'] {
   if (base === null) return WHOLE_FORMAT;
   return isUpgraded(base) ? STREAMS_FORMAT : TRIMMED_FORMAT;
 }

@@ -75,7 +75,9 @@ export function foundIn({ position, end, lastIndex }: Span, frame: Frame, start:
   const { index, running, size, epoch, seq, kind, hasStream } = frame;
   const offset = start + size;
   const isInSpan = index > position.index && (index === lastIndex ? offset === end : index < lastIndex && offset < end);
-  const fits = isInSpan && (index === position.index + 1) === (start === position.offset);
+  const hasFirstIndex = index === position.index + 1;
+  const isAtStart = start === position.offset;
+  const fits = isInSpan && hasFirstIndex === isAtStart;
   return fits ? { index, running, offset, size, epoch, seq, kind, hasStream } : null;
 }
 

@@ -143,8 +143,8 @@ export class Segment {
    * @param shift the file offset from which the frame's `offset` counts
    */
   noteFrame({ index, offset, runningBefore, size }: FramePoint, shift = 0): void {
-    const spacing = size < this.spacing ? this.spacing : 1;
-    const at = this.slotFor(index, offset + shift, spacing);
+    const distanceMin = size < this.spacing ? this.spacing : 1;
+    const at = this.slotFor(index, offset + shift, distanceMin);
     if (at !== null) this.points.insert(at, { index: index - 1, offset: offset + shift, running: runningBefore });
   }
 

@@ -82,17 +82,17 @@ export class CheckpointKeeper {
     private readonly location: StoreLocation,
     private readonly everyBytes: number,
     /** The number of bytes in the log after the checkpoint. */
-    private bytes: number,
+    private uncoveredBytes: number,
     /**
      * An upper bound of the last index that the file covers. It is infinite if the open has not used a
      * checkpoint, because an unused file may cover any index.
      */
-    private index = Number.POSITIVE_INFINITY,
+    private coveredIndex = Number.POSITIVE_INFINITY,
   ) {}
 
   /** Notes that the log has grown by this many durable bytes. */
   note(bytes: number): void {
-    this.bytes += bytes;
+    this.uncoveredBytes += bytes;
   }
 
   /**
@@ -100,7 +100,7 @@ export class CheckpointKeeper {
    * possible now.
    */
   saveIfDue(make: () => Checkpoint | null): void {
-    if (this.bytes >= this.everyBytes && !this.isWriting) this.save(make());
+    if (this.uncoveredBytes >= this.everyBytes && !this.isWriting) this.save(make());
   }
 
   /**
@@ -109,7 +109,7 @@ export class CheckpointKeeper {
    */
   async saveLast(make: () => Checkpoint | null): Promise<void> {
     await this.writing;
-    if (this.bytes >= this.everyBytes / CLOSE_DIVISOR) this.save(make());
+    if (this.uncoveredBytes >= this.everyBytes / CLOSE_DIVISOR) this.save(make());
     await this.writing;
   }
 
@@ -119,10 +119,10 @@ export class CheckpointKeeper {
    */
   async dropAbove(index: number): Promise<void> {
     await this.writing;
-    if (this.index <= index) return;
+    if (this.coveredIndex <= index) return;
     const { fileSystem, directory } = this.location;
     await removeSmallFile(fileSystem, { directory, name: CHECKPOINT });
-    this.index = 0;
+    this.coveredIndex = 0;
   }
 
   /**
@@ -147,8 +147,8 @@ export class CheckpointKeeper {
   private save(checkpoint: Checkpoint | null): void {
     if (checkpoint === null || this.isForbidden) return;
     const { fileSystem, directory } = this.location;
-    this.bytes = 0;
-    this.index = checkpoint.outline.lastIndex;
+    this.uncoveredBytes = 0;
+    this.coveredIndex = checkpoint.outline.lastIndex;
     this.isWriting = true;
     this.writing = replaceSmallFile(
       fileSystem,

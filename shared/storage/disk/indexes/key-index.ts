@@ -492,7 +492,7 @@ export class KeyIndex {
     const postingsMax = inputs.reduce((sum, { trailer }) => sum + trailer.count, 0);
     // The new run ends at `savedTo`, not at `visibleTo`: a crash would undo a truncation that is not saved
     // yet.
-    const plan = { from: first.from, to: last.savedTo, level: level + 1, salt, postingsMax: postingsMax };
+    const plan = { from: first.from, to: last.savedTo, level: level + 1, salt, postingsMax };
     const postings = mergedPostings(inputs, plan.to, this.compactTo);
     const run = await this.write(plan, this.withFlushes(postings, stableIndex, level));
     run.visibleTo = last.visibleTo;

@@ -223,8 +223,8 @@ class RunCursor {
   index = 0;
   private nextBlock: number;
   private readonly endBlock: number;
-  private entry = 0;
-  private entries = 0;
+  private posting = 0;
+  private postingCount = 0;
 
   /** The postings after this record index are skipped. */
   private readonly lastIndex: number;
@@ -248,18 +248,18 @@ class RunCursor {
   }
 
   async refill(): Promise<void> {
-    this.entries = this.nextBlock < this.endBlock ? await this.run.readBlocks(this.nextBlock, this.buffer) : 0;
+    this.postingCount = this.nextBlock < this.endBlock ? await this.run.readBlocks(this.nextBlock, this.buffer) : 0;
     this.nextBlock += CHUNK_BLOCKS;
-    this.entry = -1;
+    this.posting = -1;
     if (!this.advance()) this.high = Number.POSITIVE_INFINITY;
   }
 
   /** Returns false when the buffer has no further posting. */
   advance(): boolean {
-    this.entry += 1;
-    if (this.entry >= this.entries) return false;
-    const block = Math.floor(this.entry / POSTINGS_PER_BLOCK);
-    this.at = block * BLOCK_BYTES + (this.entry % POSTINGS_PER_BLOCK) * POSTING_BYTES;
+    this.posting += 1;
+    if (this.posting >= this.postingCount) return false;
+    const block = Math.floor(this.posting / POSTINGS_PER_BLOCK);
+    this.at = block * BLOCK_BYTES + (this.posting % POSTINGS_PER_BLOCK) * POSTING_BYTES;
     this.high = highAt(this.buffer, this.at);
     this.low = lowAt(this.buffer, this.at);
     this.index = indexAt(this.buffer, this.at);

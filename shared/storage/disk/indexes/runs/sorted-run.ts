@@ -218,7 +218,7 @@ export class SortedRun {
     storeId: string | null,
     lazyFrom = Number.POSITIVE_INFINITY,
   ): Promise<SortedRun | null> {
-    const run = await SortedRun.check(file, name, storeId);
+    const run = await SortedRun.readLayout(file, name, storeId);
     if (run !== null && (run.trailer.count >= lazyFrom || (await run.readFilter()))) return run;
     await file.close();
     return null;
@@ -290,12 +290,12 @@ export class SortedRun {
   async readBlocks(at: number, into: Buffer): Promise<number> {
     const blocks = Math.min(this.fences.length - at, Math.floor(into.length / BLOCK_BYTES));
     into.fill(0, await this.file.read(into.subarray(0, blocks * BLOCK_BYTES), at * BLOCK_BYTES));
-    let entries = 0;
+    let postingCount = 0;
     for (let each = 0; each < blocks; each += 1) {
       this.checkBlock(into.subarray(each * BLOCK_BYTES, (each + 1) * BLOCK_BYTES), at + each);
-      entries += this.entriesIn(at + each);
+      postingCount += this.postingsIn(at + each);
     }
-    return entries;
+    return postingCount;
   }
 
   /**
@@ -303,7 +303,7 @@ export class SortedRun {
    * Resolves with false if `pace` has stopped the check. Rejects with a `StorageError` `damaged`.
    */
   async verify(file: OpenFile, pace: (bytes: number) => Promise<boolean>): Promise<boolean> {
-    const found = await SortedRun.check(file, this.name, this.trailer.storeId);
+    const found = await SortedRun.readLayout(file, this.name, this.trailer.storeId);
     if (found === null || !(await found.readFilter(false))) throw this.damagedFences();
     const buffer = Buffer.allocUnsafe(Math.min(VERIFIED_BLOCKS, this.blockCount) * BLOCK_BYTES);
     for (let at = 0; at < this.blockCount; at += VERIFIED_BLOCKS) {
@@ -360,7 +360,7 @@ export class SortedRun {
    * block, the next fence matters too. After enough such lookups, the filter is loaded in the background.
    */
   private checkFences(block: number, count: number): void {
-    const endedInsideBlock = block >= 0 && count < this.entriesIn(block);
+    const endedInsideBlock = block >= 0 && count < this.postingsIn(block);
     for (const at of endedInsideBlock ? [block] : [block, block + 1])
       if (at >= 0 && at < this.blockCount) this.load(at);
     this.unfilteredLookups += 1;
@@ -389,7 +389,7 @@ export class SortedRun {
    * Reads the trailer and the fences. Resolves with null if the trailer is damaged, or does not match the
    * name, the store or the file's size.
    */
-  private static async check(file: OpenFile, name: string, storeId: string | null): Promise<SortedRun | null> {
+  private static async readLayout(file: OpenFile, name: string, storeId: string | null): Promise<SortedRun | null> {
     const size = await file.size();
     const bytes = Buffer.alloc(TRAILER_BYTES);
     await file.read(bytes, Math.max(size - TRAILER_BYTES, 0));
@@ -400,8 +400,8 @@ export class SortedRun {
     const blocks = Math.ceil(trailer.count / POSTINGS_PER_BLOCK);
     const memoryBytes = blocks * FENCE_BYTES + trailer.filterBytes;
     if (size !== blocks * BLOCK_BYTES + memoryBytes + TRAILER_BYTES) return null;
-    const memory = await readRange(file, blocks * BLOCK_BYTES, blocks * FENCE_BYTES);
-    const fences = Float64Array.from({ length: blocks }, (_, at) => memory.readUIntBE(at * FENCE_BYTES, FENCE_BYTES));
+    const encoded = await readRange(file, blocks * BLOCK_BYTES, blocks * FENCE_BYTES);
+    const fences = Float64Array.from({ length: blocks }, (_, at) => encoded.readUIntBE(at * FENCE_BYTES, FENCE_BYTES));
     return new SortedRun(file, trailer, fences, name);
   }
 
@@ -417,12 +417,12 @@ export class SortedRun {
     const last = partitionPoint(0, fences.length, beginsUpTo) - 1;
     const block = last < 0 ? null : this.load(last);
     const count =
-      block === null ? 0 : partitionPoint(0, this.entriesIn(last), (at) => isUpTo(block, at * POSTING_BYTES));
+      block === null ? 0 : partitionPoint(0, this.postingsIn(last), (at) => isUpTo(block, at * POSTING_BYTES));
     if (!this.hasVerifiedFences) this.checkFences(last, count);
     return Math.max(last, 0) * POSTINGS_PER_BLOCK + count;
   }
 
-  private entriesIn(block: number): number {
+  private postingsIn(block: number): number {
     return Math.min(POSTINGS_PER_BLOCK, this.trailer.count - block * POSTINGS_PER_BLOCK);
   }
 
