@@ -31,7 +31,6 @@ export async function hasBeginPermission({ fileSystem, directory }: StoreLocatio
  * `failed`).
  */
 export function createBeginPermission({ fileSystem, directory }: StoreLocation): Promise<void> {
-  // The stored key for "may bootstrap" is `mayBegin`.
   return replaceSmallFile(fileSystem, { directory, name: BEGIN }, { mayBegin: 'one log' });
 }
 

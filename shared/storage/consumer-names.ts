@@ -4,7 +4,7 @@
  * trim.
  *
  * The list may have stale names, for example after a truncation, so a reader checks each name against the
- * stream index. All positions in this file are seqs.
+ * stream index. Entries are identified by seq here, not by record index.
  */
 import { isRetirement } from '#protocol/bookkeeping';
 import { type ConsumerInput, consumerInputIn } from '#protocol/consumer-input';
@@ -31,8 +31,8 @@ export interface ConsumerFacts {
 }
 
 /**
- * A consumer as it is saved. `seq` belongs to its last entry, which may have been truncated since. Releases
- * up to 0.5.0 save no facts.
+ * A consumer as it is saved. `seq` is the seq of its last entry, which may have been truncated since.
+ * Releases up to 0.5.0 save no facts.
  */
 export type SavedConsumer = readonly [name: string, seq: number, facts?: ConsumerFacts];
 
@@ -57,7 +57,10 @@ export class ConsumerNames {
   onSearched: (bytes: number) => void = () => undefined;
   private readonly known = new Map<string, Required<SavedConsumer>>();
   private inputsLength = 0;
-  /** A lower bound for the last seq of every known name. It saves `makeRoom` scans that cannot succeed. */
+  /**
+   * No known consumer has its last entry below this seq. With this bound, `makeRoom` can skip a scan that
+   * would find no name to evict.
+   */
   private oldest = 0;
 
   /**
@@ -94,9 +97,7 @@ export class ConsumerNames {
     return { input: input === null ? null : consumerInputIn(input), isRetired };
   }
 
-  /**
-   * Notes an appended record. Ignores the record unless it has a position or is in a known consumer's stream.
-   */
+  /** Notes an appended record if it stores a consumer's position, or is in the stream of a known consumer. */
   add({ stream, seq, position, bytes }: Pick<LogRecord, 'stream' | 'seq' | 'position' | 'bytes'>): void {
     if (stream === undefined || (position === undefined && !this.known.has(stream))) return;
     const entry = entryWithoutHeadersOf(bytes);
@@ -104,7 +105,10 @@ export class ConsumerNames {
     this.note(stream, seq, { input, isRetired: isRetirement(entry), since: seq });
   }
 
-  /** Notes that the entry `seq` belongs to the consumer `name`. `said` has the facts as of that entry. */
+  /**
+   * Notes that the entry `seq` belongs to the consumer `name`. `said` is the consumer's state as of that
+   * entry.
+   */
   note(name: string, seq: number, said: ConsumerFacts = UNKNOWN): void {
     if (!this.known.has(name) && !this.makeRoom(seq)) return;
     const [, newest, old] = this.known.get(name) ?? [name, 0, UNKNOWN];
@@ -156,6 +160,7 @@ export class ConsumerNames {
     return false;
   }
 
+  /** Removes a name, and returns whether it was known. */
   private forget(name: string): boolean {
     this.inputsLength -= this.known.get(name)?.[2].input?.length ?? 0;
     return this.known.delete(name);

@@ -46,8 +46,8 @@ interface Found extends Pick<Frame, 'index' | 'epoch' | 'seq' | 'kind' | 'runnin
 
 /**
  * Passes each unreached entry to `takeEntries` once, unless the entry is trimmed. A set-aside folder is read
- * only if the log has not caught up with it. Resolves with the losses of these folders, as sentences for the
- * operator.
+ * only if it may have committed records that the store still lacks. Resolves with sentences that tell the
+ * operator which records are missing.
  */
 export async function inspectUnreached(location: StoreLocation, unreached: Unreached): Promise<string[]> {
   const { own, log, isDamaged, takeEntries } = unreached;
@@ -56,7 +56,8 @@ export async function inspectUnreached(location: StoreLocation, unreached: Unrea
   for (const name of setAsideAmong(await location.fileSystem.list(location.directory))) {
     const folder = locationOf(location, name);
     const note = await readNote(folder);
-    // A running node may have removed the folder since it was listed.
+    // A folder without a note is described from its own files, but only if entries are wanted. A running node
+    // may have removed the folder since it was listed.
     const former = note ?? (takeEntries && (await formerLogIn(folder).catch(nullIfMissing)));
     if (former === null || statusOf(former, own) !== 'missing') continue;
     if (note !== null) losses.push(...lossOf(note, folder.directory));
@@ -68,6 +69,7 @@ export async function inspectUnreached(location: StoreLocation, unreached: Unrea
   return [...losses, ...unreadable.map((each) => `${each} has unreadable sectors, so keep it: the error may pass`)];
 }
 
+/** Passes the intact entries of all sources to `take`, in log order and without duplicates. */
 async function handOver(sources: readonly Source[], unreached: Unreached, take: TakeEntries): Promise<void> {
   // The first pass finds the trim point of each branch. A trim record that was set aside still hides the
   // entries of its own branch.
@@ -125,7 +127,7 @@ async function* framesAt(source: Source): AsyncGenerator<Found> {
     for (const [frame, isIntact] of framesOf((whole ?? (await loadSegment(source, segment))).bytes, running)) {
       const { index, epoch, seq, kind, bytes } = frame;
       running = frame.running;
-      // A frame of index 0 is a stub without a record (disk/set-aside/frames.ts).
+      // A frame of index 0 is a stub, which only supplies a running checksum (disk/set-aside/frames.ts).
       if (index > 0) records.push({ log, index, epoch, seq, kind, running, bytes, isIntact });
     }
     // The disk may have written a sector to the wrong place, so intact frames can be out of order.

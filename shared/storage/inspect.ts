@@ -55,7 +55,10 @@ import {
 import { readRestoreNote } from './restore-note';
 import { identityOfRecords } from './store-identity';
 
-/** If every scan finds other faults, the inspection stops after this many scans and reports the last one. */
+/**
+ * If the faults keep changing between scans, the inspection gives up after this many and reports the last
+ * scan.
+ */
 const SCANS_MAX = 20;
 
 /** The report on one store. An absent position is 0, and any other absent value is null. */
@@ -89,8 +92,8 @@ export interface Inspection {
   readonly firstSeq: number;
   readonly lastSeq: number;
   /**
-   * The range of seqs of the atomic append inside which the log ends. It is null if the log ends between
-   * units, or below its commit index.
+   * If the log ends inside an atomic append, the range of seqs that the whole append would have. It is also
+   * null for a log that has lost committed records, because that loss is reported as damage.
    */
   readonly incompleteUnit: { readonly first: number; readonly last: number } | null;
   readonly epochs: readonly EpochInspection[];
@@ -114,6 +117,7 @@ export interface Inspection {
   /** The unfinished repair or snapshot installation, which the next open resumes. */
   readonly salvage: Pick<Salvage, 'phase' | 'why' | 'what' | 'folder'> | null;
   readonly hasBeginPermission: boolean;
+  /** The node has asked for a new store id, which the next open assigns. */
   readonly isRenewalAsked: boolean;
   /** The pid of the process that has the folder open, or null if no such process is visible from here. */
   readonly runningPid: number | null;

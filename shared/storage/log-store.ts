@@ -22,7 +22,10 @@ import type { ConsumerNames } from './consumer-names';
 export interface ReadLimits {
   /** The index of the last record to read, inclusive. */
   readonly to: number;
-  /** The read stops after the record that exceeds this many bytes, so it returns at least one record. */
+  /**
+   * The read stops after the record with which the total size exceeds this limit, so it returns at least one
+   * record.
+   */
   readonly maxBytes: number;
   readonly maxRecords: number;
   /** If true, a read of a damaged record fails at once. By default it first waits briefly for the repair. */
@@ -121,7 +124,9 @@ export interface SnapshotProgress {
  * stream lookups throw the same errors as `seqOfId`.
  */
 export interface LogStore extends StreamLookups {
-  /** The random id of this store (KIP-853: directory id). A store that is wiped or renewed gets a new id. */
+  /**
+   * The random id of this store (KIP-853: directory id). The id changes after a wipe or a call of `renew`.
+   */
   readonly storeId: string;
   readonly kind: StoreKind;
   /**
@@ -130,13 +135,13 @@ export interface LogStore extends StreamLookups {
    */
   readonly opened: LogOutline;
   /**
-   * The `part` of the last record at the time when the store was opened. It is undefined if that record has
-   * no `part`, or was dropped.
+   * The last record's place in its atomic append, at the time when the store was opened. It is undefined if
+   * that record belongs to no atomic append, or was dropped.
    */
   readonly openedPart: LogRecord['part'];
   /**
-   * The hard state as last saved. If the records have a longer identity than the saved one, the open extends
-   * the saved identity.
+   * The hard state as last saved. If the records contain a force that the saved identity lacks, the open adds
+   * that force to the identity.
    */
   readonly hardState: HardState;
   /**
@@ -217,7 +222,7 @@ export interface LogStore extends StreamLookups {
   /**
    * Saves the hard state, and resolves when it is durable. The identity is saved first, so that a crash
    * cannot leave a hard state for a branch that the store does not know. `commit` must not exceed
-   * `durableIndex`, because an open takes a log that ends below its commit index for rolled back.
+   * `durableIndex`, or an open after a crash would conclude that the store has lost committed records.
    *
    * Rejects with a `StorageError`, or with a plain `Error` if the identity is neither the saved identity nor
    * a later branch of it.
@@ -228,14 +233,14 @@ export interface LogStore extends StreamLookups {
    * Makes the next open give this store a new id, so that no majority counts on its earlier acknowledgements.
    * Resolves when the request is durable.
    *
-   * @param abandonment the records to set aside. Without it, the store is known to have lost acknowledged
-   * records, and keeps those that it still has.
+   * @param abandonment the damaged records that the open has to set aside. Omit it if the store has lost
+   * acknowledged records, but can keep all that it still has.
    */
   renew(abandonment?: Abandonment): Promise<void>;
 
   /**
-   * Offers consecutive records from another node to the hole that needs the first of them. Once the hole's
-   * records are complete and match the checksums, they replace the damaged bytes. Rejects with a
+   * Repairs a hole with consecutive records from another node. The first record selects the hole. Once all
+   * records of the hole have arrived and match the checksums, they replace the damaged bytes. Rejects with a
    * `StorageError`.
    *
    * @param prevChecksum the running CRC before the first record. With it, the records may begin inside a
@@ -436,7 +441,7 @@ export class StorageError extends Error {
   /** The exit code of a process that cannot open its store. */
   readonly exitCode = EXIT.store;
   /**
-   * If true, this open store accepts no further writes. After `damaged` the node reopens the store to repair
+   * If true, the caller must stop using this open store. After `damaged` the node reopens the store to repair
    * it; after `failed` the process must restart.
    */
   readonly fatal: boolean;

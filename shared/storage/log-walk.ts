@@ -61,7 +61,10 @@ interface Walked {
 
 interface WalkOptions extends Pick<ScanParams, 'storeId' | 'synced' | 'commit'> {
   readonly base: LogBase;
-  /** The interrupted split, if there is one. The end of its segment is duplicated in the next segment. */
+  /**
+   * The interrupted split of a segment into two files, or null if there is none. The end of that segment is
+   * duplicated in the next segment, so the scan skips it.
+   */
   readonly split: Split | null;
   /** Entries below this seq are trimmed, and are not passed to `takeEntries`. */
   readonly first: number;

@@ -33,7 +33,7 @@ import { seqOfGeneratedId, seqOfNamed, takeRecords } from './record-kind';
 import { closedFault } from './storage-fault';
 import { checkExtends } from './store-identity';
 
-/** The base needs no salt, because this store does not hash ids. */
+/** The base without the salt for the hashes of ids. This store keeps the ids themselves. */
 type MemoryBase = Omit<LogBase, 'salt'>;
 
 /** The state that a closed store passes to its successor in the same process. */
@@ -215,7 +215,10 @@ export class MemoryLogStore implements LogStore {
     return Promise.resolve();
   }
 
-  /** Keeps every record, because the master does not trim a log that a member holds in memory. */
+  /**
+   * Always returns the base, so that every record is kept. The master does not trim while any member has a
+   * memory store.
+   */
   indexKeeping(): number {
     return this.baseIndex;
   }

@@ -115,15 +115,17 @@ const OPENERS: Readonly<Record<StoreKind, (options: LogStoreOptions) => Promise<
 const SEGMENT_BYTES = 64 * 1024 * 1024;
 
 /**
- * The number of zero bytes by which a segment is extended ahead of small groups. Each change of a file's size
- * costs a write to the file system's journal, and some hundred small groups share that cost this way.
+ * The number of zero bytes that are preallocated at the end of a segment when the group commits are small.
+ * Each change of a file's size costs a write to the file system's journal, and this way some hundred small
+ * groups share that cost.
  */
 const AHEAD_BYTES = 256 * 1024;
 
 /**
- * The size of the cache of the newest records, which holds some thousand small ones. Responses and tails find
- * recent appends in this cache, and older records in the page cache. A larger cache keeps records alive until
- * the garbage collector has moved them twice. At 2 MiB, that doubles the full collections of a busy master.
+ * The size of the cache of the newest records, which holds a few thousand small ones. Reads find recent
+ * appends in this cache, and older records in the page cache. In a larger cache, records would survive two
+ * minor garbage collections and reach V8's old generation. At 2 MiB, that doubles the full collections of a
+ * busy master.
  */
 const CACHE_BYTES = 1024 * 1024;
 

@@ -3,8 +3,8 @@
  *
  * A restore first writes the note without a log id, and no node opens a folder with such a note. A killed
  * restore therefore leaves nothing that a node could take for a complete log. When the store is complete, the
- * restore writes the log's id into the note. The launcher then adopts that id, whichever log its nodes had
- * before.
+ * restore writes the log's id into the note. The launcher then uses that id in place of the log id that it
+ * had saved.
  */
 import type { FileSystem } from './disk/io/file-system';
 import { readSmallFile, replaceSmallFile } from './disk/io/small-file';
@@ -28,9 +28,9 @@ export function writeRestoreNote({ fileSystem, directory }: StoreLocation, note:
 }
 
 /**
- * Reads the note. Resolves with null if there is none, or if it is damaged. The note is replaced atomically,
- * so a killed restore cannot be the cause of the damage. Rejects with the system error if the file cannot be
- * read.
+ * Reads the note, and resolves with null if there is none. A damaged note counts as none: the note is written
+ * atomically, so damage is no sign of an unfinished restore. Rejects with the system error if the file cannot
+ * be read.
  */
 export async function readRestoreNote({ fileSystem, directory }: StoreLocation): Promise<RestoreNote | null> {
   try {

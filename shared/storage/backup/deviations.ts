@@ -39,12 +39,13 @@ interface StateAtPoint {
   readonly trim: TrimControl | null;
   /** The seq of the last restored entry. */
   readonly last: number;
-  /** True if the restore also applies the trims after the point, as an erasure does. */
+  /** True if the restore also applies the trims after the point. A restore that erases entries does so. */
   readonly keepsTrims: boolean;
 }
 
 /**
- * Returns the deviations of a restore. `point` must have seen every record of the backups.
+ * Returns the deviations of a restore. Call it only after every record of the backups has passed through
+ * `point.sort`.
  *
  * @throws RestoreRefused if the backups have none of the entries that the log had at the point
  */

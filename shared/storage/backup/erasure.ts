@@ -4,8 +4,9 @@
  * *blanked*, which leaves an empty message, or gets a *mask*: a replacement message and headers from its
  * line.
  *
- * Entries cannot be erased in place. The log would have to keep its running checksum, from which a short
- * secret can be computed.
+ * Entries cannot be erased in place. Repairs and backups rely on the log's running checksum, so it would have
+ * to stay the same. Anybody could then recover a short secret, such as a card number, by trying all values
+ * until the checksum matches.
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
 import { type EntryContent, ERASED_HEADER, isErased, stampedEntry } from '#protocol/entry';

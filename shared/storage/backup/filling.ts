@@ -24,17 +24,21 @@ import { bootstrapRecordOf, type Origin } from './new-log';
 import type { RecordSink } from './restore-point';
 
 /**
- * The restore was refused, for example because the folder is not empty or the backups do not form a log. The
- * restore leaves no store in the folder.
+ * The restore was refused, for example because the folder is not empty or the backups do not form a log. A
+ * refused restore leaves no partial store behind.
  */
 export class RestoreRefused extends Error {}
 
 export interface FillingOptions {
   readonly node: string;
   readonly sameLog: boolean;
+  /** Replaces the entries that the operator wants erased (erasure.ts). */
   readonly erasure?: { apply(record: LogRecord): LogRecord } | undefined;
   readonly origin: Origin;
-  /** If true, RETENTION_AGE counts from the former log's last restore instead of from this restore. */
+  /**
+   * For RETENTION_AGE, no entry counts as older than the log's last restore. If true, this restore does not
+   * reset the ages, and the times of earlier restores are kept.
+   */
   readonly keepsAges: boolean;
 }
 
@@ -89,7 +93,8 @@ export class Filling implements RecordSink {
         { control: 'members', voters: [self], members: [] },
       ]);
     else if (lastEpoch <= epoch)
-      // The new snapshot lacks the former log's last epoch, because that epoch had no entry yet.
+      // The converted snapshot has only the epochs with entries. If the backup begins in an epoch that had no
+      // entry yet, that epoch has to be started here.
       await this.append([
         controlRecord({ index: lastIndex + 1, epoch: epoch + 1, seq }, { control: 'epoch', reign, ...self }),
       ]);
@@ -121,15 +126,16 @@ export class Filling implements RecordSink {
   /**
    * Appends the last control records of a new log: its final configuration, if it needs one, and its trim.
    *
-   * @param idsFrom the seq below which the snapshot lacks the ids, if `trim` does not say so
+   * @param idsFrom set if a trim after the restore point has removed the ids below this seq from the
+   * snapshot. The new trim record then declares these ids expired.
    */
   async end(idsFrom: number | undefined): Promise<void> {
     if (this.options.sameLog) return;
     if (this.options.erasure !== undefined && !this.isUpgraded)
       throw new RestoreRefused('a log of format 2 cannot mark erased entries: restore a state from after rlog upgrade');
     const { self } = this;
-    // In a log that any node may lead, `nodes` must name this node, so that whichever node leads first
-    // replicates to it.
+    // A configuration has `nodes` if the nodes are promotable. The list must name this node, so that
+    // whichever node leads first replicates to it.
     if (this.configuration?.nodes !== undefined)
       await this.appendControls([{ control: 'members', voters: [self], members: [], nodes: [self.node] }]);
     const { store, trim } = this;

@@ -68,13 +68,13 @@ export interface BackupHeader {
    */
   readonly snapshotBytes?: number;
   /**
-   * The seq of the first retained entry. It is present only if retention has gone further than the trim
-   * records in the backup say.
+   * The seq of the first retained entry. It is present only if retention has expired entries that no trim
+   * record in the backup covers.
    */
   readonly first?: number;
   /**
-   * The entries between this seq and `first` were consumers' bookkeeping. It is present only together with
-   * `first`.
+   * The seq of the last expired entry that may have been input for a consumer. The entries between it and
+   * `first` were only consumers' positions and fences. It is present only together with `first`.
    */
   readonly lastInput?: number;
   /** The position at which the backup ends. That is the node's commit index, or `after` if that is higher. */

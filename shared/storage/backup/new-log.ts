@@ -2,14 +2,14 @@
  * Converts the snapshot in the backup of a trimmed log into the snapshot of a new log, which continues at the
  * same seq. The new snapshot describes these records:
  *
- *     record 1     the new epoch, whose reign is the id of the new log
+ *     record 1     the new epoch 1, whose reign is the id of the new log
  *     record 2     the configuration, with this store as the only voter
  *     then         the format record and the newest trim, if the former snapshot has them
- *     then         the entries, in their former reigns, each one epoch later
+ *     then         the entries, with their former reigns, and with their epoch numbers raised by 1
  *
  * The records exist only in the snapshot's outline, and not in any segment. The former reigns are kept,
- * because a generated id is resolved by its reign (../record-kind.ts). The salt is kept too, so the hashes of
- * clients' ids stay valid.
+ * because a generated id is resolved by its reign (../record-kind.ts). The salt of the indexes is kept too,
+ * so the snapshot's hashes of ids stay valid.
  */
 import { randomBytes } from 'node:crypto';
 import { REIGN_LENGTH } from '#protocol/entry';

@@ -4,9 +4,10 @@
  * A seq stands for the moment at which its entry was appended, so the control records after that entry are
  * later.
  *
- * Control records have no timestamp. A control record is known to precede a time if a later entry does, or if
- * its backup was made by that time. Otherwise the record is *undated*, and the restore leaves it out. That is
- * the safe choice, because a trim can be repeated but not undone.
+ * Control records have no timestamp. If the point is a time, a control record is known to precede it in two
+ * cases: an entry after the record precedes the point, or the record's backup was made by then. Otherwise the
+ * record is *undated*, and the restore leaves it out. That is the safe choice, because a trim can be repeated
+ * but not undone.
  */
 import { type Control, decodeRecord, entryOf, type LogRecord } from '#protocol/record';
 import { type Frame, FrameKind } from '../disk/format/frame';
@@ -79,7 +80,10 @@ export class RestorePoint {
     return 'seq' in until ? until.seq > last.end.seq : Date.parse(last.header.madeAt) < until.time.getTime();
   }
 
-  /** The kinds of undated control records that change the state of the log. */
+  /**
+   * The kinds of the undated control records, for the operator's warning. Epoch records do not count, because
+   * they change no state.
+   */
   get undated(): readonly Control['control'][] {
     const kinds = this.held.flatMap(({ control }) => control?.control ?? []);
     return [...new Set(kinds)].filter((kind) => kind !== 'epoch');

@@ -4,11 +4,13 @@
  *
  * - A *new log* (the default) is bootstrapped like any other log. It begins with an epoch record, whose new
  *   reign is the log's id, and a configuration in which the restored store is the only voter. The entries
- *   follow unchanged and in their former reigns, but each one epoch later, as if this node had been their
+ *   follow with their former seqs, ids and reigns, but each one epoch later, as if this node had been their
  *   master. The protocol thus needs no special case: the node elects itself, blank nodes fetch the log from
  *   it, and generated ids still resolve by their reign (../record-kind.ts).
  * - The *same log* keeps all records as they were. Its voters are the lost nodes, so an operator has to force
  *   the log. The store has a new id, so no node relies on it for records that the former store acknowledged.
+ *
+ * An *erasure* is a restore into a new log that blanks or masks selected entries (erasure.ts).
  *
  * The restore of a trimmed log begins where its backup begins, and knows the ids of the earlier entries from
  * the snapshot (new-log.ts). Trimmed entries stay hidden, unless `until` lies before their trim.
@@ -80,9 +82,9 @@ export interface Restored {
 type RestorePlan = RestoreOptions & Pick<FillingOptions, 'origin' | 'keepsAges'>;
 
 /**
- * An erasure keeps the entries' ages only if its backup is at most this old, which is longer than the outage
- * of an erasure. With an older backup, RETENTION_AGE counts from the restore. Otherwise the entries could
- * expire at once.
+ * The maximum age of a backup for which an erasure keeps the entries' ages. A normal erasure uses a backup
+ * from the start of its own outage, which is shorter than this. The entries of an older backup could expire
+ * at once, so for them RETENTION_AGE counts from the restore.
  */
 const FRESH_MS_MAX = 24 * 3_600_000;
 
@@ -127,8 +129,8 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
 }
 
 /**
- * Decides the origin that the new log records. An erasure continues the former log, so it keeps that log's
- * resume tokens valid, and normally does not postpone the expiry of its entries.
+ * Decides what the first record of the new log says about the log's origin. An erasure continues the former
+ * log, so it keeps that log's resume tokens valid, and normally does not postpone the expiry of its entries.
  */
 async function planOf(options: RestoreOptions, first: BackupFile): Promise<RestorePlan> {
   const now = new Date().toISOString();
@@ -257,8 +259,8 @@ async function fill(
     const { identity, lastIndex, lastSeq: last } = opened;
     if (identity === null) throw new RestoreRefused('the backups hold no record');
     const hardState = filling.hardState(identity);
-    // The hard state precedes the drop below, because a store drops only records up to its saved commit
-    // index.
+    // The hard state is saved before the drop below, because a store drops only records up to its saved
+    // commit index.
     await store.saveHardState(hardState);
     const { first: firstUnexpired = 1, lastInput } = backups.at(-1)?.header ?? {};
     // A backup may still carry trimmed entries, which the operator cannot list and so cannot select for
@@ -274,8 +276,8 @@ async function fill(
       first: firstKept,
       lastInput: lastInputIn({ first: firstUnexpired, lastInput }, firstKept),
     });
-    // If the last expired entries were consumers' bookkeeping, no record says so. The trim point in the hard
-    // state has to keep that fact.
+    // A consumer has missed nothing if the last expired entries were only positions and fences. No record
+    // says that they were, so the trim point in the hard state has to.
     if (trimmed.lastInput !== undefined)
       await store.saveHardState({ ...hardState, trimmed: { log: identity, ...trimmed } });
     return {

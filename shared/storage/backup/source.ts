@@ -37,6 +37,7 @@ interface SourceParts {
     readonly commitIndex: number;
     /** The seq of the first entry that readers see. If it is absent, the trim records alone decide that. */
     readonly firstVisible?: number;
+    /** The seq of the last trimmed entry that may have been input for a consumer. */
     readonly lastInput?: number;
   };
   readonly settings: { readonly nodeId: string; readonly logName: string };
@@ -91,9 +92,10 @@ export class BackupSource {
   }
 
   /**
-   * Begins a backup. `asked` is a position for an increment, or null for a full backup. With `commit`, the
-   * backup has no records and serves only for its header. Reading the chunks rejects with a `StorageError`,
-   * or with a plain `Error` if the log was truncated meanwhile.
+   * Begins a backup. `asked` is a position for an increment, or null for a full backup. `'commit'` asks for
+   * an empty increment at the commit index, whose header tells the client where the committed log ends.
+   * Reading the chunks rejects with a `StorageError`, or with a plain `Error` if the log was truncated
+   * meanwhile.
    */
   async begin(asked: Since | 'commit' | null, now: Date): Promise<Refusal | Begun> {
     const { store } = this.parts;

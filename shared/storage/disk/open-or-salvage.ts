@@ -59,7 +59,6 @@ interface OpenedOrSalvaged {
 
 type Change = Pick<Salvage, 'why' | 'what' | 'folder'>;
 
-/** The options of `openOrSalvage`. */
 export interface OpenOrSalvageOptions extends DiskOptions {
   /** The log id in the node's settings, or null to accept any log. */
   readonly logId: string | null;
@@ -74,8 +73,8 @@ export interface OpenOrSalvageOptions extends DiskOptions {
 export async function openOrSalvage(given: OpenOrSalvageOptions): Promise<OpenedOrSalvaged> {
   await refuseFailingDisk(given);
   const options = { ...given, fileSystem: toleratingBadSectors(given.fileSystem) };
-  // An interrupted installation or repair may have left the folder without store.json, but its note names the
-  // log.
+  // An interrupted installation or repair may have left the folder without store.json. Its salvage.json or
+  // repair.json then names the log.
   const known = (await readSalvage(options))?.kept ?? (await readRepair(options))?.manifest;
   await checkBelongs(options, known ?? (await unlessDamaged(readManifest(options))));
   const report = options.onRepair ?? (() => undefined);
@@ -117,8 +116,8 @@ async function resume(options: OpenOrSalvageOptions): Promise<Change | null> {
         : { why, what };
     plan = await planRepair(options, { ...reason, kept, mustRenew: true });
   }
-  // The note is removed before the snapshot. In the other order, a crash would leave a note without its
-  // snapshot, and the next open would undo the finished installation.
+  // salvage.json is removed before the snapshot. In the other order, a crash would leave that file without
+  // its snapshot, and the next open would undo the finished installation.
   if (salvage !== null) await endSalvage(options);
   await removeSnapshots(options);
   if (plan !== null) return repair(options, plan);
@@ -132,8 +131,8 @@ async function resume(options: OpenOrSalvageOptions): Promise<Change | null> {
  * reappear.
  *
  * The repair may have set the trim record aside. Only the trim point in the hard state then hides the
- * entries, and a force invalidates that trim point. So the drop happens here, before the node can be forced.
- * If the disk is full, the drop is left to the running node.
+ * entries. That trim point applies only to the current identity, which a force changes. So the drop happens
+ * here, before the node can be forced. If the disk is full, the drop is left to the running node.
  */
 async function keepTrimmed({ store }: OpenedDiskStore): Promise<void> {
   const index = trimmedIndexOf(store.opened, store.hardState);

@@ -45,14 +45,17 @@ export interface DiskOptions {
   readonly directory: string;
   /** The node's LOG_NAME. It is saved in a new store, and in a store that has no name yet. */
   readonly logName: string;
-  /** The node's NODE_ID. Without it, the only voter of a log is taken to be this node. */
+  /**
+   * The node's NODE_ID. If it is absent and the log has a single voter, the store assumes that this node is
+   * that voter.
+   */
   readonly nodeId?: string | undefined;
   /** The id for a store that has to be created. The default is a random id. */
   readonly storeId?: string;
   /** A segment of this size or more takes no further group. */
   readonly segmentBytes: number;
   /**
-   * The number of zero bytes by which a segment is extended ahead of small groups. 0 turns the extension off.
+   * The number of zero bytes that are preallocated in a segment for small groups. 0 turns preallocation off.
    */
   readonly aheadBytes: number;
   /** The size of the cache of the newest records. */
@@ -87,8 +90,8 @@ export interface DiskOptions {
 
 /**
  * The log ends inside an atomic append, because a repair by a release up to 0.5.0 has set aside only the end
- * of that append. An election would delete the beginning. This error makes a new repair set aside the records
- * after `keptIndex` too.
+ * of that append. An elected master truncates an incomplete append, so the rest would be deleted. This error
+ * starts a new repair, which sets aside the records after `keptIndex` too.
  */
 export class TornUnit extends StorageError {
   constructor(readonly keptIndex: number) {
@@ -234,8 +237,8 @@ async function recoverStore(
 }
 
 /**
- * Reads the `part` of the last record. Recovery may not have seen that record, because it skips what a
- * checkpoint covers.
+ * Reads the last record's place in its atomic append. Recovery may not have seen that record, because it
+ * skips what a checkpoint covers.
  */
 async function lastPartOf(log: SegmentedLog, outline: LogOutline): Promise<Part | undefined> {
   const { lastIndex } = outline;
@@ -265,7 +268,8 @@ function checkLog(
 
 /**
  * Returns whether the newest configuration has a node besides this one. A sole voter is this node if either
- * its node id or its store id matches, because a renewal changes the store id.
+ * its node id or its store id matches. The store id alone would not do, because a repair may have given the
+ * store a new one.
  */
 function hasOtherNode(
   outline: LogOutline,

@@ -5,7 +5,7 @@
  *     closed ──open-or-salvage.ts──▶ open ──a write or sync fails──▶ failed ──close──▶ closed
  *                                    │  ▲
  *               damage is found ─────┤  └── patched, or dropped ── open with holes (repair/holes.ts)
- *                                    └──▶ not a hole: the node closes the store, and the next open repairs it
+ *                                    └──▶ other damage: the node closes the store, and the next open repairs it
  *
  * An open store may also be short of space (io/disk-space.ts), or have an index that has lost postings
  * (indexes/key-index.ts).
@@ -18,8 +18,8 @@
  * 3. base ≤ saved commit index ≤ durable index. Committed records are never truncated, and only committed
  *    records are dropped or patched. A segment is split only to drop committed records, but the split may
  *    move uncommitted records to another file.
- * 4. The runs of the indexes cover all records up to the base. They hold no posting from the first gap on,
- *    which is a hole whose records were never indexed (indexes/indexes.ts).
+ * 4. The runs of the indexes cover all records up to the base. A *gap* is a hole whose records were never
+ *    indexed. Postings after the first gap stay in memory, and enter no run (indexes/indexes.ts).
  *
  * The following operations change several files, so a crash can leave them half done. Each first writes a
  * *note* file, from which the next open resumes it. The open handles the notes in this order:
@@ -274,7 +274,8 @@ export class DiskLogStore implements LogStore {
 
   async saveHardState(hardState: HardState): Promise<void> {
     const check = () => checkExtends(this.hardState.identity, hardState.identity);
-    // A save that only commits further entries can wait for free space, so it must not spend the ballast.
+    // A save that only advances the commit index over entries can wait for free space, so it must not spend
+    // the ballast.
     const isEssential = () => !differsInEntriesOnly(this.hardState, hardState, this.outline);
     const save = async (files: StoreFiles): Promise<void> => {
       await files.save(hardState, this.outline.controlCountAt(hardState.commit));
@@ -328,8 +329,8 @@ export class DiskLogStore implements LogStore {
       throw new Error(`record ${index} is to be dropped, and only ${commit} are known to be committed`);
     const what = 'the beginning of the log could not be removed';
     const drop = () => this.changes.orFault(what, () => this.dropping.dropUpTo(index, isExact));
-    // Any drop may spend the ballast part by part. Only an exact drop that will free records gets all of it
-    // at once.
+    // On a full disk, a drop normally frees one part of the ballast for each retry. An exact drop that
+    // removes records frees the whole ballast at once.
     await this.parts.space.spend(drop, isExact && index > this.baseIndex);
   }
 
