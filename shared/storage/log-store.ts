@@ -125,7 +125,8 @@ export interface SnapshotProgress {
  */
 export interface LogStore extends StreamLookups {
   /**
-   * The random id of this store (KIP-853: directory id). The id changes after a wipe or a call of `renew`.
+   * The random id of this store (KIP-853: directory id). The id changes after a wipe, a call of `renew`, or a
+   * repair that may have lost acknowledged records.
    */
   readonly storeId: string;
   readonly kind: StoreKind;
