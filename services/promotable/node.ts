@@ -61,8 +61,8 @@ export class PromotableNode {
   /** A check of the lock is under way. */
   private isLooking = false;
   /**
-   * The reply queues with a pending probe. It is a set because a probe of a silent host stays unanswered for
-   * long, and must not block that of the next master's queue.
+   * The reply queues with a pending probe. They are tracked by name, because a probe can hang for long if the
+   * queue's host is silent. The next master's queue must still be probed meanwhile.
    */
   private readonly probing = new Set<string>();
 

@@ -216,8 +216,8 @@ export class Succession {
     if (leaderStatus.progress !== null && now >= leaderStatus.forceUntil)
       return this.hasTimedOut(now, leaderStatus.progress, leaderStatus.canAct) ? 'follow' : 'stay';
     this.candidacy = null;
-    // A locked-out leader stays unless it has heard a rival. The lock may be held by its own former
-    // connection, which the broker does not yet know to be dead.
+    // A leader that finds the lock taken stays, unless it has heard a rival. The lock may be held by its own
+    // former connection, which the broker does not yet know to be dead.
     if (leaderStatus.isLockedOut && (leaderStatus.hasRival || !leaderStatus.isLeading)) return 'follow';
     if (!canLeaveFullDisk || now < this.nextTransferAt) return 'stay';
     this.nextTransferAt = now + TRANSFER_AGAIN_MS;
@@ -233,7 +233,7 @@ export class Succession {
     if (canAct) this.candidacy.spentMs += now - this.candidacy.seenAt;
     this.candidacy.seenAt = now;
     const { first, most } = CANDIDATE_TIMEOUTS;
-    // The cap does not shrink with a short election timeout, which makes a catch-up no faster.
+    // A short election timeout does not lower the cap, because a catch-up takes just as long.
     const longestMs = most * Math.max(this.timeoutMs, DEFAULT_MS_MIN);
     return this.candidacy.spentMs >= Math.min(longestMs, this.timeoutMs * first * 2 ** this.failures);
   }
@@ -247,9 +247,9 @@ export class Succession {
     let at = this.asksForPreVotes(eligibility) ? eligibility.expiresAt : quietSince + this.timeoutMs / 2;
     if (!hasHeard) at = Math.max(at, quietSince + RETURN_INTERVALS * this.settings.heartbeatIntervalMs);
     if (successor !== null) at = Math.max(at, quietSince + SUCCESSOR_MS);
-    // A full node waits only in the first election, while it still knows a master. Otherwise full nodes that
-    // lack records could take turns for ever, and each attempt would restart the wait of the full node that
-    // has them.
+    // A node with a full disk waits only in the first election, while it still knows a master. If all disks
+    // are full, each failed attempt would otherwise restart the wait of the node with the best log. The nodes
+    // that lack records could then take turns for ever.
     if (!isVoter || (!hasSpace && hasMaster)) at += DISADVANTAGE_MS;
     return foreignAt === null ? at : Math.max(at, foreignAt + DISADVANTAGE_MS);
   }

@@ -17,7 +17,10 @@ import type { QueueProbe } from './voting/election-timer';
  */
 export type Tag = number | null;
 
-/** An event that the driver reports. Every `random` is in [0, 1). */
+/**
+ * An event that the driver reports. Every `random` is in [0, 1). A `generation` is copied from the write's
+ * effect, so that the result of a write that began before a truncation can be ignored.
+ */
 export type SecondaryEvent =
   /** The node is connected, and consumes its control queue. */
   | { readonly type: 'up' }
@@ -50,8 +53,9 @@ export type SecondaryEvent =
       readonly random: number;
     }
   | { readonly type: 'hardStateSaved'; readonly hardState: HardState }
-  /** The write of `probeDisk` has ended, successfully or not. */
+  /** The write that a `probeDisk` effect ordered has ended, successfully or not. */
   | { readonly type: 'diskProbed' }
+  /** The store has deleted trimmed records from the start of the log. */
   | Dropped
   /** A snapshot has arrived intact. `outline` describes the records that it replaces. */
   | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }

@@ -42,7 +42,7 @@ export interface SecondaryParts {
   readonly timer: ElectionTimer;
   /** Finds out whether the master's disk is much slower than this node's. */
   readonly disks: DiskComparison;
-  /** Counts the answers to this node's pre-vote, and decides on those of other nodes. */
+  /** Counts the answers to this node's pre-vote, and grants or refuses the pre-votes of other nodes. */
   readonly preVote: PreVote;
   /** Tracks whether this log has turned out to differ from the master's, and where. */
   readonly integrity: Integrity;

@@ -58,7 +58,7 @@ export class Replication {
     if (settled && log.isIdle) this.ack(out);
   }
 
-  /** Settles the deliveries whose records have become durable, acks them, and starts the next write. */
+  /** Handles a completed write: settles its deliveries, acks its records, and starts the next write. */
   stored({ generation, checksum, random }: Event<'stored'>, out: SecondaryEffect[]): void {
     const { log, deliveries } = this.parts;
     if (log.recordStored(generation, checksum).length === 0) return;
@@ -70,8 +70,8 @@ export class Replication {
   }
 
   /**
-   * Handles a failed write. It drops the unstored records and requeues their deliveries, or halts if it is
-   * fatal.
+   * Handles a failed write: drops the unstored records and requeues their deliveries. A fatal failure halts
+   * the node instead.
    */
   storeFailed(now: number, event: Event<'storeFailed'>, out: SecondaryEffect[]): void {
     const { log, deliveries, gap } = this.parts;
@@ -188,8 +188,9 @@ export class Replication {
     const isFirstMatch = !placement.matchesMaster && ballot.isDurable && log.isFollowedBy(batch);
     if (isFirstMatch) this.becomeSynced(out);
     const appended = placement.place(batch, out);
-    // The first answer of an epoch counts as progress even if it is empty. The epoch's record may have been
-    // announced since, and its fetch should not wait for a backoff.
+    // The first answer of an epoch counts as progress even if it is empty. The master may have written and
+    // announced its `epoch` record after that answer, and the fetch of that record should not wait for a
+    // backoff.
     if (appended || isFirstMatch) gap.recordProgress(now, fetched);
     else if (batch.records.length === 0 && log.isFollowedBy(batch)) gap.recordProbed(now);
     return appended;

@@ -98,8 +98,9 @@ export class Reporter {
   }
 
   /**
-   * Joins again if the master's queue has changed since the last join. A master checks a join for lost
-   * records only if no ack can have overtaken it, so the join must arrive in the same queue as the acks.
+   * Joins again if the master's queue has changed since the last join. The master detects a rolled-back store
+   * by a join that reports less than the store has acked. It checks only the joins that arrive in the same
+   * queue as the acks, because a later ack may have overtaken any other join.
    */
   joinIfMoved(now: number, out: SecondaryEffect[]): void {
     if (this.joinedQueue !== this.parts.master.queue) this.join(now, out);
@@ -122,6 +123,7 @@ export class Reporter {
     const comparison = differsAt !== null ? { differsAt } : knownChecksum;
     const { purgedSeq: purged } = log.drops;
     const isFull = !this.hasSpace;
+    // While disks are full, the master may need this node's commit index to trim the log.
     const commit = isFull || this.parts.master.needsReserve ? { commit: log.advertisedCommit } : {};
     const disk = { ...(isFull && { full: true as const }), ...commit, ...(purged > 1 && { purged }) };
     const facts = { buffered: 0, httpUrl: this.httpUrl, ...comparison, ...disk, ...this.abilities };

@@ -130,6 +130,7 @@ export class SecondaryMachine {
       case 'diskProbed':
         return this.parts.disks.recordProbed(now);
       case 'dropped':
+        // A drop with an `exactIndex` may have completed a purge, which the next heartbeat reports.
         if (event.exactIndex !== undefined) reporter.hurry();
         return this.parts.log.recordDropped(event);
       case 'snapshotTaken':
@@ -163,6 +164,7 @@ export class SecondaryMachine {
       this.nextCommitSaveAt = now + SAVE_COMMIT_MS;
       ballot.saveCommit(out);
       if (this.view.matchesMaster && integrity.agrees) log.followTrimPoint(out);
+      // A secondary has no followers that it would have to keep trimmed records for (`isHeld`).
       log.drop({ now, hasSpace: reporter.hasSpace, isHeld: () => true }, out);
     }
     if (!session.connected || session.lockedOut || !reporter.isHeartbeatDue(now)) return;
@@ -202,7 +204,7 @@ export class SecondaryMachine {
     timer.recordReplyQueue(now, replyTo);
     const storing = message.type === 'announce' ? message.storing : undefined;
     timer.hear(now, message, storing !== undefined && disks.excuses(now, storing, out));
-    // A pre-vote ends only if the message has restarted the timer. That of a stalled master may not have.
+    // The pre-vote ends only if the timer was restarted, which a stalled master's announcement may not do.
     if (timer.quietSince >= now) preVote.cancel();
   }
 

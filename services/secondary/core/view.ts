@@ -25,9 +25,7 @@ export type SecondaryStatus =
   | 'disconnected'
   /** No master is known, or the logs are not compared yet. */
   | 'joining'
-  /**
-   * The node has not reached the head first announced after it connected, or awaits its promotion to voter.
-   */
+  /** The node has not caught up with the master since it connected, or awaits its promotion to voter. */
   | 'catching-up'
   | 'ok';
 
@@ -67,7 +65,7 @@ export class SecondaryView {
     return this.parts.placement.buffer.size;
   }
 
-  /** The seqs of the entries in the reorder buffer, as ranges without a gap. */
+  /** The seqs of the entries in the reorder buffer, as contiguous ranges. */
   get bufferedRanges(): readonly SeqRange[] {
     return this.parts.placement.buffer.ranges;
   }
@@ -86,8 +84,8 @@ export class SecondaryView {
   }
 
   /**
-   * The last trimmed seq that may have been a consumer's input, rather than a position or a fence. 0 means
-   * none.
+   * The last trimmed seq that a consumer may have had to process, or 0 if there is none. The entries in which
+   * consumers store their positions and fences do not count.
    */
   get lastInput(): number {
     return this.parts.log.lastInputBelow(this.firstVisible);
@@ -110,6 +108,7 @@ export class SecondaryView {
     return this.parts.log.commitSeq;
   }
 
+  /** The number of epochs that have committed a record, not counting the first epoch. */
   get masterChanges(): number {
     return this.parts.log.masterChanges;
   }
@@ -204,8 +203,8 @@ export class SecondaryView {
   }
 
   /**
-   * Whether the node follows its log, has reached the head first announced after it connected, and awaits no
-   * promotion.
+   * Whether the node replicates its log, has caught up with the master since it connected
+   * (voting/master-watch.ts), and awaits no promotion.
    */
   get ready(): boolean {
     const { integrity, foreign, master } = this.parts;

@@ -1,7 +1,7 @@
 /**
  * Decides whether a master may bootstrap a log, that is, write its first records. If two logs are
  * bootstrapped under one name, the entries that were acknowledged in the first look lost. So a master with an
- * empty store bootstraps a log only if it has evidence that none exists. campaign.ts asks on each verdict.
+ * empty store bootstraps a log only if it has evidence that none exists. Its caller is campaign.ts.
  *
  * A log leaves traces in two places: its records on the nodes' disks, and its entries exchange at the broker,
  * which only a leader declares. A broker without that exchange is *fresh*. The rules are:
@@ -15,14 +15,16 @@
  *   if this master and every secondary are in memory, and every secondary has answered as blank. If the
  *   settings name no secondary, no other node can have had the log.
  * - `new`: an operator states that there is no log. The master first listens until it must have heard every
- *   node that is up. The same rule applies to `rlog force --new`, in any mode.
+ *   node that is up. `rlog force --new` follows the same rule.
  * - `never` (a log id in `LOG_ID`, or a standby): the master bootstraps no log by itself.
  *
  * In `auto`, a second log needs three things at once: this master's disk is lost, the broker's data is lost,
  * and enough blank nodes answer while the nodes with the log are away. Those blank nodes have lost the log
- * too, or never received it because the log is *young*. `LOG_ID` excludes this case. A crash during a
- * bootstrap is harmless, because the exchange is declared only once the first configuration is durable. The
- * restarted master therefore finds either a fresh broker or a log of its own.
+ * too, or never received it because the log is still being set up (`young` in `/health`). A log id in
+ * `LOG_ID` excludes this case.
+ *
+ * A crash during a bootstrap is harmless, because the exchange is declared only once the first configuration
+ * is durable. The restarted master therefore finds either a fresh broker or a log of its own.
  *
  * A log exists once it has a configuration (a `members` record). If the first write was torn after its first
  * record, the log is bootstrapped again under the id in that record. Only the store that the record names may

@@ -107,9 +107,7 @@ export class Campaign {
     this.pace = new VotePace(repeatMs(options));
   }
 
-  /**
-   * The epoch, reign and log that this campaign's vote request names. `message` builds the request itself.
-   */
+  /** The epoch, reign and log that this campaign's vote request names. */
   get epochId(): Sender {
     return this.options.epochId;
   }
@@ -129,8 +127,8 @@ export class Campaign {
   }
 
   /**
-   * Whether this is an ordinary campaign in a log with a sole voter. That voter wins without an answer from
-   * any other node, so it would not learn that they hold another log.
+   * Whether this campaign is decided by the vote of a sole voter, and not by a force or QUORUM_APPEND=false.
+   * It can be won before any other node has reported its log, so phases/candidate.ts makes further checks.
    */
   get needsNobody(): boolean {
     const { members } = this.log.outline.newestConfiguration();
@@ -150,8 +148,9 @@ export class Campaign {
   }
 
   /**
-   * Whether a node with an in-memory store has answered, with a grant or a refusal. Once this node loses the
-   * lock, such a store may end and another master may replace it (members/readmission.ts).
+   * Whether a node with an in-memory store has answered, with a grant or a refusal. Such an answer may be
+   * outdated once this node has lost the lock: the store may have ended, and another master may have admitted
+   * its replacement (members/readmission.ts).
    */
   get hasAnswerFromInMemoryStore(): boolean {
     return [...this.election.answered.values()].some(({ inMemory }) => inMemory);
@@ -298,8 +297,9 @@ export class Campaign {
   }
 
   /**
-   * Whether this node's records belong to the log and branch that the vote request names. A master cannot
-   * lead a later branch of which it knows only the identity, unless an operator gives that branch up.
+   * Whether this node's records belong to the log and branch that the vote request names. A master may have
+   * learnt the identity of a later branch without getting any of its records. It then cannot lead, unless an
+   * operator forces the log and so gives up that branch's entries.
    */
   private get holdsRequestedLog(): boolean {
     return this.log.outline.identity !== null && this.log.outline.identity === this.epochId.log;

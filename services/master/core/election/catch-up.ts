@@ -1,6 +1,6 @@
 /**
- * Fetches the records that a candidate lacks from the *source*: the most up-to-date node that refused its
- * vote. If the two logs diverge, the candidate first truncates its own tail. campaign.ts drives the catch-up.
+ * Fetches the records that a candidate lacks from the *source*: the most up-to-date node that refused to vote
+ * for it. If the two logs diverge, the candidate first truncates its own tail. campaign.ts is the caller.
  *
  *     fetching ──records──▶ storing ──durable──▶ fetching … ──the last record is here──▶ done
  *        ├──no usable answer in time──▶ stalled (campaign again)
@@ -12,8 +12,9 @@
  * answer without records does not count as progress.
  *
  * An unanswered fetch is not simply repeated, because its records may still be on a slow link. The candidate
- * sends *probes* instead, which are fetches for no records. An answered probe shows that the records were
- * lost (see secondary/core/entries/gap-repair.ts).
+ * sends *probes* instead, which are fetches for no records. A probe's answer takes the same path as the
+ * records. If it arrives first, the records count as lost and are fetched again (a secondary does the same in
+ * secondary/core/entries/gap-repair.ts).
  */
 
 import { BATCH_RECORDS_MAX } from '#protocol/limits';

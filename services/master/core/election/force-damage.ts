@@ -1,11 +1,12 @@
 /**
  * Adjusts the plan of a force (force.ts) if the log that it would continue has a *hole*: damaged records for
  * which no copy has been found. That log is this master's, or the one that it fetches.
- * requests/damaged-force.ts calls these functions with the ordinary plan, named `intact` here because it
- * ignores holes.
+ * services/master/requests/damaged-force.ts calls these functions with the ordinary plan, named `intact` here
+ * because it ignores holes.
  *
- * The adjusted plan truncates the log before the hole. Other nodes may truncate theirs elsewhere. But the
- * force then continues the longest log, so it loses no more than the plan says.
+ * The adjusted plan truncates the log before the hole. Other nodes may truncate their logs at other
+ * positions. The force then continues the longest of the remaining logs, so it loses no more than the plan
+ * says.
  */
 import type { Unrepaired } from '#protocol/log/repair-truncation';
 import type { ForcePlan } from './force';
@@ -26,13 +27,14 @@ export function obstacleTo(intact: ForcePlan, holes: KnownHoles): Unrepaired | n
 }
 
 /**
- * Returns the plan that gives up the hole and everything after it, or a refusal if the rest of the log could
- * not be led. The plan's id changes with what the truncation undoes.
+ * Returns the plan that gives up the hole and everything after it. Returns a refusal if the remaining log
+ * would have no configuration under which its node may lead. The plan's id includes the changes that the
+ * truncation undoes, so an approval covers exactly those.
  */
 export function planWithout(hole: Unrepaired, intact: ForcePlan): ForcePlan {
   const { node, seq, keptSeq, lastSeq, trimBefore } = hole;
-  // Older releases do not report `cut`. Entries come after the first configuration, so a log that keeps an
-  // entry also keeps a configuration.
+  // `cut` describes the other effects of the truncation, but older releases do not report it. The fallback
+  // relies on the order of the records: a log that keeps an entry also keeps its first configuration.
   const { canRun, undone } = hole.cut ?? { canRun: keptSeq > 0, undone: ['any later trim or change of members'] };
   const damage = `${node} cannot read ${seq > keptSeq ? `entry ${seq}` : `the control record after entry ${seq}`}.`;
   const canTrim = trimBefore !== undefined && isLeading(intact);

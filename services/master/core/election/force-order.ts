@@ -2,8 +2,8 @@
  * Remembers an operator's order to force a branch or a new log until it has taken effect. While an operator
  * waits for this master, the master must not release the lock for lack of progress (lock-yield.ts).
  *
- *     none ──asked, the plan is not ready──▶ prepared (for `PREPARED_MS`)
- *     none, prepared ──asked, the plan is ready──▶ given
+ *     none ──an operator requests a force, and its plan is not ready──▶ prepared (for `PREPARED_MS`)
+ *     none, prepared ──an operator requests a force, and its plan is ready──▶ given
  *     given ──the leadership begins, or the order is revoked──▶ none
  *
  * force.ts decides when a plan is ready, and forced-recovery.ts makes the transitions.
@@ -19,7 +19,8 @@ export class ForceOrder {
   /** The next leadership begins a new configuration with this node as its only voter. */
   isBranchForced = false;
   /**
-   * The time to record as that of a restore, if the forced log seems to come from a backup. Otherwise null.
+   * The time of the order if the forced log seems to be restored from a backup, and otherwise null. The log
+   * records it as the time of the restore.
    */
   restoredAt: string | null = null;
   /** An operator has ordered the bootstrap of a new log. */

@@ -173,8 +173,8 @@ const NOT_A_CANDIDATE: ForcePlan = {
 const CHOOSE_A_LOG = "Stop the nodes of all but one log, or, if the ids differ, name one in the master's LOG_ID.";
 
 /**
- * The text also mentions an alarm, because a master that starts during one can be kept from the lock before
- * it has learnt of the alarm.
+ * The refusal of a master that knows of no broker alarm. It still mentions one, because an alarm can keep a
+ * starting master from the lock before the master has learnt of the alarm.
  */
 const LOCKED_OUT =
   "Another process has the lock of this log: send the request to that process. If there is none, clear the broker's alarm.";

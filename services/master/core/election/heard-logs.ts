@@ -7,7 +7,7 @@
  * So a master that knows of no log, or only of an earlier branch, adopts a log once it has heard a majority
  * of the voters in that log's newest configuration. The settings or a force can also name the log.
  *
- * Throughout this file, the parameter `own` is the identity of this master's log, or null if it is blank.
+ * A parameter `own: Identity | null` is the identity of this master's log, or null if the master is blank.
  */
 import { extendsLog, type Identity, isPrefixOf } from '#protocol/identity';
 import { isAtLeastAsUpToDate, type LogEnd } from '#protocol/log/outline';
@@ -20,8 +20,9 @@ export interface HeardLog extends Voter {
   /** The log that the node belongs to, or null if the node is blank. */
   readonly log: Identity | null;
   /**
-   * The end of the node's records, which only votes and joins report. Until then the index is 0 and the log
-   * null. `end.log` is shorter than `log` if the node has followed a branch of which it has no record yet.
+   * The end of the node's records, which only votes and joins report. Until then `index` is 0 and `log` is
+   * null. `end.log` names an earlier branch than `log` if the node follows a branch of which it has no record
+   * yet.
    */
   readonly end: LogEnd;
   /** The seq of the node's last entry, or 0 if it has none. */
@@ -38,7 +39,7 @@ interface Heard {
   /** The epoch that the node follows. */
   readonly epoch: number;
   readonly log: HeardLog;
-  /** Whether the node can follow a log of format 3, or null if it has not said so yet. */
+  /** Whether the node's release knows streams (log format 3), or null if the node has not said so yet. */
   readonly knowsStreams: boolean | null;
 }
 
@@ -77,8 +78,8 @@ export class HeardLogs {
   }
 
   /**
-   * Returns the highest epoch that a node has moved on to from `own`, or null if no node has. That is a later
-   * epoch of the same log, or any epoch of a later branch.
+   * Returns the highest reported epoch that supersedes this master's epoch `own`, or null if there is none. A
+   * higher epoch of the same log supersedes it, and so does any epoch of a later branch.
    */
   epochAfter(now: number, own: Pick<Sender, 'epoch' | 'log'>): number | null {
     const later = this.recent(now).filter(
@@ -87,7 +88,7 @@ export class HeardLogs {
     return later.length === 0 ? null : Math.max(...later.map(({ epoch }) => epoch));
   }
 
-  /** Returns the nodes whose release is too old to follow a log of format 3. */
+  /** Returns the nodes whose release is too old to follow a log with streams (format 3). */
   older(now: number): readonly string[] {
     return this.recent(now).flatMap(({ log, knowsStreams }) => (knowsStreams === false ? [log.node] : []));
   }
@@ -142,7 +143,10 @@ export class HeardLogs {
     return [...this.heard.values()];
   }
 
-  /** Returns the logs with records of `own` or a later branch or, if there are none, of an earlier branch. */
+  /**
+   * Returns the logs that a force could continue: those with records of the branch `own` or of a later
+   * branch. If there are none, it returns the logs of earlier branches.
+   */
   private candidates(now: number, own: Identity | null): readonly HeardLog[] {
     const all = this.all(now).filter(({ end }) => end.log !== null);
     const holders = all.filter(({ end }) => isPrefixOf(own, end.log));
@@ -178,12 +182,13 @@ function identitiesOf(all: readonly HeardLog[], own: Identity | null): readonly 
 }
 
 /**
- * Returns whether a majority of the log's voters follows `identity`, each with the store that has the vote.
- * This master counts too if it is a voter. The voters are those that the most up-to-date follower reports.
+ * Returns whether a majority of the log's voters follows `identity`. A node counts only if it still runs with
+ * the store that the configuration names. This master counts too if it is a voter. The voters are those that
+ * the most up-to-date follower reports.
  *
- * If that follower has no record of the branch, it reports the voters of the former log, from which the
- * branch began. Adopting such a branch could leave no node electable. So the result is false as long as a
- * majority of those voters has not followed the branch, and can go on with the former log.
+ * That follower may have no record of the branch, and then reports the voters of the former log, from which
+ * the branch began. If a majority of those voters has not followed the branch, they can still continue the
+ * former log. The result is then false, because adopting the branch could leave no node electable.
  */
 function hasMajority(all: readonly HeardLog[], identity: Identity, self: Voter): boolean {
   const holders = all.filter(({ log }) => log === identity);

@@ -28,7 +28,7 @@ export class LockYieldTimer {
   /** The time at which the lock is to be released, or null if the master does not wait. */
   private endsAt: number | null = null;
   private progress: number | null = null;
-  /** The number of releases since the master last waited for nothing. */
+  /** The number of consecutive releases. It is reset once no vote and no ack is missing. */
   private releases = 0;
 
   /** Advances the timer, and returns true if the lock is to be released now. */
@@ -44,7 +44,10 @@ export class LockYieldTimer {
     return true;
   }
 
-  /** Discards the time waited so far, because the connection was lost or the master had to wait anyway. */
+  /**
+   * Discards the time waited so far. That is done when the connection is lost, and while the master waits for
+   * a timer or a disk sync instead of for other nodes.
+   */
   restart(): void {
     this.endsAt = null;
   }

@@ -12,7 +12,7 @@
  *
  * No timeout can tell lost records from records that are still on a slow link, and fetching those again would
  * add to the load. So the node first sends a *probe*, which is a fetch for no records. The answer takes the
- * same path as the records, so any record that has not arrived before it is lost.
+ * same path as the records, so a record that has not arrived before it normally counts as lost.
  *
  * The node that catches up sets the pace: it sends the next fetch when it has appended the last answer.
  *

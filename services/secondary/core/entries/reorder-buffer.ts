@@ -24,7 +24,7 @@ export class ReorderBuffer {
     return this.batches.reduce((sum, { records }) => sum + records.length, 0);
   }
 
-  /** The seqs of the buffered entries, as ascending ranges without a gap. Both ends are included. */
+  /** The seqs of the buffered entries, as contiguous ranges in ascending order. Both ends are included. */
   get ranges(): readonly SeqRange[] {
     const ranges: SeqRange[] = [];
     for (const { records } of this.batches) {
@@ -43,7 +43,10 @@ export class ReorderBuffer {
     return this.batches.length === 0;
   }
 
-  /** Adds a batch. Returns false if the buffer already has its records, or has no space for it. */
+  /**
+   * Adds a batch. Returns false if there is no space for it, or if a buffered batch starts at the same index
+   * and is at least as long.
+   */
   put(batch: Batch): boolean {
     const at = this.batches.findIndex(({ prevIndex }) => prevIndex >= batch.prevIndex);
     const place = at < 0 ? this.batches.length : at;

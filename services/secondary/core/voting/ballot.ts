@@ -113,9 +113,9 @@ export class Ballot {
   }
 
   /**
-   * Returns whether to adopt the epoch of an announcement. A blank node adopts even an epoch below one that
-   * it took from a candidate. Its vote did not count, so the master was elected without it and would never
-   * learn of that higher epoch.
+   * Returns whether to adopt the epoch of an announcement. A blank node adopts it even if it has taken a
+   * higher epoch from a candidate. A blank node's vote does not count, so the master was elected without this
+   * node and would not learn of the higher epoch.
    */
   isToFollow(sender: Sender): boolean {
     return this.isSupersededBy(sender) || (this.identity === null && !this.follows(sender));

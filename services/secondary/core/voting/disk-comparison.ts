@@ -1,7 +1,8 @@
 /**
- * Tells a master's slow disk from a failed one. The master announces for how long a write has waited, and
- * this node times a write of that size on its own disk. The node lets its election timer run only if its own
- * disk is much faster. An election needs a majority of such nodes, so none takes place if all disks are slow.
+ * Decides whether a master's stuck write means that its disk has failed, or only that all disks are slow. The
+ * master announces for how long the write has waited, and this node times a write of that size on its own
+ * disk. The node lets its election timer run only if its own disk is much faster. An election needs a
+ * majority of such nodes, so none takes place if all disks are slow.
  */
 import { MUCH_SLOWER } from '#protocol/slowness';
 import { trace } from '#protocol/trace';
@@ -11,8 +12,8 @@ import type { SecondaryEffect } from '../events';
 type Storing = NonNullable<MessageOf<'announce'>['storing']>;
 
 /**
- * The time for which a slow result is reused, which spares a slow disk some timed writes. The result expires
- * because disks recover.
+ * The time for which a timed write that was slow keeps excusing the master, which spares a slow disk further
+ * timed writes. The result expires because disks recover.
  */
 const RESULT_VALID_MS = 2_000;
 
@@ -33,7 +34,8 @@ export class DiskComparison {
     if (ownMs === null) return true;
     const isComparable = ms < MUCH_SLOWER * ownMs;
     if (isComparable && now < startedAt + ownMs + RESULT_VALID_MS) return true;
-    // The disk is timed again if a slow result has expired, or if a fast result predates the master's write.
+    // The disk is timed again if it was slow but that result has expired, or if it was fast but was timed
+    // before the master's write began.
     if (isComparable || startedAt < now - ms) {
       this.startedAt = now;
       this.ownMs = null;

@@ -42,7 +42,10 @@ export interface QueueProbe {
  * them.
  */
 export class ElectionTimer {
-  /** The start of the present silence. The grace period for a busy master can put it in the future. */
+  /**
+   * The start of the present silence. It can lie in the future, because a master gets a grace period if it
+   * announces that it is `busy` with a large request.
+   */
   quietSince = 0;
   /** Whether a master or candidate has reset the silence since the last `restart`. */
   hasHeard = false;
@@ -71,8 +74,8 @@ export class ElectionTimer {
 
   /**
    * Records a vote request or an announcement of the current epoch, or of a later one. That normally ends the
-   * silence. The announcement of a `stalled` master, which cannot commit, does not, unless it names a
-   * successor or is excused.
+   * silence. But a master that cannot commit announces itself as `stalled`, and then ends the silence only if
+   * it names a successor or is excused.
    * @param isExcused whether the master is stalled only by a disk that is not much slower than this node's
    */
   hear(now: number, message: MessageOf<'claim' | 'announce'>, isExcused = false): void {

@@ -9,7 +9,9 @@ import type { QueueProbe } from './election-timer';
 
 /** The facts about one secondary. Times are in milliseconds of the monotonic clock. */
 export interface Eligibility {
-  /** The node is a voter with its present store, in a log that any node may lead. */
+  /**
+   * The node is a voter with its present store, and the configuration lists it among the promotable nodes.
+   */
   readonly isVoter: boolean;
   /**
    * The node's position, from 0, among the nodes that could succeed the last master and have not asked for

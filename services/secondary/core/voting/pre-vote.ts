@@ -27,7 +27,8 @@ interface Round {
 }
 
 /**
- * The number of election timeouts, from the first request in a silence, for which a better successor refuses.
+ * The number of election timeouts for which this node refuses askers whose logs are behind its own, if it may
+ * lead. They count from the first request in a silence.
  */
 const REFUSAL_TIMEOUTS = 2;
 /**
@@ -116,8 +117,8 @@ export class PreVote {
   }
 
   /**
-   * Returns whether a majority has granted this node's pre-vote. A sole voter never wins one, and takes the
-   * lock.
+   * Returns whether a majority has granted this node's pre-vote. It is always false for a sole voter, which
+   * becomes the master by taking the lock.
    */
   isWon(voters: readonly Voter[]): boolean {
     const granted = this.round?.granted ?? [];
