@@ -2,6 +2,8 @@
  * Defines a client's append requests and every outcome that they can have. The HTTP and AMQP adapters build
  * the requests, and admission/admission.ts decides them. An outcome is a value and is not thrown, even if it
  * is a failure.
+ *
+ * The body of a bulk append has one entry or check on each *line*, so outcomes name entries by line number.
  */
 
 import type { NewEntry } from '#protocol/entry';
@@ -100,7 +102,8 @@ export type Unresolved = 'write-concern-timeout' | 'shutting-down' | 'deposed' |
 
 /**
  * The outcome of an append whose condition failed (admission/conditions.ts). Nothing was appended.
- * `not-upgraded` means that the append uses a feature of format 3, such as streams, in a log of format 2.
+ * `not-upgraded` means that the append uses a feature such as streams, which needs log format 3, while the
+ * log still has format 2.
  */
 export type UnmetCondition = (
   | { readonly outcome: 'not-upgraded' }
@@ -172,7 +175,8 @@ interface Awaited extends Seqs {
 
 /**
  * The outcome of an append, or of a later wait for a write concern. `id` is the id of the last entry, and
- * `lines` number the append's entries from 1. An outcome that does not include `Seqs` appended nothing.
+ * `lines` number the append's entries from 1. Every outcome other than `acknowledged`, `unresolved` and
+ * `trimmed` means that this attempt appended nothing.
  */
 export type Outcome =
   /** The write concern is met. `versions` is absent if there are none, or if some are no longer known. */
@@ -197,8 +201,9 @@ export type Outcome =
   /** These lines have ids that look like generated ids, but this log has not generated them. */
   | { readonly outcome: 'id-reserved'; readonly lines: readonly number[] }
   /**
-   * The ids of these lines are in the log, but the other lines are new. `idsFrom` is set if the other ids may
-   * merely have expired: the ids of the entries below that seq are forgotten.
+   * The ids of these lines are in the log, but the ids of the other lines are unknown. `idsFrom` is set if
+   * some of those other lines may have been appended too, and their ids have expired. It is the seq of the
+   * oldest entry whose id is still remembered.
    */
   | { readonly outcome: 'ids-known'; readonly lines: readonly number[]; readonly idsFrom?: number }
   /** Each of these entries is too large for a message of `bytesMax` bytes, which is the broker's limit. */
@@ -241,8 +246,8 @@ export interface Encoded {
 
 /**
  * Consecutive units of one request that have the same parameters. A unit is appended whole or not at all, and
- * has one outcome. Units of a single entry are grouped into a run, so that they do not need an object and an
- * event each.
+ * has one outcome. Many single-entry units can share one `UnitRun`, which saves an object and an event for
+ * each.
  */
 export interface UnitRun extends AppendParams {
   /** The number of the run's first unit in the request, from 0. */

@@ -1,11 +1,12 @@
 /**
- * Tracks a master's connection to the broker and its lock, as the driver last reported them.
+ * Tracks a master's connection to the broker (its *session*) and its lock, as the driver last reported them.
  *
  *     down ──the lock is free──▶ up ──the connection is lost, or the lock is released──▶ down
  *       └────another process has it────▶ locked out ──the lock is free──▶ up
  *
  * The lock is an exclusive queue. It only avoids contested elections, while safety comes from epochs and
- * votes. A promotable node also has a control connection, which needs no lock.
+ * votes. A promotable node also has a *control connection*, which needs no lock and carries all wire messages
+ * except batches.
  */
 import type { Identity } from '#protocol/identity';
 
@@ -16,7 +17,7 @@ export interface LockOwner {
   readonly httpUrl: string;
   /** The log that this other master leads, or null if its messages name none. */
   readonly log: Identity | null;
-  /** True if any node of that log may lead. Otherwise only its masters may. */
+  /** True if every node of that log is promotable. Otherwise the nodes have fixed roles. */
   readonly isAllPromotable?: true | undefined;
 }
 
@@ -41,7 +42,7 @@ export class BrokerLink {
     return this.isUp || this.isControlUp;
   }
 
-  /** Whether the control connection may be used. After this node has released the lock, it may not. */
+  /** Whether the control connection is up, unless this node has released the lock and not taken it again. */
   get hasControl(): boolean {
     return this.isControlUp && !this.released;
   }

@@ -25,16 +25,23 @@ export interface LeaderStatus {
   readonly hasRival: boolean;
   /** The core has released the lock, for example because it could not be elected or could not commit. */
   readonly hasReleasedLock: boolean;
-  /** This node has an open leadership. It accepts appends unless an availability condition refuses them. */
+  /** This node leads, and may accept appends unless admission/availability.ts refuses them. */
   readonly isLeading: boolean;
   /**
-   * A number that changes whenever a nominated candidate makes progress in catching up. It is null if this
-   * node is not nominated, is already elected, or campaigns under a lock that it needs.
+   * A number that changes whenever a nominated candidate makes progress in catching up. Each change restarts
+   * the candidate's timeout. It is null if that timeout does not apply: this node is not nominated (winning
+   * ends the nomination), or it both needs and holds the lock.
    */
   readonly progress: number | null;
-  /** Whether the candidate's timeout runs. It is false while the candidate waits for votes to be synced. */
+  /**
+   * Whether the present time counts towards the candidate's timeout. It does not while a connected candidate
+   * waits for votes to be synced to disk.
+   */
   readonly canAct: boolean;
-  /** The time until which an operator's force waits for this node. It is in the past if no force waits. */
+  /**
+   * The time until which the candidate must not time out, because an operator is waiting to force the log on
+   * this node. It is in the past if no operator waits.
+   */
   readonly forceUntil: number;
   /** A write had been pending for too long when this node last checked as the leader. */
   readonly isDiskStalled: boolean;
@@ -73,7 +80,8 @@ export class ElectionView {
   }
 
   /**
-   * The voters that are up and still have the store that owns the vote, or null if this node does not lead.
+   * The voters that are up, or null if this node does not lead. A node that has come back with a new store
+   * does not count.
    */
   get votersUp(): readonly string[] | null {
     return this.raft.leader === null ? null : this.state.membership.votersUp;
@@ -115,7 +123,9 @@ export class ElectionView {
     return `This master holds another log (${own}) than the reachable members: ${held.join(', ')}. Nothing is appended, truncated or copied until the wrong disk is replaced, on this node or on theirs.`;
   }
 
-  /** Returns the condition that would end the recovery, as words that follow "waiting for". */
+  /**
+   * Returns what this master still needs before it can accept appends, as words that follow "waiting for".
+   */
   waitingFor(now: number): string {
     return this.raft.waitingFor(now);
   }

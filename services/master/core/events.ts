@@ -31,7 +31,10 @@ export interface Append {
   readonly writeConcern: WriteConcern;
   /** The seq that the log's last entry must have (`AppendParams`). It cannot be combined with `separate`. */
   readonly expectedSeq?: number | null;
-  /** The request's `X-Request-Id`. The core uses it only to tell clients apart when it times a batch. */
+  /**
+   * The request's `X-Request-Id`. The core uses it only to count distinct clients
+   * (leadership/batch-linger.ts).
+   */
   readonly requestId?: string | undefined;
   readonly order?: RequestOrder | undefined;
   /** Resume tokens whose entries must all be in the log. */
@@ -80,8 +83,8 @@ export interface TrimOptions {
   /** If true, only the trim point moves, and no trim record is appended. The request is answered at once. */
   readonly isUnrecorded?: boolean | undefined;
   /**
-   * The highest trimmed seq that may be input for a consumer, as opposed to a position or a fence. The
-   * default is the last trimmed seq.
+   * The seq of the last trimmed entry that a consumer may have to handle. The trimmed entries after it are
+   * only consumers' positions and fences. The default is the last trimmed seq.
    */
   readonly lastInput?: number | undefined;
 }
@@ -125,7 +128,8 @@ export interface Received {
   readonly message: WireMessage;
   readonly replyTo: string | null;
   /**
-   * The message came through the lock's queue, so later messages in the reply queue may have overtaken it.
+   * True if a promotable master received the message over the connection that holds the lock. Messages that
+   * were sent later may then have arrived earlier, over the control connection.
    */
   readonly mayBeOvertaken?: boolean;
 }
@@ -185,7 +189,10 @@ export type MasterEvent =
   /** The publish of the batch has failed. `random` is in [0, 1), and adds jitter to the backoff. */
   | { readonly type: 'unconfirmed'; readonly publish: number; readonly random: number }
   | Received
-  /** The first large request has begun, or the last one has ended. */
+  /**
+   * The master has begun or ceased to handle large HTTP requests, which can block the event loop
+   * (services/master/http/append/busy-period.ts).
+   */
   | { readonly type: 'busy'; readonly isBusy: boolean }
   /**
    * The periodic timer has fired. `reign` is a fresh random id for a campaign, `random` is in [0, 1), and
@@ -270,13 +277,11 @@ export type Trim =
    * that seq would leave a gap for the stream's readers.
    */
   | { readonly outcome: 'not-published'; readonly published: number }
-  /**
-   * Trims are refused with QUORUM_APPEND=false, where two masters may lead and committed entries may be lost.
-   */
+  /** QUORUM_APPEND=false forbids trims, because two masters may lead and committed entries may be lost. */
   | { readonly outcome: 'without-quorum' }
   /**
-   * These nodes may be unable to follow a trim: they are in memory, run an older release, or were not heard
-   * yet.
+   * These nodes may be unable to follow a trim: they have an in-memory store, run an older release, or were
+   * not heard yet.
    */
   | { readonly outcome: 'not-known'; readonly nodes: readonly string[] }
   | Refused;
@@ -328,7 +333,8 @@ export interface Read {
    */
   readonly isOrdered?: boolean;
   /**
-   * For an append, whether an earlier attempt may have stored it. A refusal that replaces `result` says so.
+   * For an append, whether an earlier attempt may have stored it. If the leader is not confirmed, these
+   * fields are added to the refusal that is sent instead of `result`.
    */
   readonly fate?: Pick<Refused, 'stored'>;
 }

@@ -2,6 +2,9 @@
  * Handles an operator's force, in any phase of the master. A force continues the log without a majority of
  * the voters, or bootstraps a new log. This file gathers the facts and acts on the plan, which
  * election/force.ts computes.
+ *
+ * A plan is not ready until the master has listened for the other nodes and has fetched the best log.
+ * Meanwhile the force is only *prepared* (election/force-order.ts), and the operator has to ask again.
  */
 import { trace } from '#protocol/trace';
 import { includesVoter } from '#protocol/voters';
@@ -19,11 +22,13 @@ export function takeForce(raft: Raft, event: EventOf<'force'>, step: Step): void
   const plan = ifApproved(forcePlanOf(raft, step.now, begin), approved);
   step.out.push({ do: 'reply', to: 'force', request, reply: plan });
   // If the plan differs from the approved one, or cannot be compared with it yet, the force is not prepared.
-  // `hold` only keeps the lock for a short time, so that the master can finish listening.
+  // `hold` only keeps the lock for a short time, so that the master can go on listening until the operator
+  // asks again.
   if (plan.state === 'refused') return plan.problem === 'plan-changed' ? force.hold(step.now) : undefined;
   if (plan.state === 'listening' && approved !== undefined) return force.hold(step.now);
   force.prepare(step.now);
-  // A prepared force lets a candidate adopt the log that it would continue.
+  // Once the force is prepared, a candidate may adopt the identity of the log that the force would continue.
+  // This event makes it look at the reported logs again.
   raft.step({ type: 'logReported' }, step);
   if (plan.state !== 'ready') return;
   const facts = { epoch: hardState.current.epoch, from: plan.from, lastSeq: plan.lastSeq };

@@ -31,8 +31,8 @@ export class HardStateTracker {
     const { epoch, reign, votedFor, identity } = { ...this.current, identity: this.identity, ...change };
     const { durableCommitIndex: commit, trimPoint, outline } = this.log;
     const first = outline.firstSeqAt(commit);
-    // The trim point also covers the trim records of this node's own log, because the repair of a damaged
-    // store may lose those records.
+    // The committed trims of this node's own log are copied into the saved trim point, because the repair of
+    // a damaged store may lose their records.
     if (outline.identity === identity) trimPoint.learn(identity, first, outline.lastInputBelow(first));
     this.current = { epoch, reign, votedFor, log: identity, identity, commit, ...trimPoint.toSave };
     out.push({ do: 'saveHardState', hardState: this.current });

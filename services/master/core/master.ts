@@ -241,10 +241,12 @@ export class MasterMachine {
     const { declaration, membership, hasPreVotes } = state;
     state.broker.becomeUp();
     state.listening.begin(step.now);
-    // If the leader's configuration is durable, the new session has declared the exchange.
+    // A leader with a durable configuration need not declare the entries exchange, because opening the new
+    // session has already done so.
     declaration.recordSession(event.freshBroker, raft.leader?.leadership.isConfigurationDurable === true);
-    // With pre-votes, another master may lead without the lock, so this node listens for an election timeout
-    // before it campaigns. No such master can exist on a fresh broker, or if the log has a sole voter.
+    // Among promotable nodes, a master that has won a pre-vote may lead without the lock. So this node
+    // listens for an election timeout before it campaigns. No such master can exist on a fresh broker, or if
+    // the log has a sole voter.
     const mayHaveRival = hasPreVotes && raft.needsLock && !declaration.isBrokerFresh && membership.voters.length !== 1;
     state.campaignAfter = mayHaveRival ? step.now + electionTimeoutMs(state.settings) : 0;
     raft.step(event, step);

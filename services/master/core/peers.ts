@@ -1,7 +1,7 @@
 /**
  * Handles the wire messages that a master receives, in any phase. As in the `Step` function of etcd's Raft, a
- * higher epoch makes the node step down here, before the phase sees the message. Messages from nodes with a
- * foreign log do not reach the phase either.
+ * higher epoch makes the node step down here, before the phase sees the message. The acks, votes and reports
+ * of a secondary with a foreign log are filtered out here too.
  *
  * A *rival* is another node that leads or campaigns. If the lock decides who may campaign, a master listens
  * to rivals only while it is locked out. With pre-votes, a majority can elect a master without the lock, so

@@ -6,6 +6,9 @@
  *     candidate ──outbid, caught up, or locked out──▶ standby
  *     leader ──a higher epoch is seen, or a force──▶ standby
  *
+ * A candidate whose log is behind fetches the missing records. It then returns to standby and campaigns
+ * again, because the votes so far were cast for its shorter log.
+ *
  * A leader that loses the lock remains in the leader phase. If it needs the lock and another process has it,
  * the leader accepts no appends but keeps its waiting clients. That other process may be this node's own
  * half-open connection, and safety comes from epochs rather than from the lock.
@@ -24,8 +27,8 @@ import { Standby } from './phases/standby';
 import type { MasterState } from './state';
 
 /**
- * The progress that is reported to the lock's timer while the members hold another log. The value never
- * changes, so the timer soon releases the lock for a master that may hold the members' log.
+ * `LockYieldTimer` releases the lock when a progress number stops changing. It gets this constant while the
+ * members hold another log, so that a master which may hold their log can soon take the lock.
  */
 const OUTNUMBERED = -1;
 
@@ -76,8 +79,8 @@ export class Raft implements RaftNode {
   }
 
   /**
-   * Returns the condition that would end the recovery, as words that follow "waiting for". An obstacle that
-   * needs an operator takes precedence over the phase's own condition.
+   * Returns what this master still needs before it can accept appends, as words that follow "waiting for". An
+   * obstacle that needs an operator takes precedence over the phase's own condition.
    */
   waitingFor(now: number): string {
     const { broker, membership } = this.state;
@@ -127,9 +130,9 @@ export class Raft implements RaftNode {
     const { force, hasPreVotes, settings } = this.state;
     if (force.keepsLock(step.now)) return standby;
     if (hasPreVotes) standby.isSuperseded = true;
-    // The lock is kept if it was just taken back, because the rival has already had its chance to take it. It
-    // is also kept with QUORUM_APPEND=false, where its next holder would lead without votes and erase this
-    // node's entries.
+    // A leader that has only just regained the lock keeps it, because the rival could have taken it in the
+    // meantime. The lock is also kept with QUORUM_APPEND=false, where its next holder would lead without
+    // votes and erase this node's entries.
     else if (leader.hasLedUnderLock && settings.quorumAppend) this.releaseLock(step);
     return standby;
   }
@@ -151,7 +154,10 @@ export class Raft implements RaftNode {
     hardState.save({ identity: log }, step);
   }
 
-  /** Revokes an operator's force and its campaign, because another master may accept appends meanwhile. */
+  /**
+   * Revokes an operator's force and ends its campaign. It is called when the force may be outdated, for
+   * example because the lock is lost and another master may accept appends.
+   */
   revokeForce(step: Step): void {
     if (!this.state.force.revoke()) return;
     step.out.push(trace('warn', 'force.revoked', { epoch: this.state.hardState.current.epoch }));

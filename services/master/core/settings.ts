@@ -32,8 +32,8 @@ export interface MasterCoreSettings extends Timers, Voter {
    */
   readonly isNominated?: boolean;
   /**
-   * The minimum number of entries at the end of the log whose ids are remembered. Each trim expires older
-   * ids. If it is null or absent, ids never expire.
+   * The minimum number of entries at the end of the log whose ids are remembered. Older ids expire when a
+   * trim is recorded. If it is null or absent, ids never expire.
    */
   readonly idRetention?: number | null;
   /** If false, this master leads without votes and accepts appends without a quorum. */

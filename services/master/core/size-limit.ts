@@ -36,9 +36,9 @@ export class SizeLimit {
 }
 
 /**
- * Returns an upper bound on the bytes of a message that carries only this entry. Encoding the entry is
- * expensive, so the function first tries two cheap estimates, and returns an estimate that does not exceed
- * `enough`.
+ * Returns an upper bound on the bytes of a message that carries only this entry.
+ * @param enough the caller's limit. Encoding the entry is expensive, so a cheap estimate is returned instead
+ * if that estimate is within the limit.
  * @param count the number of entries in the entry's append
  */
 export function entryMessageBytes(entry: NewEntry, enough: number, count = 1): number {

@@ -54,8 +54,8 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /**
-   * The members that have never been voters, and the nodes that only the settings or only the configuration
-   * name. While there are such nodes, the log is *young*: they may never have held it
+   * The nodes that show that the log is still being set up, or *young*: members that have never been voters,
+   * and nodes on which SECONDARIES and the configuration disagree. Such nodes may never have held the log
    * (election/bootstrap.ts). With open membership, nodes that have not joined yet are not included.
    */
   get young(): readonly string[] {
@@ -82,8 +82,8 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /**
-   * The highest seq below `firstVisible` that may have been input for a consumer, as opposed to a position or
-   * a fence. It is 0 if there is none.
+   * The seq of the last entry below `firstVisible` that a consumer may have to handle, or 0 if there is none.
+   * The entries between the two are only consumers' positions and fences.
    */
   get lastInput(): number {
     return this.state.log.lastInputBelow(this.firstVisible);
@@ -118,6 +118,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.state.log.commitSeq;
   }
 
+  /** The number of epochs that have committed a record, not counting the first. */
   get masterChanges(): number {
     return this.state.log.masterChanges;
   }
@@ -176,7 +177,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
 
   /**
    * Whether this node is a standby with a fixed role, in a log whose nodes are all promotable. Such a standby
-   * never leads, because it would remain in the configuration as an extra node.
+   * never leads, because leading would add it to the configuration permanently.
    */
   get isUseless(): boolean {
     return this.otherLeader?.isAllPromotable === true && this.state.settings.promotable !== true;
@@ -226,9 +227,9 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /**
-   * Whether the next write may use the space that a full disk keeps in reserve. A candidate stores only
-   * records that another master has already accepted. A master with a full disk accepts no entries except
-   * consumers' positions and fences.
+   * Whether the next write may use the space that a full disk keeps in reserve. A candidate may, because it
+   * stores only records that another master has already accepted. A master with a full disk may too, because
+   * the only entries that it still accepts are consumers' positions and fences.
    */
   get mayUseReserve(): boolean {
     return this.raft.phase.name === 'candidate' || !this.state.hasSpace;
@@ -343,8 +344,9 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   /**
    * Returns a message that says why this master is not ready, or null if it is ready.
    *
-   * While any node lacks its vote, at least one node must report that it is not ready (members/learners.ts).
-   * If no member does so, the master does.
+   * A log whose nodes are all ready should survive the loss of one node (members/learners.ts). So while any
+   * node lacks its vote, at least one node must report that it is not ready. If no member does so, the master
+   * does.
    */
   whyNotReady(now: number): string | null {
     const refusal = this.refusal(now);
@@ -396,8 +398,9 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /**
-   * Returns whether this master should stay with its broker although it hears no other node. It should if it
-   * can still commit entries, or if an operator waits for a force, which the loss of the lock would revoke.
+   * Returns whether this master should stay with its broker, rather than try the next one, when it hears no
+   * other node. It should if it can still commit entries, or if an operator waits for a force, which the loss
+   * of the lock would revoke.
    */
   worksAlone(now: number): boolean {
     const { force } = this.state;

@@ -9,7 +9,8 @@
  *   last batch, readers of committed entries would otherwise wait for up to a heartbeat interval.
  * - The members' durable queues are late in delivering new records. The announced head makes the members
  *   fetch them.
- * - A member could stand for election, so it must hear the leader several times per election timeout.
+ * - The members are promotable, and would start an election if the leader fell silent. They get several
+ *   announcements per election timeout.
  *
  * phases/leader.ts also announces between ticks. It does so, for example, for a linearizable read, for a
  * member that does not follow this leader yet, and after storing records that it cannot publish without the
@@ -36,7 +37,9 @@ interface AnnouncerParts {
     /** No commit is possible unless a member uses the reserve of its full disk. */
     readonly lacksSpace: boolean;
   };
-  /** The watch for stalls, or null if no other node stands for election while this node holds the lock. */
+  /**
+   * The watch for stalls, or null without pre-votes, where no node campaigns while this one holds the lock.
+   */
   readonly stalls: Pick<StallWatch, 'said' | 'needsAnswers'> | null;
   /** The HTTP adapter of this node. Its URL is '' until it listens. */
   readonly adapter: { readonly httpUrl: string };

@@ -15,7 +15,10 @@ export interface Opening {
   readonly lost?: readonly string[];
   /** For a force, the time (ISO 8601) at which the log was restored from a backup, if it was restored. */
   readonly restoredAt?: string | null;
-  /** If true, configurations name all nodes, because another node may lead this log later. */
+  /**
+   * If true, configurations name the master as well as its members (`nodes`), because another node may lead
+   * this log later.
+   */
   readonly namesNodes?: boolean;
   /** The format of the log if this leadership bootstraps it. The default is 2. */
   readonly format?: LogFormat;

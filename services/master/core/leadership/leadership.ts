@@ -49,7 +49,8 @@ interface LeadershipParts {
   /** The client-chosen ids and the stream heads of the records that are not durable yet. */
   readonly pending: PendingIds;
   /**
-   * Counts the nodes that the settings name but the configuration does not yet. Without it, the count is 0.
+   * `unlistedCount` is the number of nodes in SECONDARIES that the configuration does not name yet. They
+   * count towards the size of the cluster. If `membership` is absent, there are none.
    */
   readonly membership?: { readonly unlistedCount: number };
 }
@@ -66,8 +67,8 @@ interface LeadershipStart extends Opening {
 }
 
 /**
- * A trim request that waits until the saved commit index covers its record. A purge also waits for the nodes
- * to delete the bytes.
+ * A trim request that waits until its record is committed, and the hard state with that commit index is
+ * durable. A purge also waits for the nodes to delete the bytes.
  */
 export interface PendingTrim {
   readonly request: number;

@@ -11,7 +11,10 @@
 import type { LogRecord } from '#protocol/record';
 import type { StreamPosting } from '#protocol/stream';
 
-/** The map is copied only if it has at most this many ids per stored record, so copying takes linear time. */
+/**
+ * `recordStored` copies the map of ids only if at most this many remain for each record that it was given.
+ * That keeps the cost of copying linear in the number of records.
+ */
 const COPIED_PER_RECORD_MAX = 4;
 
 export class PendingIds {

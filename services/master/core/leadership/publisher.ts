@@ -3,8 +3,8 @@
  * has the lock. A batch costs the broker and each secondary hardly more than a single record, so the
  * publisher lets records accumulate in three cases:
  *
- * - The previous batch has not reached a majority, and more than `WINDOW_RECORDS` records lack one. If no
- *   majority acks, this wait ends after `DELAY_TICKS`.
+ * - A majority has yet to ack the previous batch, and is more than `WINDOW_RECORDS` records behind. This wait
+ *   lasts for at most `DELAY_TICKS`.
  * - Nobody waits for the records to reach another node, as with `w=1`. A few records then wait for the next
  *   tick (as in Nagle's algorithm, RFC 896), because a batch for each would take the CPU from the next
  *   append.
@@ -101,8 +101,8 @@ export class Publisher {
   }
 
   /**
-   * Lets the next batch go without delay. A stopping master calls it, or the next master would lack the
-   * records.
+   * Lets the next batch go without delay. A stopping master calls this, so that the next master does not lack
+   * the records that were held back.
    */
   hurry(): void {
     this.previous = null;

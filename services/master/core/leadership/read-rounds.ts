@@ -35,7 +35,10 @@ export class ReadRounds {
   private waiting: WaitingRead[] = [];
   /** The requests of the reads that do not time out before their clients do (`Read.isOrdered`). */
   private readonly ordered = new Set<number>();
-  /** The first round that can confirm a newly taken lock, or null if no lock needs confirming. */
+  /**
+   * After the master has taken the lock again, the first round that can show that no other master was elected
+   * in between. It is null if no such confirmation is pending.
+   */
   private lockRound: number | null = null;
   /** For each node, the last round that it has answered, and the store with which it answered. */
   private readonly answers = new Map<string, { readonly store: string; readonly round: number }>();
@@ -82,7 +85,8 @@ export class ReadRounds {
   }
 
   /**
-   * The round to repeat for a member that has just reconnected, or null unless a new lock waits for answers.
+   * The last announced round while the confirmation of a new lock is pending, and otherwise null. It is
+   * repeated for a member that has just reconnected, so that the member can answer it too.
    */
   get repeatedRound(): number | null {
     return this.lockRound !== null && this.lockRound <= this.announced ? this.announced : null;

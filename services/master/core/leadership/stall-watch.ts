@@ -27,8 +27,8 @@ const REPORT_MS = 60_000;
 interface Watched {
   readonly log: Pick<ReplicaLog, 'isIdle' | 'durableIndex' | 'pendingBytes'>;
   /**
-   * `majorityHeardAt` returns the latest time since which a majority of the voters, this node included, was
-   * heard.
+   * `majorityHeardAt` returns the time at which a majority of the voters was last heard: the oldest of the
+   * last messages of the most recently heard majority. This node counts as heard now.
    */
   readonly members: { majorityHeardAt(now: number): number };
 }
@@ -38,9 +38,9 @@ export class StallWatch {
   /** No majority was heard for an election timeout, so another master may have been elected. */
   isUnheard = false;
   /**
-   * The announcements should ask the members for an answer, because no majority was heard for half of a short
-   * election timeout. During a rolling change to such a timeout, the members' heartbeats can be too rare for
-   * it.
+   * The announcements should ask the members for an answer, because no majority was heard for half of the
+   * election timeout. This applies only to a *short* timeout, below `DEFAULT_MS_MIN`. During a rolling change
+   * to such a timeout, members with the old settings may send heartbeats too rarely.
    */
   needsAnswers = false;
   /** Large requests are under way and may pause the event loop, so a short election timeout is extended. */
