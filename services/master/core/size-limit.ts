@@ -10,7 +10,7 @@ import { HEADERS_BYTES_MAX } from '#protocol/stream';
 import { messageBytesOf } from '#protocol/wire/batch-size';
 
 /** The most bytes that JSON needs for one UTF-16 code unit: `\u` and four digits. */
-const UNIT_BYTES_MAX = 6;
+const CODE_UNIT_BYTES_MAX = 6;
 /** An upper bound on the bytes of an entry's other fields, of which the id can have 128 characters. */
 const FIELDS_BYTES_MAX = 1024;
 
@@ -45,9 +45,9 @@ export function entryMessageBytes(entry: NewEntry, enough: number, count = 1): n
   const { stream = '', type = '', headers, message } = entry;
   // Measuring the headers means encoding them, so the first estimate uses their size limit instead.
   const otherBytes = FIELDS_BYTES_MAX + (headers === undefined ? 0 : HEADERS_BYTES_MAX);
-  const roughBound = messageBytesOf(UNIT_BYTES_MAX * (stream.length + type.length + message.length) + otherBytes);
+  const roughBound = messageBytesOf(CODE_UNIT_BYTES_MAX * (stream.length + type.length + message.length) + otherBytes);
   if (roughBound <= enough) return roughBound;
-  const closerBound = messageBytesOf(UNIT_BYTES_MAX * contentLength(entry) + FIELDS_BYTES_MAX);
+  const closerBound = messageBytesOf(CODE_UNIT_BYTES_MAX * contentLength(entry) + FIELDS_BYTES_MAX);
   if (closerBound <= enough) return closerBound;
   // The seq, version and generated id are not known yet, so the entry is encoded with the longest values.
   const version = entry.stream === undefined ? undefined : LONGEST;

@@ -40,7 +40,7 @@ interface AnnouncerParts {
   /**
    * The watch for stalls, or null without pre-votes, where no node campaigns while this one holds the lock.
    */
-  readonly stalls: Pick<StallWatch, 'said' | 'needsAnswers'> | null;
+  readonly stalls: Pick<StallWatch, 'announcementFields' | 'needsAnswers'> | null;
   /** The HTTP adapter of this node. Its URL is '' until it listens. */
   readonly adapter: { readonly httpUrl: string };
 }
@@ -137,6 +137,11 @@ export class Announcer {
       httpUrl,
     } as const;
     const checksum = log.checksumAt(headIndex);
-    return { ...message, ...(checksum !== null && { checksum }), ...stalls?.said, ...(round !== null && { round }) };
+    return {
+      ...message,
+      ...(checksum !== null && { checksum }),
+      ...stalls?.announcementFields,
+      ...(round !== null && { round }),
+    };
   }
 }

@@ -64,7 +64,7 @@ export class BatchLinger {
    * Returns whether the next batch should wait. It must be called in every step, because the first call after
    * the clients were answered starts the wait.
    */
-  isAwaited(now: number, durableIndex: number, out: MasterEffect[]): boolean {
+  shouldWait(now: number, durableIndex: number, out: MasterEffect[]): boolean {
     if (this.arrived >= this.awaited && this.lastAwaitedIndex <= durableIndex) return false;
     if (this.until === null) {
       this.until = now + this.waitMs;

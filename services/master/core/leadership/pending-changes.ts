@@ -15,13 +15,15 @@ export class PendingChanges {
   add(change: ChangeMember, isMember: boolean, out: MasterEffect[]): void {
     const isOpposite = ({ node, type }: ChangeMember) => node === change.node && type !== change.type;
     this.changes.finish((each) => (isOpposite(each) ? { outcome: 'superseded' } : null), out);
-    this.changes.add({ ...change, isNew: isMember === (change.type === 'remove') });
+    const isNew = change.type === 'remove' ? isMember : !isMember;
+    this.changes.add({ ...change, isNew });
   }
 
   /** Replies to the requests that the newest configuration fulfils. That configuration must be committed. */
   finish(members: readonly string[], out: MasterEffect[]): void {
     this.changes.finish(({ type, node, isNew }) => {
-      if (members.includes(node) !== (type === 'admit')) return null;
+      const isFulfilled = type === 'admit' ? members.includes(node) : !members.includes(node);
+      if (!isFulfilled) return null;
       if (type === 'remove') out.push({ do: 'removeMember', node });
       return { outcome: 'done', isNew };
     }, out);

@@ -83,7 +83,7 @@ export class Publisher {
   publish(now: number, leadership: Leadership, out: MasterEffect[]): void {
     const { linger } = leadership.clients;
     const isLingering =
-      linger.isAwaited(now, leadership.durableIndex, out) && this.window.waitingBytes < this.unawaitedBytesMax;
+      linger.shouldWait(now, leadership.durableIndex, out) && this.window.waitingBytes < this.unawaitedBytesMax;
     if (this.window.retainedBytes > this.retainedBytesMax) this.window.dropUpTo(leadership.commitIndex);
     if (!this.broker.hasLock || this.retryAt !== null) return;
     if (this.previous !== null && (isLingering || !this.isDueAfter(this.previous, leadership))) return;

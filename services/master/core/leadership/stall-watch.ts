@@ -67,7 +67,7 @@ export class StallWatch {
   }
 
   /** The fields that this watch adds to an announcement. */
-  get said(): Pick<MessageOf<'announce'>, 'stalled' | 'storing' | 'busy'> {
+  get announcementFields(): Pick<MessageOf<'announce'>, 'stalled' | 'storing' | 'busy'> {
     const busy = this.isBusy ? ({ busy: true } as const) : {};
     if (!this.isStalled) return busy;
     const storing = { ms: this.storingMs, bytes: Math.min(this.parts.log.pendingBytes, SLICE_BYTES_MAX) };

@@ -11,7 +11,10 @@ const INTERVAL_MS = 500;
 const TS = '2026-01-01T00:00:00.000Z';
 
 /** The announcer of a leadership. The default is a new leadership with two members. */
-function announcing(harness = new LeadershipHarness(['s1', 's2']), stalls: { said: object } | null = null) {
+function announcing(
+  harness = new LeadershipHarness(['s1', 's2']),
+  stalls: { announcementFields: object } | null = null,
+) {
   const members = { members: ['s1', 's2'], removed: [] as string[], learners: null };
   const adapter = { httpUrl: '' };
   const announcer = new Announcer(
@@ -95,11 +98,11 @@ test('a new head is announced at the third tick without a majority, so that the 
 });
 
 test('where members stand for election, they hear twenty announcements per timeout, and of a stall', () => {
-  const stalls = { said: {} };
+  const stalls = { announcementFields: {} };
   const { announce, tick } = announcing(leadershipOfThree(), stalls);
   expect(announce(0)[0]).not.toHaveProperty('message.stalled');
   expect([49, 50, 99, 100].map((now) => tick(now).length)).toEqual([0, 2, 0, 2]);
-  stalls.said = { stalled: true };
+  stalls.announcementFields = { stalled: true };
   expect(announce(300)).toMatchObject([{ message: { stalled: true } }]);
 });
 

@@ -31,13 +31,13 @@ test('each completed sync is progress', () => {
 test('it says how long the write has waited and how large a slice is, unless no majority is heard either', () => {
   const { log, watch, out, stalledAt } = watching();
   stalledAt(0, 200);
-  expect(watch.said).toEqual({});
+  expect(watch.announcementFields).toEqual({});
   stalledAt(400);
-  expect(watch.said).toEqual({ stalled: true, storing: { ms: 400, bytes: 100 } });
+  expect(watch.announcementFields).toEqual({ stalled: true, storing: { ms: 400, bytes: 100 } });
   log.pendingBytes = 15_000_000;
-  expect(watch.said.storing?.bytes).toBe(1.5 * 2 ** 20);
+  expect(watch.announcementFields.storing?.bytes).toBe(1.5 * 2 ** 20);
   watch.checkMajority(1_000, out);
-  expect(watch.said).toEqual({ stalled: true });
+  expect(watch.announcementFields).toEqual({ stalled: true });
 });
 
 test('a long turn of the event loop is no stall of the disk', () => {
