@@ -1,9 +1,9 @@
 /**
  * Distinguishes the consumers' bookkeeping entries from *input*, which is every other entry.
  *
- * A consumer writes two kinds of bookkeeping into the log: its positions, and the fences that displace a busy
- * instance. No handler receives these entries. They therefore do not count as lag, and a consumer loses
- * nothing if they are trimmed.
+ * A consumer writes two kinds of bookkeeping into the log: its positions, and *fences*. A new instance of a
+ * consumer appends a fence to stop an earlier instance that keeps committing. No handler receives these
+ * entries. They therefore do not count as lag, and a consumer loses nothing if they are trimmed.
  */
 import type { EntryContent } from './entry';
 

@@ -18,7 +18,9 @@ export const JSON_DEPTH_MAX = 64;
  */
 export const JSON_MEMBERS_MAX = 16_384;
 
-/** A text exceeds a limit. The message continues "the body is …" or "line 3 is …". */
+/**
+ * A text exceeds a limit. The error's message is a phrase that completes a sentence such as "the body is …".
+ */
 export class JsonLimitError extends Error {
   override readonly name = 'JsonLimitError';
 }

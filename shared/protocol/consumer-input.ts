@@ -34,6 +34,7 @@ export function consumerInputIn(message: string): ConsumerInput {
   if (!message.includes('{')) return {};
   try {
     const { stream, prefix, prefixes, types } = parseBoundedJson(message) as Readonly<Record<string, unknown>>;
+    // `prefix` may hold one prefix or a list of them.
     const all = prefixes ?? [prefix].flat();
     return {
       ...(isString(stream) && { stream }),

@@ -26,15 +26,16 @@ export function busyGraceMs(timeoutMs: number): number {
 }
 
 /**
- * Returns the interval at which pre-votes and vote requests are repeated, since a failover waits for them.
+ * Returns the interval at which pre-votes and vote requests are repeated. It is a fraction of the election
+ * timeout, because a failover waits for these messages.
  */
 export function repeatMs(timers: Timers): number {
   return electionTimeoutMs(timers) / 8;
 }
 
 /**
- * Returns the interval of a leader's announcements to its members. If the leader crashes, its last
- * announcement tells the members when that happened, to within this interval.
+ * Returns the interval of the master's announcements. The members time the master's silence from its last
+ * announcement, so they know the time of a crash to within this interval.
  */
 export function announceMs(timers: Timers): number {
   return Math.min(repeatMs(timers), Math.max(DEFAULT_MS_MIN, electionTimeoutMs(timers)) / 20);
@@ -42,8 +43,8 @@ export function announceMs(timers: Timers): number {
 
 /**
  * Returns the shortened election timeout, which applies once the master's connection is known to have ended.
- * A master still survives a connection break of a quarter of the normal timeout: the second term allows for
- * the announcement interval before the break, and for the reconnection after it.
+ * A master still survives a connection break of a quarter of the normal timeout. The time that is added to
+ * that quarter covers the announcement interval before the break, and the reconnection after it.
  */
 export function disconnectTimeoutMs(timers: Timers): number {
   const timeoutMs = electionTimeoutMs(timers);

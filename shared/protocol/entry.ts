@@ -5,8 +5,8 @@
  *
  * An append without an id gets a generated one, `<reign>-<seq>`. Such an id needs no index, because it
  * contains its entry's seq. The reign is random, so no client can have used the id before. The master refuses
- * a client's id of this form (`parseGeneratedId`) if that reign has not assigned that seq yet. Otherwise a
- * later append could be given an id that is already taken.
+ * a client's id of this form (`parseGeneratedId`) if it has the master's own reign and is not in the log yet.
+ * Otherwise a later append could be given an id that is already taken.
  */
 
 import { headersFault, POSITION_BYTES_MAX, streamNameFault } from './stream';
@@ -34,7 +34,10 @@ export interface NewEntry extends EntryContent {
   readonly expectedVersion?: number | undefined;
 }
 
-/** The position of an entry in a unit, which is an atomic append of two or more entries. Counts from 1. */
+/**
+ * An entry's place in a unit, which is an atomic append of two or more entries. The second of three entries
+ * has `[2, 3]`.
+ */
 export type Part = readonly [number: number, count: number];
 
 /** The fields that the master assigns when it appends an entry. */
@@ -154,8 +157,8 @@ export function hasPosition({ position }: Pick<EntryContent, 'position'>): boole
 }
 
 /**
- * Returns the size limit of this entry's message in bytes. That is normally `bytesMax`, but the message of a
- * position entry holds the consumer's filter, and may always have `POSITION_BYTES_MAX`.
+ * Returns the size limit of this entry's message in bytes, which is normally `bytesMax`. The message of a
+ * position entry holds the consumer's filter, so its limit is at least `POSITION_BYTES_MAX`.
  */
 export function messageBytesMaxOf(entry: EntryContent, bytesMax: number): number {
   return hasPosition(entry) ? Math.max(bytesMax, POSITION_BYTES_MAX) : bytesMax;

@@ -60,9 +60,11 @@ export function* takeLock(name: string): NameProcedure<Taking> {
 }
 
 /**
- * Takes a name such as a node id, unless the next fallback that is not dead has a holder. Unlike `takeLock`,
- * it keeps the name if a probe of a fallback gets no answer. Otherwise a broker alarm would keep a restarted
- * member from taking its id.
+ * Takes a name such as a node id. After its declaration, the caller probes the later fallbacks up to the
+ * first one that is not dead, and withdraws if that queue has a holder.
+ *
+ * Unlike `takeLock`, it keeps the name if such a probe gets no answer. A probe is a publish, which the broker
+ * blocks during an alarm, and an alarm must not keep a restarted member from taking its id.
  */
 export function* takeName(name: string): NameProcedure<Taking> {
   const names = namesOf(name);

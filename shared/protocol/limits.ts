@@ -13,8 +13,8 @@ export const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
 export const BATCH_BYTES_MAX = 1024 * 1024;
 
 /**
- * The most records in one batch. Above a few thousand, the broker's share of the cost of an entry is too
- * small to measure.
+ * The most records in one batch. With a few thousand records in a batch, the broker's cost per entry is
+ * already too small to measure.
  */
 export const BATCH_RECORDS_MAX = 4096;
 

@@ -8,7 +8,10 @@
  */
 import type { MembersControl } from './record';
 
-/** Returns the nodes that `node` replicates to when it is the master. The cluster has one node more. */
+/**
+ * Returns the nodes that `node` replicates to when it is the master. The cluster consists of these nodes and
+ * the master.
+ */
 export function othersOf(
   { members, nodes }: Pick<MembersControl, 'members' | 'nodes'>,
   node: string,

@@ -5,7 +5,7 @@
  * therefore adds what the client knows of the entry. By Raft's log matching, it then identifies the whole log
  * up to that entry. A position has one of three forms:
  *
- *     7:2:order-17      seq, epoch and id of a receipt; `7:2` and `7::order-17` omit one
+ *     7:2:order-17      seq, epoch and id of a receipt; `7:2` has no id, and `7::order-17` no epoch
  *     7-2.5.60c2….1f0e… a resume token
  *     7                 any entry with this seq
  *

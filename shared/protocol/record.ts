@@ -36,8 +36,8 @@ export interface EpochControl {
   readonly node: string;
   readonly store: string;
   /**
-   * An operator forced this epoch, so it begins a branch. The configuration that follows has the same mark,
-   * but a crash may tear the write between the two records.
+   * An operator forced this epoch, so it begins a branch. The configuration that follows is marked too. That
+   * mark alone would not suffice, because a crash may tear the write between the two records.
    */
   readonly forced?: true;
   /**
@@ -65,7 +65,7 @@ export interface EpochControl {
 export interface MembersControl {
   readonly control: 'members';
   readonly voters: readonly Voter[];
-  /** All nodes except the master that wrote the configuration. The cluster has one node more (nodes.ts). */
+  /** All nodes except the master that wrote the configuration (nodes.ts). */
   readonly members: readonly string[];
   /**
    * All nodes, the master included, if any node may lead. The configuration then means the same under every
@@ -133,7 +133,10 @@ export interface FormatControl {
   readonly forced?: never;
 }
 
-/** The content of a control record. */
+/**
+ * The content of a control record. The kinds that cannot be forced declare `forced?: never`, so that code can
+ * read `forced` without checking the kind.
+ */
 export type Control = EpochControl | MembersControl | TrimControl | FormatControl;
 
 /**

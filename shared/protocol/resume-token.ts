@@ -26,13 +26,13 @@
  * The entry is *gone* if another entry has its seq, or if L has moved on to a later epoch below that seq.
  * Epochs only rise along a log, so in the second case L cannot get the entry unless L is truncated first. A
  * reader therefore need not wait until the new history is as long as the old one. In a later branch, every
- * entry that L lacks is gone, because all that a force keeps precedes the force's record. Epochs are not
- * compared there, because a restored log reuses them.
+ * entry that L lacks is gone: L has the force's record, and so has every record that the force kept. Epochs
+ * are not compared there, because a restored log reuses them.
  *
  * N is chosen so that L and P are equal below it:
  *
  * 1. L holds records of the token's reign, up to seq q. P has them too, because a reign writes its records in
- *    one order, and P follows that reign beyond q. By log matching the logs are equal up to q, and they
+ *    one order, and P has a later entry of that reign. By log matching the logs are equal up to q, and they
  *    differ after it, so N = q + 1. This assumes nothing about commits or branches.
  * 2. L has no record of that reign, but is of the same branch. Committed records are the same everywhere.
  *    Once the node's commit reaches the token's commit, L has the reader's committed entries, so N = the
@@ -65,7 +65,7 @@ export interface ResumeToken {
   readonly seq: number;
   /** Epoch of that entry; 0 with seq 0. */
   readonly epoch: number;
-  /** Reign that wrote the entry; '' with seq 0, or when the log does not say. */
+  /** The reign that wrote the entry. It is '' with seq 0, or if the entry's epoch has no epoch record. */
   readonly reign: string;
   /** Seq up to which the log was known to be committed. */
   readonly commit: number;

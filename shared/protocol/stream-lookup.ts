@@ -50,8 +50,8 @@ export interface PageRequest {
 }
 
 /**
- * Locates the `count` entries of an answer. No entry is below the seq `from`, and the newest has the seq
- * `to`.
+ * Describes an answer: it consists of the stream's `count` entries between the seqs `from` and `to`,
+ * inclusive. The newest entry has the seq `to`, but `from` may be lower than the oldest entry's seq.
  */
 export interface Page {
   readonly kind: 'range';
@@ -203,8 +203,8 @@ export class StreamLookup {
   }
 
   /**
-   * Returns the record index of `seq`, but at least the base, below which the index allows no lookup. The
-   * base can be a control record that follows the last dropped entry.
+   * Returns the record index of `seq`, or the log's base if that is higher, because the stream index allows
+   * no lookup below the base. The base can be a control record that follows the last dropped entry.
    */
   private indexAt(seq: number): number {
     return Math.max(this.outline.indexOf(seq) ?? 0, this.index.baseIndex);

@@ -16,8 +16,8 @@ export interface Topology {
   /** Durable queue with the backlog of one member. */
   entriesQueue(node: string): string;
   /**
-   * The exclusive queue on which the master receives its members' messages. Holding this queue is the log's
-   * lock.
+   * The exclusive queue that is the log's lock. The members also send their messages to it, unless the master
+   * has a reply queue of its own, as a promotable master does.
    */
   readonly repliesQueue: string;
   /** Durable fanout exchange for vote requests and announcements. */
@@ -112,13 +112,14 @@ export interface StreamBounds {
   readonly maxBytes: number | null;
 }
 
-/** RabbitMQ's default size of a segment, which a stream without limits keeps. */
+/** RabbitMQ's default segment size. It applies to a stream without retention limits. */
 const SEGMENT_BYTES_MAX = 500_000_000;
 /**
  * The segment size with an age limit. It is small enough that a quiet log fills some segments within a day or
  * a week.
  */
 const AGED_SEGMENT_BYTES = 16_000_000;
+/** A stream's size limit is divided into at least this many segments. */
 const SEGMENTS_KEPT_MIN = 8;
 
 /**

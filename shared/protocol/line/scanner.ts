@@ -41,6 +41,7 @@ function byteSet(pattern: RegExp): Uint8Array {
 
 /** Bytes that stand for themselves in a JSON string. */
 const PLAIN = byteSet(/(?!["\\])[ -\x7f]/);
+/** Bytes that can follow a backslash in a two-byte escape, such as `\n`. */
 const ESCAPED = byteSet(/["\\/bfnrt]/);
 const HEX = byteSet(/[0-9a-f]/i);
 
@@ -51,7 +52,8 @@ const HEX = byteSet(/[0-9a-f]/i);
 const CHAR_CODES = Array.from({ length: 129 }, (_, length) => Array.from({ length }, () => 0));
 
 /**
- * Validates the line and extracts its head. Returns null if the line is not an entry as writer.ts encodes it.
+ * Validates the line and extracts the members of `EntryHead`. Returns null if the line is not an entry as
+ * writer.ts encodes it.
  */
 export function scanEntry(bytes: Uint8Array): EntryHead | null {
   const line = new Cursor(bytes);

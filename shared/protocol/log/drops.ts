@@ -20,7 +20,7 @@ export interface DropEffect {
   readonly index: number;
   /** The store must drop every record up to `index`, not only whole files. */
   readonly isExact?: true;
-  /** The drop does not wait for backups. */
+  /** The drop begins at once. Other drops first wait a limited time for a running backup to finish. */
   readonly isUrgent?: true;
 }
 

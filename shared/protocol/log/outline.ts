@@ -37,7 +37,7 @@ interface EpochEnd {
 
 /**
  * The placeholder for a trim record that a later trim supersedes. A store's base keeps only the index of such
- * a record, which is all that any release needs of it.
+ * a record, because no release reads its fields.
  */
 type SupersededTrim = { readonly control?: never; readonly forced?: never };
 
@@ -133,7 +133,8 @@ export class LogOutline {
 
   /**
    * The log's identity according to its records: the reign of the first record, followed by the reign of each
-   * force, including the forces of lost branches. Null for a log without records.
+   * force. That includes earlier forces whose own records were lost (`EpochControl.lost`). Null for a log
+   * without records.
    */
   get identity(): Identity | null {
     if (this.knownIdentity === undefined) this.knownIdentity = this.computeIdentity();
@@ -212,7 +213,8 @@ export class LogOutline {
   /** Returns the index of the entry with this seq, or null if there is no such entry. */
   indexOf(seq: number): number | null {
     if (seq < 1 || seq > this.lastSeq) return null;
-    // The index is the seq plus the number of control records before the entry.
+    // The index is the seq plus the number of control records before the entry, which the search finds.
+    // `position.index - middle` is the seq of the first entry after that control record.
     let low = 0;
     let high = this.controls.length;
     while (low < high) {

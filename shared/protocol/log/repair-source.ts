@@ -2,8 +2,8 @@
  * Answers the fetch with which another node asks for a copy of its damaged records (repair.ts).
  *
  * The wanted record is committed, so any log that has its index, epoch and reign holds the very same record.
- * This node can therefore answer whatever its role, vote or lag. The answer must imply nothing else, so it
- * repeats the asker's epoch and carries a commit index of 0.
+ * This node can therefore answer whatever its role, vote or lag. The asker must not learn an epoch or a
+ * commit index from such a node, so the answer repeats the asker's epoch and carries a commit index of 0.
  */
 import { isForeign } from '../identity';
 import { endOf, type MessageOf } from '../wire/messages';

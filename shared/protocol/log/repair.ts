@@ -7,12 +7,12 @@
  * | Damage | Remedy |
  * | --- | --- |
  * | Committed records | They are fetched from any other node (repair-source.ts). |
- * | Trimmed records that the indexes cover | They are dropped. |
- * | Index entries of trimmed records | The indexes come from another node's snapshot. |
+ * | Trimmed records that the id and stream indexes cover | They are dropped. |
+ * | The id and stream indexes of trimmed records | They are taken from another node's snapshot. |
  *
- * The repair works in *rounds*, which repeat without limit. A round first rereads the node's own disk,
- * because a read error may have passed. Then it asks each other node for each missing piece (a `Question`). A
- * node that does not answer is skipped for the rest of the round.
+ * The repair works in *rounds*, which repeat without limit. A round normally begins by rereading the node's
+ * own disk, because a read error may be temporary. Then it asks each other node for each missing piece (a
+ * `Question`). A node that does not answer is skipped for the rest of the round.
  *
  * Each question is first sent as a *probe*, which is a fetch whose answer has no records. The real fetch
  * follows an answered probe, and only one fetch is under way at a time. A narrow link therefore carries the
@@ -45,7 +45,7 @@ export interface Hole {
 export interface Damage {
   /** The holes, in ascending order of index. */
   readonly holes: readonly Hole[];
-  /** An index has lost entries of dropped records, and other nodes may have them. */
+  /** The id or stream index has lost postings of dropped records, and other nodes may have them. */
   readonly lacksIndex: boolean;
 }
 
@@ -80,22 +80,25 @@ export type RepairEffect =
 
 /**
  * The minimum duration of a round. It doubles from `first` to `longest`. The cap is low, so that the node
- * notices within seconds when a read error has passed.
+ * recovers within seconds from a temporary read error.
  */
 const ROUND_MS = { first: 500, longest: 5_000 };
-/** The timeout of a question is the duration of a round, but at most this limit. */
+/** The longest timeout of a question. Below this limit, the timeout equals the round's minimum duration. */
 const WAIT_MS_MAX = 2_000;
 /** The time for which the records of an unanswered fetch may still be on their way. */
 const TRANSFER_MS = 30_000;
 /**
- * After the order to abandon a record, the rounds continue for this time, which outlasts a lost or late
- * answer.
+ * After the order to abandon a record, the node keeps looking for a copy for this time. A single lost or late
+ * answer then does not make it give the record up.
  */
 const LAST_CALL_MS = 5_000;
 
-/** One thing to ask the other nodes for: the records of a hole from the index `from` on, or their indexes. */
+/**
+ * One thing to ask the other nodes for: the records of a hole from the index `from` on, or a snapshot with
+ * intact id and stream indexes.
+ */
 interface Question {
-  /** The hole, or null if the question asks for a node's base in order to take its indexes. */
+  /** The hole, or null for a question about the indexes. Its answer tells which base's snapshot to fetch. */
   readonly hole: Hole | null;
   readonly from: number;
 }
@@ -216,6 +219,8 @@ export class Repair {
       if (this.asked?.isProbe === false || this.tried.has(`${question.from} ${probed} fetch`)) return [];
       return this.fetch(now, { ...question, node: probed, isProbe: false }, facts);
     }
+    // A node whose log differs from the master's also fetches checksums, to find the first difference. Those
+    // answers are for the core.
     if (facts.isSuspect && prevChecksum !== undefined) return null;
     if (asked !== null) this.asked = null;
     if (asked?.hole === null) return takeIndexes(replyTo, facts.baseIndex, facts);
@@ -342,8 +347,9 @@ function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): Mess
 }
 
 /**
- * Requests the indexes of another node's snapshot, unless its base is above the commit index. Such a snapshot
- * has to wait, or is left to the core, which installs it as a whole.
+ * Requests another node's snapshot, in order to take its id and stream indexes. Does nothing if the
+ * snapshot's base is above this node's commit index. The repair then tries again later, unless the core
+ * installs the whole snapshot first.
  */
 function takeIndexes(to: string | null, baseIndex: number, facts: RepairFacts): RepairEffect[] {
   if (to === null || baseIndex > facts.commit || facts.isTakingSnapshot) return [];

@@ -17,7 +17,8 @@
  * - `commitIndex` can rise up to `outline.lastIndex`, so it may be above `durableIndex`. It falls only after
  *   a failed write, and never below `durableCommitIndex`.
  * - No record at or below `durableCommitIndex` is ever truncated.
- * - The visible head and `commitIndex` lie between units, or at the base, because a trim may split a unit.
+ * - The visible head and `commitIndex` lie between units. The exception is the base, which may lie inside a
+ *   unit because a trim may split one.
  * - Checksums are known at durable indexes only.
  * - `firstSeq` never falls, and within a branch `firstVisibleSeq` survives restarts. To that end, a trim
  *   takes effect only when the saved hard state has its trim point, or a commit index that covers its record.
@@ -133,6 +134,7 @@ export class ReplicaLog {
   /** The base at the node's start if it may lie inside a unit, and otherwise 0. Only format 3 has units. */
   private readonly unalignedBase: number;
   private truncationCount = 0;
+  /** The value of `lastTruncation`. */
   private removed: SeqRange | null = null;
   private first: number;
   private base: number;
@@ -220,7 +222,8 @@ export class ReplicaLog {
 
   /**
    * The seq of the first entry that readers see, or `durableSeq` + 1 if they see none. It can be above
-   * `firstSeq`, because the trim point hides entries before this node may give them up.
+   * `firstSeq`: a saved trim point hides entries at once, but the node retains them until `followTrimPoint`
+   * or a trim record gives them up.
    */
   get firstVisibleSeq(): number {
     return Math.max(this.firstSeq, Math.min(this.trimPoint.firstSeqOf(this.shape.identity), this.durableSeq + 1));
@@ -491,8 +494,8 @@ export class ReplicaLog {
    * Answers a fetch with durable records, with `trimmed` if the store has dropped them, or with the position
    * at which the two logs diverge (the leader's half of KIP-595).
    * @param asked `to` is the queue for the answer, and `sender` and `store` describe this node
-   * @returns null if the fetch expects another store, or a log that goes beyond this node's durable end. A
-   * log that has lost records is no evidence of what is committed.
+   * @returns null if the fetch expects another store, or a log that goes beyond this node's durable end. This
+   * node has then lost records that may be committed, so the asker must not truncate its log to match.
    */
   answerFetch(
     fetch: MessageOf<'fetch'>,

@@ -13,6 +13,7 @@ import type { LogRecord } from '../record';
 import { REMOVED_MAX } from '../record';
 import { NAME_PATTERN } from '../topology';
 
+/** Any whole number of 0 or more: an index, a seq, an epoch, a size or a checksum. */
 const position = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 const node = z.string().regex(NAME_PATTERN);
 const store = z.string().min(1).max(64);
@@ -70,8 +71,8 @@ const first = position.optional();
  */
 const lastInput = position.optional();
 /**
- * The field `cut` tells what a force would truncate besides entries (log/repair-truncation.ts). Releases up
- * to 0.6.0 omit it.
+ * The effects that a force would have besides the loss of entries, such as an undone trim
+ * (log/repair-truncation.ts). Releases up to 0.6.0 omit the field.
  */
 const cut = z.object({ canRun: z.boolean(), undone: z.array(z.string().max(255)) }).optional();
 
@@ -154,8 +155,8 @@ export const wireSchemas = {
     lastReign: reign,
     limit: position.min(1),
     /**
-     * If present, a node answers only if it has this very store, and its log still reaches this end. Any
-     * other log proves nothing by lacking a record.
+     * If present, a node answers only if it has this very store, and its log still reaches this end.
+     * Otherwise a node that has lost records could make the sender truncate committed ones.
      */
     expects: z.object({ ...end, store }).optional(),
     /**
@@ -206,7 +207,7 @@ export const wireSchemas = {
   }),
   /**
    * master → control, periodically and at once after a start. It is the master's heartbeat (Raft: empty
-   * AppendEntries). `commit` and `headIndex` are indexes, and `head` is a seq.
+   * AppendEntries).
    */
   announce: z.object({
     ...sender,
@@ -222,7 +223,7 @@ export const wireSchemas = {
     purge: position.optional(),
     /**
      * Too few voters have free space, so the master accepts no appends. A member with a full disk may use its
-     * reserve to store the entries that the master has already accepted.
+     * reserve (DISK_FREE_MIN) to store the entries that the master has already accepted.
      */
     useReserve: z.literal(true).optional(),
     /** The nodes that an operator has removed. They learn of their removal from this field. */
@@ -248,7 +249,7 @@ export const wireSchemas = {
     round: position.optional(),
     /**
      * The master cannot commit, because it hears no majority or its disk finishes no write. This announcement
-     * restarts no election timer, unless `storing` applies.
+     * restarts no election timer, with one exception for a slow disk (`storing`).
      */
     stalled: z.literal(true).optional(),
     /**
