@@ -37,7 +37,7 @@ export interface TrimmedRange {
 /**
  * Returns the range as it is stored and sent, in which `lastInput` is omitted if it has its default value.
  */
-export function trimmedRange({ first, lastInput = first }: TrimmedRange): { first: number; lastInput?: number } {
+export function trimmedRange({ first, lastInput = first - 1 }: TrimmedRange): { first: number; lastInput?: number } {
   return lastInput < first - 1 ? { first, lastInput } : { first };
 }
 

@@ -52,14 +52,14 @@ const CLOSE_OBJECT = 0x7d;
 function checkShape(text: string, membersMax: number): void {
   let depth = 0;
   let members = 0;
-  let isFirst = false;
+  let hasJustOpened = false;
   for (let at = 0; at < text.length; at += 1) {
     const code = text.charCodeAt(at);
     if (code <= SPACE) continue;
     if (code === CLOSE_ARRAY || code === CLOSE_OBJECT) depth -= 1;
-    else if (isFirst || code === COMMA) members += 1;
-    isFirst = code === OPEN_ARRAY || code === OPEN_OBJECT;
-    if (isFirst) depth += 1;
+    else if (hasJustOpened || code === COMMA) members += 1;
+    hasJustOpened = code === OPEN_ARRAY || code === OPEN_OBJECT;
+    if (hasJustOpened) depth += 1;
     else if (code === QUOTE) at = closingQuote(text, at);
     if (depth > JSON_DEPTH_MAX) throw new JsonLimitError(`nested deeper than ${JSON_DEPTH_MAX} levels`);
     if (members > membersMax) throw new JsonLimitError(`over the limit of ${membersMax} members and elements`);

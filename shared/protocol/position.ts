@@ -62,9 +62,10 @@ export function presenceOf(position: Position, here: NodePosition, outline: LogS
   // higher by at most the number of erasures.
   const erasures = outline.formerLogs.length;
   if (erasures > 0 && id !== undefined && epoch !== undefined) {
-    if (seq > here.head && seq <= (here.logHead ?? seq)) return 'pending';
-    const shift = (reignRunAt(outline, seq)?.epoch ?? 0) - epoch;
-    if (id === idHere && shift > 0 && shift <= erasures) return 'held';
+    const masterMayHaveSeq = seq <= (here.logHead ?? seq);
+    if (seq > here.head && masterMayHaveSeq) return 'pending';
+    const epochRise = (reignRunAt(outline, seq)?.epoch ?? 0) - epoch;
+    if (id === idHere && epochRise > 0 && epochRise <= erasures) return 'held';
   }
   // Branches are compared before epochs, because a later branch can have lower epochs.
   if (log !== here.log) return extendsLog(here.log, log) ? 'lost' : 'pending';

@@ -15,7 +15,7 @@ const CLOSE_ARRAY = 0x5d;
 const CLOSE_OBJECT = 0x7d;
 
 /** The most bytes that one UTF-16 unit can take in JSON, as in `\u0000`. */
-const UNIT_BYTES_MAX = 6;
+const CODE_UNIT_BYTES_MAX = 6;
 /** The most bytes that a line has besides its texts: keys, numbers and punctuation. */
 const SYNTAX_BYTES_MAX = 256;
 /** Lines are written here and then copied out at their exact size. */
@@ -51,7 +51,7 @@ function encodeSome(entries: readonly Entry[], lines: Uint8Array[]): void {
 }
 
 function bytesMaxOf(entry: Entry): number {
-  return SYNTAX_BYTES_MAX + UNIT_BYTES_MAX * (entry.id.length + entry.ts.length + contentLength(entry));
+  return SYNTAX_BYTES_MAX + CODE_UNIT_BYTES_MAX * (entry.id.length + entry.ts.length + contentLength(entry));
 }
 
 function writeEntry(into: Uint8Array, start: number, entry: Entry): number {

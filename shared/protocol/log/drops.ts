@@ -61,9 +61,9 @@ export class Drops {
    */
   purgedSeq = 1;
   /** The highest seq below which a master has announced a purge. */
-  private announced = 1;
+  private announcedSeq = 1;
   /** The highest index up to which a drop was requested. */
-  private asked: number;
+  private askedIndex: number;
   /** The seq below which an exact drop was requested. */
   private exactSeq = 1;
   /** The seq below which an urgent drop was requested. */
@@ -75,16 +75,16 @@ export class Drops {
     private readonly outline: OutlineView,
     baseIndex: number,
   ) {
-    this.asked = baseIndex;
+    this.askedIndex = baseIndex;
   }
 
   learnPurge(seq = 1): void {
-    this.announced = Math.max(this.announced, seq);
+    this.announcedSeq = Math.max(this.announcedSeq, seq);
   }
 
   /** Returns the seq below which entries are to be purged, by a trim record or by an announcement. */
   purgeSeq({ first, savedCommit }: Droppable): number {
-    return Math.min(Math.max(this.outline.purgeAt(savedCommit), this.announced), first);
+    return Math.min(Math.max(this.outline.purgeAt(savedCommit), this.announcedSeq), first);
   }
 
   /** Returns the drop that is due and notes it as requested. Returns null if no drop is due. */
@@ -94,8 +94,8 @@ export class Drops {
     const index = this.indexBefore(first, savedCommit);
     if (!params.hasSpace) return first > this.urgentSeq ? this.askExactly(index, true) : null;
     const purge = this.nextPurge(droppable, params);
-    if (purge !== null || index <= this.asked || !params.isHeld(index)) return purge;
-    this.asked = index;
+    if (purge !== null || index <= this.askedIndex || !params.isHeld(index)) return purge;
+    this.askedIndex = index;
     return { do: 'drop', index };
   }
 
@@ -105,8 +105,8 @@ export class Drops {
 
   private nextPurge(droppable: Droppable, { now, isHeld }: DropParams): DropEffect | null {
     const { first, savedCommit } = droppable;
-    const ordered = Math.min(this.outline.purgeAt(savedCommit), first);
-    if (ordered > this.urgentSeq) return this.askExactly(this.indexBefore(ordered, savedCommit), true);
+    const recordedSeq = Math.min(this.outline.purgeAt(savedCommit), first);
+    if (recordedSeq > this.urgentSeq) return this.askExactly(this.indexBefore(recordedSeq, savedCommit), true);
     const seq = this.purgeSeq(droppable);
     if (seq <= this.exactSeq) return null;
     const index = this.indexBefore(seq, savedCommit);
@@ -116,7 +116,7 @@ export class Drops {
 
   private askExactly(index: number, isUrgent: boolean): DropEffect {
     const seq = this.outline.seqAt(index) + 1;
-    this.asked = Math.max(this.asked, index);
+    this.askedIndex = Math.max(this.askedIndex, index);
     this.exactSeq = Math.max(this.exactSeq, seq);
     if (isUrgent) this.urgentSeq = seq;
     this.waitingSince = null;

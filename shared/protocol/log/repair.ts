@@ -332,6 +332,8 @@ function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): Mess
   const store = outline.newestConfiguration().members?.voters.find((voter) => voter.node === node)?.store ?? 'none';
   const last = Math.min(hole?.last ?? from, outline.endOfEpoch(first.epoch).index);
   const keptIndex = Math.max(hole?.keptIndex ?? outline.lastIndex, baseIndex);
+  // The store needs the running checksum to verify a copy that begins inside the hole.
+  const needsChecksum = !isProbe && from !== hole?.next;
   return {
     type: 'fetch',
     ...sender,
@@ -342,7 +344,8 @@ function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): Mess
     limit: Math.min(last - from + 1, BATCH_RECORDS_MAX),
     expects: { store, ...endFields({ ...first, log: outline.identity }, outline.seqAt(from)) },
     repair: { node, ...lossOf(facts.node, outline, keptIndex) },
-    ...(isProbe ? { probe: true } : from !== hole?.next && { withChecksum: true }),
+    ...(isProbe && { probe: true }),
+    ...(needsChecksum && { withChecksum: true }),
   };
 }
 

@@ -130,7 +130,7 @@ function decodeLines(body: Uint8Array, start: number, prevIndex: number): LogRec
   const lastEnd = body.lastIndexOf(LINE_FEED);
   let from = start;
   for (let end = body.indexOf(LINE_FEED, from); end >= 0; end = body.indexOf(LINE_FEED, from)) {
-    // There is a comma between two records and nowhere else; otherwise the body would not be JSON.
+    // Every record but the last must be followed by a comma. Otherwise the body would not be JSON.
     const hasComma = body[end - 1] === COMMA;
     const isLast = end === lastEnd;
     if (hasComma === isLast) throw new WireError(`record ${prevIndex + records.length + 1} ends its line wrongly`);
