@@ -16,8 +16,8 @@
  * The core does no I/O. A request that needs stored records is therefore *paused*: the core emits `load`, and
  * decides the request again when the driver reports `loaded`. A large append also pauses between its slices
  * (draft.ts), with a `load` of no records. A paused request belongs to no leadership, so it is not answered
- * when a leadership ends. If it can then neither wait nor be appended, and its entry was in this log before,
- * the refusal says `stored: 'unknown'`. The next leader may keep or truncate that entry.
+ * when a leadership ends, but is decided when it resumes. If its entry was in the log before the pause, a
+ * refusal says `stored: 'unknown'`, because the next leader may keep or truncate that entry.
  *
  * Independent appends may share one event (`separate`), which is much cheaper than an event for each.
  * `takePrefix` decides as many of them as have the same outcome, and the driver submits the rest again.
@@ -98,7 +98,7 @@ interface EntryWait {
 export interface AdmissionStep {
   /** The time of the core's monotonic clock, in milliseconds. */
   readonly now: number;
-  /** The leadership is null while this node does not lead. */
+  /** The current leadership, or null while this node does not lead. */
   readonly leadership: TakesRequests | null;
   readonly out: MasterEffect[];
 }
@@ -170,8 +170,8 @@ export class Admission {
   }
 
   /**
-   * Handles a client's timeout or disconnect. Returns false if the request is not paused, and the leader must
-   * handle it.
+   * Handles a client's timeout or disconnect.
+   * @returns false if the request is not paused, in which case the caller passes the event on to the leader
    */
   giveUp({ request, why }: GiveUp): boolean {
     const undecided = this.paused.get(request);
@@ -188,8 +188,8 @@ export class Admission {
   }
 
   /**
-   * Decides the longest prefix of independent appends that are new and meet their conditions. Without such a
-   * prefix, it decides the first entry alone.
+   * Decides the longest prefix of independent appends that are new and meet their conditions. If even the
+   * first entry does not qualify, that entry is decided alone.
    *
    * One outcome fits the whole prefix: its entries have the same write concern, pass the same availability
    * check, and become durable together.
@@ -224,8 +224,11 @@ export class Admission {
   }
 
   /**
-   * Records the append with its producer, and returns whether it is in order. An append whose entry was in
-   * the log before a pause is never in order, because later entries of its producer may be in the log by now.
+   * Records the append in the table of producers (producers.ts), and returns whether it keeps its producer's
+   * order.
+   *
+   * An append that was paused as a possible repeat (`wasKnown`) counts as out of order. Later entries of its
+   * producer may have been appended during the pause.
    */
   private admitOrder({ order }: Append, { wasKnown }: Undecided): boolean {
     return order === undefined || (!wasKnown && this.producers.admit(order, this.history));
@@ -238,7 +241,9 @@ export class Admission {
   }
 
   /**
-   * Rejects the request if its write concern exceeds the number of nodes. Returns whether it was rejected.
+   * Rejects the request if its write concern exceeds the number of nodes, and returns whether it was
+   * rejected.
+   * @param fate Has `stored: true` if the answer should say that an earlier attempt stored the entries.
    */
   private refuseConcern(event: Append | Await, fate: { readonly stored?: true }, step: AdmissionStep): boolean {
     const unsatisfiable = this.master.unsatisfiable(event.writeConcern);
@@ -269,6 +274,7 @@ export class Admission {
         return answer(request, { outcome: 'trimmed', ...entries, compared }, step);
       }
       case 'unfinished':
+        // Some id of this large append is not new, and slices remain. The next step needs no records yet.
         return this.load(undecided, [], step);
       case 'unread':
         return this.load(undecided, verdict.indexes, step);
@@ -327,8 +333,9 @@ export class Admission {
     const canConfirm = master.isAuthoritative && master.hasEnoughVoters && !master.isStopping;
     const refusal = canConfirm ? null : master.refusal(now);
     if (refusal !== null) return answer(request, { ...refusal, ...fate }, step);
-    // If the read round is late, a refusal would cause a retry, which could land behind the producer's later
-    // appends. So an unmet condition of an ordered append waits for as long as its client does.
+    // A request is normally refused if its read round times out. The producer would then retry, and the retry
+    // could land behind its later appends. So an ordered append with an unmet condition waits for the round
+    // until its client gives up.
     const isOrdered = event.type === 'append' && event.order !== undefined && isUnmetCondition(outcome) && !isExpired;
     leadership?.answerConfirmed(
       { result: { do: 'answer', request, answer: outcome }, since: now, fate, isOrdered },
@@ -457,7 +464,10 @@ export class Admission {
     answer(request, { ...refusal, stored: 'unknown' }, step);
   }
 
-  /** Pauses a request of which an entry is in the log, and asks the driver for the records at `indexes`. */
+  /**
+   * Pauses a request that has found one of its entries in the log, and asks the driver for the records at
+   * `indexes`.
+   */
   private load(undecided: Undecided, indexes: readonly number[], step: AdmissionStep): void {
     undecided.wasKnown = true;
     this.pause(undecided, indexes, step);

@@ -2,7 +2,7 @@
  * Decides whether the master can accept appends at the moment, and explains why if it cannot.
  *
  * Several reasons can hold at once, so they are checked in the order in which an operator wants to learn of
- * them. Safety does not depend on these checks, but only on the commit rule (leadership/leadership.ts).
+ * them. Safety does not depend on these checks. It rests on the commit rule (leadership/leadership.ts).
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
 import type { NewEntry } from '#protocol/entry';
@@ -20,13 +20,11 @@ import {
   withoutVoters,
 } from '../refusals';
 
-/**
- * The maximum number of waiting requests. Each costs a few hundred bytes here, and a socket in the adapter.
- */
+/** The maximum number of waiting requests. Each costs a few hundred bytes here, and an open HTTP socket. */
 const WAITERS_MAX = 100_000;
 /**
- * For this long after a failed write, no entry may use the disk's reserve. The reserve may be used up, and a
- * consumer's position would then also fail a trim record that is written in the same group.
+ * For this long after a failed write, no entry may use the disk's reserve, which may be exhausted. Writing a
+ * consumer's position could then fail the whole group, including a trim record that would free space.
  */
 const RESERVE_PAUSE_MS = 3_000;
 const ALARM = 'The broker has blocked its publishers: its memory or disk alarm is on.';
@@ -79,7 +77,7 @@ export interface AvailabilityFacts {
 /**
  * Returns the reason why an append is refused now, or null if it is accepted.
  * @param entries The entries of the append. If all are positions or fences of consumers, they may use the
- * reserve of a full disk. Otherwise no consumer could work off its backlog before the trim that frees space.
+ * reserve of a full disk. That lets consumers work off their backlog before the trim that frees space.
  */
 export function refusalOf(master: AvailabilityFacts, now: number, entries?: readonly NewEntry[]): Refused | null {
   const refuse = (problem: Parameters<typeof refused>[0], detail: string) =>

@@ -6,7 +6,8 @@
  *
  * 1. The log's format can hold the entries.
  * 2. The log ends at `expectedSeq`.
- * 3. Each `expectedVersion` matches, in the order of the request's lines. A line is an entry or a `Check`.
+ * 3. Each `expectedVersion` matches, in the order of the request's lines. A line is an entry or a *check*,
+ *    which tests a stream's version without writing to the stream.
  * 4. No consumer's `position` is beyond the commit.
  *
  * The conditions are compared with the end of the log, durable or not, in the same step that assigns the
@@ -22,8 +23,8 @@ import type { Check, StreamVersions } from '../append';
 import type { Append, AppendAnswer } from '../events';
 
 /**
- * Returns the newest entry of a stream that the store was given, even if that entry has been trimmed. Returns
- * null if the stream was never written, and `unreadable` if the store cannot tell.
+ * Returns the stream's newest entry in the store, even if that entry has been trimmed. Returns null if the
+ * stream was never written, and `unreadable` if the store cannot tell.
  */
 export type HeadOf = (stream: string) => StreamPosting | null | 'unreadable';
 

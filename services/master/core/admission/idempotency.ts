@@ -42,11 +42,11 @@ import type { IdConflict, StreamVersions } from '../append';
 import { sliceEnd } from './slices';
 
 /**
- * Returns the seq of the entry with this id among all entries that the store was given. Returns null if there
- * is none, and `unreadable` if the store cannot tell.
+ * Returns the seq of the entry with this id among all entries that were passed to the store. Returns null if
+ * there is none, and `unreadable` if the store cannot tell.
  *
- * A generated id consists of a reign and a seq. That seq is returned if the reign wrote the entry, even if
- * the entry has a different id.
+ * A generated id consists of a reign and a seq. If the entry at that seq was written in that reign, the seq
+ * is returned without comparing the ids. So the entry may turn out to have a different id.
  */
 export type SeqOfId = (id: string) => number | null | 'unreadable';
 
@@ -96,8 +96,8 @@ export type Verdict =
 /** A verdict that rejects the append. `lines` holds the numbers of the affected entries, counted from 1. */
 export type Clash =
   /**
-   * Some ids belong to other content. `lines` also lists reserved ids, and `seq` is that of the first
-   * conflict.
+   * Some ids belong to other content, and `seq` is the first entry that conflicts. If other ids are reserved,
+   * their lines are listed too.
    */
   | ({ readonly is: 'id-conflict' } & IdConflict)
   /** No id belongs to other content, but these ids are reserved. */
@@ -116,7 +116,7 @@ type KnownEntry = Pick<Entry, 'seq' | 'id'>;
 interface UnparsedEntry extends KnownEntry {
   /** Whether the entry matches the request, or null if it was trimmed and no hash was kept. */
   readonly isSame: boolean | null;
-  /** The entry was trimmed or erased. */
+  /** The entry was trimmed, or `rlog restore --erase` has replaced its message. */
   readonly isRemoved: boolean;
   /** The entry was erased, so its message cannot be compared, but its stream and type match the request. */
   readonly mayBeSame?: boolean;
@@ -247,8 +247,8 @@ export class Findings {
   /** False if a trimmed entry had no hash to compare the content with. */
   private isCompared = true;
   /**
-   * The highest version of each stream among the repeated entries. It is 0 if all of those entries were
-   * trimmed.
+   * The highest version of each stream among the repeated entries. A version is 0, which means unknown, if
+   * all repeated entries of that stream were trimmed.
    */
   private versions: Map<string, number> | null = null;
 
@@ -260,6 +260,7 @@ export class Findings {
   add(asked: NewEntry, known: Known): void {
     this.count += 1;
     if (known === 'new') return;
+    // The line is a repeat if the log's entry matches, or if it was trimmed and cannot be compared.
     if (known !== 'reserved' && (!('isSame' in known) || known.isSame !== false)) return this.addRepeat(known, asked);
     this.clashLines.push(this.count);
     // A generated id can name the seq of an entry that has a different id. Such an id counts as reserved.

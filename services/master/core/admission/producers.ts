@@ -1,13 +1,14 @@
 /**
  * Keeps the pipelined requests of a producer in order, like Kafka's idempotent producer.
  *
- * A producer numbers its requests, and each request names its predecessor (`after`): the latest request that
- * has no answer yet. The new entries of a request are appended only if all of these hold:
+ * A producer numbers its requests. Each request names its predecessor (`after`), which is the latest request
+ * that was still unanswered when this one was sent. The new entries of a request are appended only if all of
+ * these hold:
  *
  * - The predecessor was accepted as a whole.
  * - No later request of the producer has been accepted first.
- * - The predecessor had no invalid line, if either of the two requests is *fail-stop*. Such a request allows
- *   no line to be appended after a line that failed.
+ * - If either request is *fail-stop*, the predecessor had no invalid line, which is a line that the adapter
+ *   rejected. A fail-stop request allows no line to be appended after a line that failed.
  *
  * The predecessor is a request and not an entry's id, because an id may have been in the log for a long time,
  * and an invalid line never gets there.
@@ -50,7 +51,8 @@ export class Producers {
     // A further part of the latest request is admitted unless that request was interrupted. Older requests
     // are too late.
     if (request <= latest) return request === latest && request === accepted;
-    // If a continued request is not in the table, its earlier lines were refused or may have left the log.
+    // `isContinued` marks a later part of a request. Its first part is not in the table, so that part was
+    // refused or may have left the log.
     if (after > accepted || isContinued === true) return false;
     if (invalid?.request === after && (invalid.isFailStop || isFailStop)) return false;
     this.byName.delete(producer);

@@ -8,10 +8,11 @@
  *
  * - A lost store, such as a wiped disk, is replaced once the node's new store has caught up. That takes two
  *   changes: one removes the old store, and the next adds the new one.
- * - Lost stores are removed before a former master that is now a standby. Otherwise the remaining voters
- *   might have no live majority.
- * - A voter is removed only if the remaining live voters can commit the change. Otherwise the removed node
- *   might be the only one that holds the former configuration.
+ * - A former master that is now a standby loses its vote only after the lost stores have lost theirs,
+ *   because the standby can still take over.
+ * - A voter is removed only if the remaining live voters can commit the change. A configuration takes effect
+ *   when it is appended, so the log would otherwise stop, and only the removed node might still hold the
+ *   former configuration.
  * - The voters do not stay at an even number while more members are to come. Two voters tolerate no more
  *   failures than one, and the log stops if either of them fails.
  */
@@ -33,8 +34,8 @@ export interface WantedConfiguration {
 }
 
 /**
- * Returns the next configuration, or null if no change is needed or possible now. The result does not inherit
- * the `forced` mark.
+ * Returns the next configuration, or null if no change is needed or possible now. Only the configuration that
+ * an operator's force writes is marked as `forced`, so the result drops that mark.
  */
 export function nextConfiguration(
   { forced: _, ...configuration }: MembersControl,

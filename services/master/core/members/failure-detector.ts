@@ -1,5 +1,5 @@
 /**
- * Decides which members are believed to be up, from the time since their last message. Not only acks count,
+ * Decides which members are believed to be up, from the time since their last message. Any message counts,
  * so a member that is slow to append stays Healthy as long as it sends heartbeats.
  *
  *     Unknown (at the start) ──not heard while this node listened for unhealthyAfterMs──▶ Unhealthy
@@ -11,8 +11,8 @@
  */
 
 /**
- * The status of a member. Unknown means that the member has not been heard yet, and is not overdue. Suspected
- * members still count as alive, so a member that was never heard does not pass through Suspected.
+ * The status of a member. Unknown means that the member has not been heard yet, and is not overdue. A member
+ * that is never heard goes straight to Unhealthy, because Suspected would count as alive.
  */
 export type MemberStatus = 'Unknown' | 'Healthy' | 'Suspected' | 'Unhealthy';
 

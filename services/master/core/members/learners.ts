@@ -4,8 +4,8 @@
  * A node is normally ready only as a voter of a committed configuration, so that a log whose nodes are all
  * ready survives the loss of one node. But a promotion may have to wait for another member, because the
  * voters do not stay at an even number (configuration-change.ts). A member that has caught up then becomes a
- * learner, provided that some other member remains unready. So the last member to catch up is ready only as a
- * voter, in whatever order the nodes are probed.
+ * learner, but only if some other member remains unready. The last member to catch up therefore has to wait
+ * for its vote. So the nodes do not all look ready too early, in whatever order they are probed.
  */
 import type { Voter } from '#protocol/record';
 import { includesVoter } from '#protocol/voters';
@@ -25,14 +25,15 @@ export function hasUnreadyMember(members: readonly MemberProgress[], learners: r
 }
 
 /**
- * Returns the new list of learners. A promoted learner stays on the list until it has caught up with its
- * promotion, so that its readiness does not flap.
+ * Returns the new list of learners. A learner that has become a voter stays on the list until it has caught
+ * up with the configuration that promoted it, so that its readiness does not flap.
  */
 export function nextLearners(members: readonly MemberProgress[], learners: readonly Voter[]): readonly Voter[] {
   const kept = members.filter(
     (each) => includesVoter(learners, each) && each.isUp && !(each.isVoter && each.isCaughtUp),
   );
-  // If no member is unready, a lagging learner is itself what delays its promotion, so it stops being ready.
+  // If no member is unready, a learner that lags waits for no other member. Only its own lag delays its
+  // promotion, so it is dropped.
   const next = hasUnreadyMember(members, kept) ? kept : kept.filter((each) => each.isVoter || each.isCaughtUp);
   for (const member of members) {
     const isWaiting = member.isUp && member.isCaughtUp && !member.isVoter && !next.includes(member);

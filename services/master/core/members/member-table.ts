@@ -52,8 +52,8 @@ export class MemberTable {
    */
   private readonly rolledBack = new Map<string, string>();
   /**
-   * The store of each member's last logged join. A member repeats its join until it knows a master, and this
-   * map keeps the repeats out of the log output.
+   * The store that each member named in its last traced join. A member repeats its join until it knows a
+   * master, and the repeats are not traced.
    */
   private readonly joined = new Map<string, string>();
 
@@ -180,7 +180,7 @@ export class MemberTable {
     this.tracker.forget(node);
   }
 
-  /** Records the join of a member that has started or reconnected, and logs it unless it is a repeat. */
+  /** Records the join of a member that has started or reconnected, and traces it unless it is a repeat. */
   recordJoin(voter: Voter & { readonly lastIndex: number; readonly lastEpoch: number }, out: MasterEffect[]): void {
     const { node, store, lastIndex, lastEpoch } = voter;
     const isNew = this.recordStore(voter);
@@ -191,8 +191,8 @@ export class MemberTable {
   }
 
   /**
-   * Records the store that a message names as the member's newest, because the member's join may have been
-   * lost. The member's control queue is exclusive, so no message from its former process arrives later.
+   * Makes the sender's store the member's newest store. A join may be lost, so this is also done for other
+   * messages. The member's control queue is exclusive, so no message from its former process arrives later.
    * @returns true if the store replaces a different one that was known before
    */
   recordStore(voter: Voter): boolean {

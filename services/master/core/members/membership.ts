@@ -69,8 +69,8 @@ export class Membership {
    * Whether this node must leave the leadership to other nodes.
    *
    * A promotable node must do so if an operator has removed it. A master with a fixed role must do so if the
-   * log is run by promotable nodes and it is not one of them. By leading, it would enlarge the configuration
-   * for good.
+   * log is run by promotable nodes and it is not one of them. If it led, it would add itself to the
+   * configuration, and would stay there as an extra node.
    */
   get isOutsider(): boolean {
     const { node } = this.self;
@@ -89,8 +89,8 @@ export class Membership {
     // A promotable node may have no SECONDARIES, because the log names the other nodes.
     const usesSettings = !this.settings.promotable || this.settings.secondaries.length > 0;
     const secondaries = usesSettings ? this.settings.secondaries : members;
-    // SECONDARIES may omit the bootstrap node. That omission matters only on a node that could bootstrap a
-    // log itself.
+    // SECONDARIES usually omits the node that bootstrapped the log, which is a member after a failover. A
+    // promotable node therefore tolerates unlisted members, unless it could bootstrap a log itself.
     const mayOmit = this.settings.promotable === true && this.settings.bootstrap === 'never';
     const { everVoters } = this.outline;
     const named = [...new Set([...members, ...secondaries])].filter((node) => !removed.includes(node));
@@ -175,8 +175,9 @@ export class Membership {
   }
 
   /**
-   * Returns the latest time since which a majority of the voters has been heard, or -Infinity if there is
-   * none. If this node is a voter, it counts as heard now.
+   * Returns the time at which this node last had contact with a majority of the voters: each voter of that
+   * majority has been heard at or after that time. This node counts as heard now. Returns -Infinity if no
+   * majority has been heard.
    */
   majorityHeardAt(now: number): number {
     const { table, self } = this;
@@ -255,7 +256,7 @@ export class Membership {
   }
 
   /**
-   * Applies an operator's request to admit or remove a node to the wanted members.
+   * Updates the wanted members for an operator's request to admit or remove a node.
    * @returns the answer if nothing changes, or null if a new configuration has to follow
    */
   want({ type, node }: Pick<ChangeMember, 'type' | 'node'>): Unchanged | null {

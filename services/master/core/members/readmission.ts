@@ -18,7 +18,7 @@
  * A lock that was lost and taken again is trusted once a majority of the voters has answered a read round
  * that began under it. Those voters had elected no other master by then. An ordinary ack proves nothing,
  * because it may have been sent before a vote. A standby may have collected votes from a minority meanwhile,
- * but it discards them when it loses the lock, and campaigns anew under the next one (phases/candidate.ts).
+ * but it does not carry them over to its next lock, under which it campaigns anew (phases/candidate.ts).
  */
 import type { MembersControl, Voter } from '#protocol/record';
 import { includesVoter } from '#protocol/voters';
@@ -30,7 +30,8 @@ import type { Membership } from './membership';
 /** The voters of a readmission that waits for the broker to confirm the lock. */
 interface Proposal {
   /**
-   * The number that matches a confirmation to its proposal. An earlier confirmation may predate these stores.
+   * The number of the proposal, which the broker's confirmation carries too. It is unrelated to read rounds.
+   * The confirmation of an earlier proposal does not count, because it may be older than these stores.
    */
   readonly round: number;
   readonly voters: readonly Voter[];
@@ -45,8 +46,11 @@ export class Readmission {
   private inMemory: readonly Voter[] = [];
   private hasHeardPromotable = false;
   /**
-   * The epoch of this master's last campaign, the value of `locksTaken` for the lock that is trusted, and
-   * whether a node has reported a higher epoch while this master led.
+   * The state of this master's last campaign:
+   *
+   * - `epoch` is the epoch for which it requested votes.
+   * - `lock` identifies the trusted lock by its value of `BrokerLink.locksTaken`.
+   * - `isOutbid` is true if a node has reported a higher epoch while this master led.
    */
   private voteRequest = { epoch: 0, lock: 0, isOutbid: false };
   private proposal: Proposal | null = null;
@@ -103,8 +107,8 @@ export class Readmission {
   }
 
   /**
-   * Proposes to readmit the members whose new stores have caught up. A proposal with a further store gets a
-   * new round.
+   * Proposes to readmit the members whose new stores have caught up. If that adds a store to the pending
+   * proposal, a new round begins.
    * @returns the round for which the broker has to confirm the lock, or null if no member can be readmitted
    */
   propose(commitIndex: number): number | null {

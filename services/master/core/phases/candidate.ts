@@ -2,8 +2,8 @@
  * Runs a master as Raft's candidate, for one epoch.
  *
  * election/campaign.ts counts the votes and fetches missing records. This file acts on the campaign's
- * verdict: the node becomes the leader, or returns to standby. It also guards the wins that no other node's
- * vote backs: those of a sole voter, a bootstrap and a force.
+ * verdict: the node becomes the leader, or returns to standby. A sole voter, a bootstrap and a force can win
+ * without a majority of the nodes, so they must pass further checks (`mustAwaitMembers`, `mustConfirmLock`).
  */
 import { extendsLog } from '#protocol/identity';
 import { trace } from '#protocol/trace';
@@ -45,6 +45,7 @@ export class Candidate implements Phase {
         if (event.begin === 'best') campaign.force();
         return this.poll(step);
       case 'lockConfirmed':
+        // A confirmation with a round belongs to a leader's readmission, not to this campaign.
         return event.round === undefined && raft.state.broker.hasLock ? this.poll(step, true) : undefined;
       case 'connected':
         return campaign.sendVoteRequest(now, out);
@@ -57,8 +58,10 @@ export class Candidate implements Phase {
       case 'storeFailed':
         return event.fatal ? undefined : this.abandon(step);
       case 'up':
+        // This node has just taken the lock.
         return this.votesEndWithLock ? raft.becomeStandby(step) : undefined;
       case 'locked':
+        // Another process has the lock.
         return raft.becomeStandby(step);
       default:
         return;
@@ -111,9 +114,9 @@ export class Candidate implements Phase {
   }
 
   /**
-   * Returns whether a reachable node has not yet described its log, which it does only in a vote. The plan of
-   * a force waits for that description. A node may be unable to vote, so the wait ends after
-   * `unhealthyAfterMs`.
+   * Returns whether a reachable node has not yet described its log, which it does only in a vote. An
+   * operator's force waits for that description (forced-recovery.ts). A node may be unable to vote, so the
+   * wait ends after `unhealthyAfterMs`.
    */
   awaitsLogReport(now: number): boolean {
     const { listening, settings } = this.raft.state;
@@ -215,8 +218,8 @@ export class Candidate implements Phase {
   private abandon(step: Step): void {
     const { hasSpace, force } = this.raft.state;
     this.raft.becomeStandby(step);
-    // With a full disk, another campaign would fail too, and would keep the node that has the records from
-    // being elected.
+    // With a full disk, another campaign would fail too. Releasing the lock lets a node that has the records
+    // be elected.
     if (!hasSpace && !force.keepsLock(step.now)) this.raft.releaseLock(step);
   }
 }

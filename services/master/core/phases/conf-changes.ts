@@ -33,7 +33,8 @@ export class ConfChanges {
 
   /** Admits an unknown node that has sent a message, if the membership is open. */
   admitJoining(message: MemberMessage, step: Step): void {
-    // Heartbeats count too: a node that already follows this epoch and finds its queue sends no join.
+    // Heartbeats count too, because a node sends no join if it already follows this epoch and its queue
+    // exists.
     if (message.type !== 'join' && message.type !== 'heartbeat') return;
     // A node that is too old for the log's format would raise the quorum without ever counting towards it.
     if (message.knowsStreams !== true && this.state.log.outline.formatIndex !== null) return;
@@ -70,7 +71,8 @@ export class ConfChanges {
     const { open, commitIndex, canChangeConfiguration } = this.leadership;
     const { membership } = this.state;
     if (open) membership.promotions.target.sample(now, commitIndex);
-    // A change that is about to be committed may give the waiting members their votes.
+    // The learners stay as they are while a change is about to be committed, because that change may give the
+    // waiting members their votes.
     if (!canChangeConfiguration && membership.hasMajority) return false;
     return membership.promotions.updateLearners(commitIndex);
   }

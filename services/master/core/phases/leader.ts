@@ -28,7 +28,8 @@ export class Leader implements Phase {
   readonly leadership: Leadership;
   readonly publisher: Publisher;
   /**
-   * Detects that this leader cannot commit. It is null if the nodes cannot elect a master without the lock.
+   * The watch that detects when this leader cannot commit. It is null without pre-votes, because no other
+   * node can then be elected while this leader holds the lock.
    */
   readonly stalls: StallWatch | null;
   readonly transfer: LeaderTransfer;
@@ -113,7 +114,8 @@ export class Leader implements Phase {
         return this.tickHeartbeat(event.syncs, step);
       case 'busy':
         this.stalls?.setBusy(event.isBusy);
-        // A large request may block the event loop before the next tick, so the members are warned at once.
+        // A large request may block the event loop before the next tick. So the members are told at once that
+        // this leader is busy, and may be silent for longer than usual.
         return event.isBusy && this.stalls !== null ? this.announceToMembers(step) : undefined;
       case 'connected':
       case 'declared':
@@ -169,8 +171,9 @@ export class Leader implements Phase {
   }
 
   /**
-   * Whether this node has led under the lock that it holds now. A deposed leader releases the lock only if it
-   * has. If it has just taken the lock back, its rival has already had the chance to take it.
+   * Whether this node has led under the lock that it holds now. A deposed leader normally releases such a
+   * lock, so that its rival can take it (raft.ts). It keeps a lock that it has only just taken back, because
+   * the rival has already had its chance.
    */
   get hasLedUnderLock(): boolean {
     return this.state.broker.hasLock && this.state.broker.locksTaken === this.ledUnder;
@@ -187,8 +190,8 @@ export class Leader implements Phase {
 
   progress(): number | null {
     const { open, commitIndex, durableIndex } = this.leadership;
-    // If enough voters are up, the missing acks are only late. And releasing the lock would prevent a
-    // readmission.
+    // The leader keeps the lock if it waits for no acks, or if enough voters are up and their acks are only
+    // late. It also keeps the lock for a readmission, which needs the lock without a break.
     const keepsLock = (open && commitIndex >= durableIndex) || this.state.membership.hasEnoughVoters || this.canReadmit;
     return keepsLock ? null : commitIndex;
   }
@@ -222,8 +225,8 @@ export class Leader implements Phase {
     return new Leadership({ epoch, reign }, self, parts, {
       forced: force.isBranchForced,
       restoredAt: force.restoredAt,
-      // These branches are given up. Only a forced leader can lack records of the log that its vote request
-      // named.
+      // `lost` lists the branches that the vote request named, but of which this log has no records. Only a
+      // forced leader can have such branches.
       lost: held === null || requestedLog === null ? [] : branchesBetween(held, requestedLog),
       format: bootstrapFormat(this.state, now),
       withoutQuorum: !settings.quorumAppend,
@@ -233,10 +236,11 @@ export class Leader implements Phase {
 
   /**
    * Appends the first records of the epoch, unless the log has them. Ticks repeat the call, in case the write
-   * has failed. The first configuration may then name other members than before.
+   * has failed.
    */
   private writeOpening({ out }: Step): void {
     this.leadership.begin(this.state.membership.wanted, out);
+    // These records may include a configuration, whose members may differ from those of a failed attempt.
     this.state.membership.followConfiguration();
   }
 
@@ -308,8 +312,8 @@ export class Leader implements Phase {
     const checksum = report.type === 'heartbeat' ? log.checksumAt(report.index) : null;
     const wholeIndex = log.wholeIndexOf(report);
     const hasMoved = membership.table.recordPosition(report, checksum, step.out, wholeIndex);
-    // A member may know a higher commit index from an earlier leader. It counts as far as the member holds
-    // this log.
+    // A member may know a higher commit index from an earlier leader. This leader adopts that index, but only
+    // up to the last record that the member shares with it.
     const commit = report.type === 'heartbeat' && membership.table.agrees(report.node) ? (report.commit ?? 0) : 0;
     if (log.recordCommit(Math.min(commit, wholeIndex))) step.out.push({ do: 'visible' });
     if (!hasMoved) return;

@@ -37,9 +37,9 @@ export type PhaseEvent =
   /** This node can send again. */
   | { readonly type: 'connected' }
   /**
-   * A tick arrives as these three events, in order, because each may change the phase. First a candidate or
-   * leader may end, then a standby may campaign, and then a leader announces itself. `campaign` also follows
-   * `connected`.
+   * A tick arrives as these three events, in this order, because each may change the phase. On `tickElection`
+   * a candidate or leader may leave its phase, on `campaign` a standby may become a candidate, and on
+   * `tickHeartbeat` a leader announces itself. A `campaign` event is also sent after `connected`.
    */
   | { readonly type: 'tickElection' }
   | { readonly type: 'campaign'; readonly reign: string }

@@ -17,10 +17,12 @@ import type { Leadership, PendingTrim } from '../leadership/leadership';
 import { refused } from '../refusals';
 import type { MasterState } from '../state';
 
-/** The time for which a request waits for full disks to store its record, or for the nodes to purge. */
+/**
+ * The timeout of a trim request whose record cannot be committed because disks are full, or whose purge some
+ * node has not confirmed.
+ */
 const WAIT_MS = 20_000;
 
-/** Every method adds its effects to `step.out`. */
 export class Trimming {
   constructor(
     private readonly state: MasterState,
@@ -60,7 +62,7 @@ export class Trimming {
     const { trims } = this.leadership;
     if (trims.all.length === 0) return;
     const { log, hardState } = this.state;
-    // A trim takes effect only when the saved commit index covers it. A client is waiting, so the index is
+    // A trim record takes effect when the saved commit index covers it. A client is waiting, so the index is
     // saved at once.
     if (trims.all.some(({ index }) => index > hardState.current.commit && index <= log.durableCommitIndex))
       hardState.saveCommit(step);
@@ -80,6 +82,7 @@ export class Trimming {
     if (before === 1 || (before <= log.recordedFirstSeq && event.purge !== true))
       return { outcome: 'done', first: firstSeq };
     if (before > commitSeq + 1) return { outcome: 'not-committed', commit: commitSeq };
+    // Trimming entries that are not in the committed stream yet would leave a gap for the stream's readers.
     if (published !== undefined && before > firstSeq && before - 1 > published)
       return { outcome: 'not-published', published: Math.max(published, firstSeq - 1) };
     const nodes = this.unableNodes(event);
@@ -89,13 +92,17 @@ export class Trimming {
   /**
    * Returns the nodes that prevent a trim, because they may be unable to follow a trimmed log.
    *
-   * An older release would reject everything from the first trim record on, and an in-memory node could never
-   * catch up after a restart. So before the first trim record, every member must have said that it can
-   * follow.
+   * A node of an older release would reject every record from the first trim record on. An in-memory node
+   * could never catch up after a restart. So before the first trim record, every member must have said that
+   * it can follow.
    *
-   * A silent member is tolerated only if the trim cannot stop it. An unrecorded trim writes no record, and a
-   * further trim record does no new harm. In a log of format 3 every member understands trim records, so a
-   * silent member does not block a purge or the remedy for a full disk.
+   * A member that has not said so yet is tolerated in three cases, in which the trim cannot stop its
+   * replication:
+   *
+   * - The trim is unrecorded, so it writes no record.
+   * - The log already has a trim record, so another one does no new harm.
+   * - The trim is a purge or the remedy for a full disk, and the log has format 3. Every member of such a log
+   *   understands trim records.
    */
   private unableNodes({ purge = false, isUnrecorded = false }: TrimLog): readonly string[] {
     const { log, membership, settings, self } = this.state;
@@ -121,6 +128,8 @@ export class Trimming {
     const { idRetention = null } = this.state.settings;
     const retainedIdsFrom = idRetention === null ? 1 : Math.min(first, commitSeq + 1 - idRetention);
     const idsFrom = Math.max(retainedIdsFrom, outline.idsFromAt(lastIndex));
+    // `lastInput` is the last trimmed entry that a consumer may need. The trimmed entries after it are
+    // consumers' positions and fences.
     const found = lastInputIn({ first: before, lastInput: event.lastInput }, first);
     const lastInput = Math.min(found, this.state.log.lastInputBelow(first));
     this.leadership.trim({ first, idsFrom, purge: isPurge ? before : purged, lastInput }, out);
