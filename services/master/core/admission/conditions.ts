@@ -78,10 +78,10 @@ export class Conditions {
 
   /** Checks an atomic append, and returns either its versions or the first condition that is not met. */
   check({ entries, expectedSeq, checks = NO_CHECKS }: Append): Admitted | AppendAnswer {
-    const { lastSeq: head } = this.log;
+    const { lastSeq } = this.log;
     const isPlain = checks.length === 0 && entries.every(isPlainContent);
     if (!isPlain && !this.isUpgraded) return { outcome: 'not-upgraded' };
-    if ((expectedSeq ?? head) !== head) return { outcome: 'wrong-expected-seq', head };
+    if ((expectedSeq ?? lastSeq) !== lastSeq) return { outcome: 'wrong-expected-seq', head: lastSeq };
     return isPlain ? WITHOUT_STREAMS : this.checkUnit(entries, checks);
   }
 

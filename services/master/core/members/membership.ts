@@ -35,13 +35,12 @@ export class Membership {
   /** The promotions of the current leadership. A new leadership replaces the object. */
   promotions: Promotions;
   private readonly self: Voter;
-  /** The wanted members. */
-  private names: readonly string[] = [];
+  private wantedMembers: readonly string[] = [];
   /**
    * The cached value of `configuration`, which every step reads, and the stored configuration that it came
    * from.
    */
-  private read: { readonly stored: MembersControl; readonly configuration: MembersControl } | null = null;
+  private cached: { readonly stored: MembersControl; readonly configuration: MembersControl } | null = null;
 
   constructor(
     private readonly settings: MasterCoreSettings,
@@ -116,7 +115,7 @@ export class Membership {
   }
 
   get wanted(): readonly string[] {
-    return this.names;
+    return this.wantedMembers;
   }
 
   /**
@@ -229,7 +228,7 @@ export class Membership {
   wantAll(): void {
     const { removed } = this;
     const names = new Set([...this.members, ...this.settings.secondaries]);
-    this.names = [...names].filter((node) => !removed.includes(node));
+    this.wantedMembers = [...names].filter((node) => !removed.includes(node));
   }
 
   /** Forgets the positions and promotions of the members when a leadership begins. */
@@ -249,9 +248,9 @@ export class Membership {
    * @returns true if the node has been added
    */
   admit(node: string): boolean {
-    if (!this.settings.openMembership || this.names.includes(node) || node === this.settings.node) return false;
+    if (!this.settings.openMembership || this.wantedMembers.includes(node) || node === this.settings.node) return false;
     if (this.removed.includes(node)) return false;
-    this.names = [...this.names, node];
+    this.wantedMembers = [...this.wantedMembers, node];
     return true;
   }
 
@@ -263,9 +262,9 @@ export class Membership {
     const isMember = this.members.includes(node);
     if (node === this.settings.node) return { outcome: 'own-node' };
     if (type === 'remove' && !isMember) return { outcome: 'unknown' };
-    if (type === 'admit' && isMember && this.names.includes(node)) return { outcome: 'done', isNew: false };
-    const others = this.names.filter((each) => each !== node);
-    this.names = type === 'admit' ? [...others, node] : others;
+    if (type === 'admit' && isMember && this.wantedMembers.includes(node)) return { outcome: 'done', isNew: false };
+    const others = this.wantedMembers.filter((each) => each !== node);
+    this.wantedMembers = type === 'admit' ? [...others, node] : others;
     return null;
   }
 
@@ -303,7 +302,7 @@ export class Membership {
   }
 
   wantedConfiguration(commitIndex: number): WantedConfiguration {
-    const { self, names: members, promotions } = this;
+    const { self, wantedMembers: members, promotions } = this;
     return {
       self,
       members,
@@ -319,11 +318,11 @@ export class Membership {
   get configuration(): MembersControl {
     const { members: stored } = this.outline.newestConfiguration();
     if (stored === null) return { control: 'members', voters: [this.self], members: [] };
-    if (this.read?.stored !== stored) {
+    if (this.cached?.stored !== stored) {
       const { nodes: _, ...rest } = stored;
-      this.read = { stored, configuration: { ...rest, members: othersOf(stored, this.self.node) } };
+      this.cached = { stored, configuration: { ...rest, members: othersOf(stored, this.self.node) } };
     }
-    return this.read.configuration;
+    return this.cached.configuration;
   }
 
   /**
