@@ -50,8 +50,8 @@ export function hasFiller(bytes: Buffer): boolean {
 }
 
 /**
- * Detects bytes that reach too briefly into an unreadable sector for `hasFiller`. Valid UTF-8 never ends with
- * the filler byte.
+ * Returns whether the last byte is filler. `hasFiller` misses a record that has only its last one or two
+ * bytes in an unreadable sector. Valid UTF-8 never ends with the filler byte.
  */
 export function endsInFiller(bytes: Buffer): boolean {
   return bytes.at(-1) === FILLER;
@@ -59,8 +59,8 @@ export function endsInFiller(bytes: Buffer): boolean {
 
 /**
  * Returns whether a header at this file offset lies partly in an unreadable sector. A header is binary, so it
- * may begin or end with a filler byte by chance. One or two filler bytes therefore count only if they are the
- * header's whole share of a sector.
+ * may begin or end with a filler byte by chance. One or two filler bytes therefore count only if a sector
+ * boundary separates them from the rest of the header.
  */
 export function isUnreadableHeader(header: Buffer, offset: number): boolean {
   const boundary = SECTOR_BYTES - (offset % SECTOR_BYTES);
@@ -130,6 +130,8 @@ function tolerant(file: OpenFile, name: string, openDirect: () => Promise<OpenFi
       }
     },
     write: (bytes, at) => file.write(bytes, at).catch((error: unknown) => rewrite(error, bytes, at)),
+    // A truncation within a bad sector fails like a partial write. So that sector is written whole, and the
+    // truncation is repeated.
     truncate: (size) =>
       file
         .truncate(size)

@@ -20,8 +20,8 @@ import { blockBytesOf } from './block-size';
 const BALLAST_BYTES = 2 * 1024 * 1024;
 export const BALLAST_PARTS = 8;
 /**
- * The files of one part, which makes 40 inodes in all. A purge may need about 25 at once, for the pieces of a
- * split segment, index runs and small files.
+ * The number of files in each part. All parts together occupy 40 inodes. A purge may need about 25 at once,
+ * for the pieces of a split segment, index runs and small files.
  */
 const PART_FILES = 5;
 const NAMES = Array.from({ length: BALLAST_PARTS }, (_, part) =>
@@ -33,12 +33,11 @@ const PROBE = 'probe';
 
 export interface Ballast {
   /**
-   * Creates the missing files of the ballast, provided that its size in bytes and one inode for each part
-   * stay free besides. Resolves with false if the disk lacks the space. Other errors are ignored, so it never
-   * rejects.
+   * Creates the missing files of the ballast, but only if a margin stays free afterwards. The margin is as
+   * many bytes as the whole ballast has, and one inode for each part. Resolves with false if the disk lacks
+   * the space. Other errors are ignored, so it never rejects.
    *
-   * @param mustSpare checks that spare space even if no file is missing, and confirms the bytes by a test
-   * write
+   * @param mustSpare checks the margin even if no file is missing, and confirms its bytes by a test write
    */
   hold(mustSpare: boolean): Promise<boolean>;
   /** Removes up to this many parts. Resolves with false if nothing was removed, and never rejects. */

@@ -27,8 +27,8 @@ export function parseCheckedLine(bytes: Buffer): { readonly value: unknown } | n
 }
 
 /**
- * Parses stored metadata. Returns null if the text is not JSON or is nested too deeply. The number of members
- * is not limited, because an outline grows with every epoch and a valid store must always open.
+ * Parses stored metadata. Returns null if the text is not JSON or is nested too deeply. The number of JSON
+ * members is not limited, because an outline grows with every epoch and a valid store must always open.
  */
 export function parseMetadata(text: string): { readonly value: unknown } | null {
   try {

@@ -2,13 +2,14 @@
  * Watches the free space of the store's disk, and makes the store refuse entries before the disk is really
  * full. It calls statfs once a second, and subtracts the entries written in between.
  *
- * - The *reserve* is the configured minimum of free space. It is kept for votes, control records, entries
- *   without which the log cannot commit, and the machine's other programs.
+ * - The *reserve* is the configured minimum of free space. It is kept for votes, control records and the
+ *   machine's other programs. A few entries may use it too, such as those that the log has already accepted
+ *   and must replicate in order to commit.
  * - A *shortage* is the state in which entries are refused. It begins when they would reach into the reserve,
  *   or when the disk is exhausted.
  * - A disk is *exhausted* once it has refused a write, or has almost nothing free. It then takes no entry
- *   until the ballast (ballast.ts) is complete and as much space again is free. Only essential writes, such
- *   as those of a vote, a trim or a repair, may release the ballast.
+ *   until the ballast (ballast.ts) is restored, and free space of the ballast's size remains. Only essential
+ *   writes, such as those of a vote, a trim or a repair, may release the ballast.
  *
  * Some file systems do not report their free space: statfs fails, or reports no blocks at all, as on some
  * FUSE and shared folders. No minimum applies there.
@@ -57,7 +58,7 @@ export interface DiskSpace {
   close(): Promise<void>;
 }
 
-/** A disk without a minimum. */
+/** A `DiskSpace` that measures nothing and never refuses a write. */
 export const UNLIMITED: DiskSpace = {
   shortage: null,
   take: () => undefined,

@@ -1,7 +1,7 @@
 /**
- * Defines the file operations that the disk store uses as an interface, and implements them with Node's fs.
- * The crash tests substitute a test double, which can stop at each operation, forget what was not synced, and
- * tear a write in progress.
+ * Defines an interface for the file operations of the disk store, and implements it with Node's fs. The crash
+ * tests substitute a test double, which can stop at each operation, forget what was not synced, and tear a
+ * write in progress.
  *
  * Positions are always explicit, so there is no hidden file offset. A write either writes all its bytes or
  * rejects. A rejected write may have written a part, so the caller must truncate back to its last good end.
@@ -51,7 +51,7 @@ export interface OpenDirectory {
   close(): Promise<void>;
 }
 
-/** The operations on names. `nodeFileSystem` is the real implementation. */
+/** The operations that take a path. `nodeFileSystem` is the real implementation. */
 export interface FileSystem {
   /** Makes the folder and its missing parents, durably. */
   makeDirectory(path: string): Promise<void>;
@@ -78,7 +78,7 @@ const FLAGS = { create: 'w+', read: 'r', write: 'r+' } as const;
 
 /**
  * Writes of at most this size are made synchronously. They only reach the kernel's page cache, which takes a
- * few microseconds, whereas the round trip to libuv's thread pool takes thirty. A sync waits for the disk, so
+ * few microseconds, whereas the round trip to libuv's thread pool takes 30 µs. A sync waits for the disk, so
  * it always runs in the pool.
  */
 const SMALL_WRITE_BYTES = 64 * 1024;
@@ -147,8 +147,8 @@ class NodeFile implements OpenFile {
 }
 
 /**
- * A file that is only read. It is opened and closed synchronously, which takes a few microseconds instead of
- * thirty for a round trip to the thread pool.
+ * A file that is only read. It is opened and closed synchronously, which takes a few microseconds. A round
+ * trip to the thread pool would take 30 µs.
  */
 class ReadFile extends NodeFile {
   override async close(): Promise<void> {

@@ -24,8 +24,8 @@ export interface SavedControls extends Pick<OutlineFacts, 'epochs' | 'controls'>
 
 export interface KnownControls extends SavedControls {
   /**
-   * The number of committed control records according to the saved hard state, or undefined if that does not
-   * say. A lower `count` means that controls.json is incomplete.
+   * The number of committed control records according to promise.json, or undefined if that file is damaged
+   * or lacks the number. A lower `count` means that controls.json is incomplete.
    */
   readonly committedCount: number | undefined;
 }
@@ -57,8 +57,8 @@ type HoleEnd = { readonly index: number; readonly seq: number | undefined };
  * Extends the outline across a hole. Each record up to `end` counts as an entry, unless it is a known control
  * record.
  *
- * Returns false if the hole may hide an unknown control record. The caller must then truncate the outline
- * again.
+ * Returns false if the hole may hide an unknown control record. The caller must then remove the records that
+ * this call has added to the outline.
  */
 export function bridgeHole(outline: LogOutline, end: HoleEnd, known: KnownControls): boolean {
   const controls = new Map(known.controls.map(({ index, control }) => [index, control]));
@@ -82,6 +82,8 @@ export function bridgeHole(outline: LogOutline, end: HoleEnd, known: KnownContro
  * Returns the index of the last trimmed record according to the saved hard state, or 0 if nothing is trimmed.
  */
 export function trimmedIndexOf(outline: OutlineView, { commit, trimmed }: HardState): number {
+  // The trim point comes from the committed trim records, or from the hard state if that names a later seq of
+  // the same log.
   const first = Math.max(outline.firstSeqAt(commit), trimmed?.log === outline.identity ? trimmed.first : 1);
   return first === 1 ? 0 : Math.min((outline.indexOf(first) ?? Number.POSITIVE_INFINITY) - 1, commit);
 }

@@ -12,7 +12,7 @@ import { type ScanPosition, scanFile } from '../format/frame-scan';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment, startFault } from '../format/segment';
 import { type OpenFile, readRange, withFile } from '../io/file-system';
 
-/** The log up to the record that was the last durable one when the checkpoint was made. */
+/** The durable part of the log at the time of a checkpoint. */
 export interface CoveredLog {
   /** The segments in ascending order, each with the position after its last record. */
   readonly segments: readonly (ScanPosition & { readonly firstIndex: number })[];
@@ -33,9 +33,9 @@ export function coveredLogOf(segments: readonly Segment[]): CoveredLog {
 }
 
 /**
- * Resolves with the covered segments, marked as `unread`, or with null if the files do not match the
- * checkpoint. Segments that were dropped after the checkpoint are skipped. Rejects with the system error of a
- * file operation.
+ * Resolves with the covered segments, or with null if the files do not match the checkpoint. The segments are
+ * marked as `unread`, because most of their frames are not verified. Segments that were dropped after the
+ * checkpoint are skipped. Rejects with the system error of a file operation.
  *
  * @param names the segment files after `base`, in ascending order
  */
@@ -60,7 +60,8 @@ export async function confirmedSegments(
     confirmed.push(segment);
     before = segment;
   }
-  // If the covered log ends exactly at the synced marker, their checksums must agree.
+  // The synced marker (format/sync-marker.ts) names a durable record and its running CRC. If the covered log
+  // ends with that record, the two CRCs must agree.
   const contradictsMarker = before.lastIndex === location.synced.index && before.running !== location.synced.running;
   return contradictsMarker ? null : confirmed;
 }

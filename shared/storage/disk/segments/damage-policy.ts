@@ -13,8 +13,9 @@
 import type { DamagedRange } from './damaged-ranges';
 
 /**
- * The most holes that a store may have. A disk with more is failing, so it gets a set-aside, which counts
- * towards replacing the disk.
+ * The most holes that a store may have. A disk with more is failing, so the store gets a set-aside instead.
+ * Unlike a hole, that repair counts towards the limit at which a node asks for a new disk
+ * (services/node/host/host.ts).
  */
 export const HOLES_MAX = 1_024;
 /** The size limit of a hole, which a repair holds in memory. It allows for two of the largest records. */
@@ -23,7 +24,8 @@ const HOLE_BYTES_MAX = 32 * 1024 * 1024;
 /** The findings of the survey (repair/survey.ts) about a store that does not open. */
 interface DamagedStore {
   /**
-   * The store needs a new id, because a force has abandoned records or the store is known to have lost some.
+   * The store needs a new id, because it is known to have lost records, or because an operator has forced the
+   * log to continue without some of them.
    */
   readonly isRenewalAsked: boolean;
   /** store.json and promise.json are intact, and the segments belong to this store. */

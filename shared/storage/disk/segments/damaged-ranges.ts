@@ -27,8 +27,8 @@ export interface DamagedRange {
 }
 
 /**
- * The position at which the frames end. Without `running`, the index and the offset are only upper bounds.
- * The index is infinite if nothing is known about it.
+ * The position at which the frames end. `running` is the running CRC there. If it is absent, the index and
+ * the offset are only upper bounds. The index is infinite if nothing is known about it.
  */
 export type FramesEnd = Omit<ScanPosition, 'running'> & { readonly running?: number | undefined };
 
@@ -46,8 +46,8 @@ interface Chain {
 }
 
 /**
- * The limit allows several chains for each hole that a store may have. Choosing among them takes quadratic
- * time.
+ * The most chains that a search collects, because choosing among them takes quadratic time. It allows several
+ * chains for each hole that a store may have.
  */
 const CHAINS_MAX = 4_096;
 /** A lower bound for the size of a frame, since every record holds a seq and an epoch. */
@@ -56,8 +56,9 @@ const FRAME_BYTES_MIN = FRAME_HEADER_BYTES + 20;
 const TURN_BYTES = 1024 * 1024;
 
 /**
- * Returns the damaged ranges between `start` and `end`, in ascending order. Damage that no known checksum
- * follows, such as a torn tail, is omitted. Rejects with the system error of the read.
+ * Returns the damaged ranges between `start` and `end`, in ascending order. A range needs a known running CRC
+ * at its end, so damage without one, such as a torn tail, is omitted. Rejects with the system error of the
+ * read.
  */
 export async function findDamagedRanges(file: OpenFile, start: ScanPosition, end: FramesEnd): Promise<DamagedRange[]> {
   return damagedRangesIn(await readRange(file, start.offset, end.offset - start.offset), start, end);
@@ -68,11 +69,13 @@ export async function damagedRangesIn(bytes: Buffer, start: ScanPosition, end: F
   const chains = await findChains(bytes, start, end);
   const { running } = end;
   const longest = bestBefore(chains, null) as Chain;
-  // If the next segment is lost, this file ends with an earlier record than `end.index` says.
+  // If the next segment is lost, `end.index` comes from a later segment and is too high. The longest chain
+  // then reaches the end of the file, and no chain has a higher index.
   const endsFile = longest.end.offset === end.offset && chains.every((each) => each.end.index <= longest.end.index);
   const isEndUnknown = !Number.isFinite(end.index) || endsFile;
-  // The best last chain reaches the end with the expected checksum. The second best leaves space for the
-  // frames that are missing up to the end, and those frames are then a damaged range.
+  // The last chain is chosen in this order: a chain that reaches `end` with the expected CRC, a chain that
+  // leaves space for the frames that are missing up to `end`, or the longest chain. In the second case, the
+  // missing frames are a damaged range if the CRC at `end` is known.
   const whole = chains.find((each) => each.end.offset === end.offset && each.end.running === running);
   const partial = whole !== undefined || isEndUnknown ? null : bestBefore(chains, end);
   let chain = whole ?? partial ?? longest;
@@ -98,8 +101,8 @@ export function seqBefore({ seq, kind }: Pick<FoundFrame, 'seq' | 'kind'>): numb
 }
 
 async function findChains(bytes: Buffer, start: ScanPosition, end: FramesEnd): Promise<Chain[]> {
-  // `foundIn` lets only the frame of `lastIndex` reach the end. If that index is unknown, one more byte lets
-  // any frame do so.
+  // `foundIn` rejects a frame that reaches the end of the span, unless its index is `lastIndex`. If that
+  // index is unknown, the span is made one byte longer, so that the last frame of the file is still accepted.
   const span = { position: start, end: end.offset + Number(!Number.isFinite(end.index)), lastIndex: end.index };
   const chains: Chain[] = [{ header: null, end: start, previous: null, bytes: 0 }];
   for (const [frame, isIntact] of framesIn(bytes, start)) {
@@ -137,11 +140,12 @@ function bestBefore(chains: readonly Chain[], next: FramesEnd | null): Chain | n
 }
 
 /**
- * Returns the end of the damaged range that begins at `before`, where `bytes` begin too.
+ * Returns the end of the damaged range that begins at `before`. `bytes` hold the file from `before` on, and
+ * `header` is the first intact header after the damage.
  *
- * A record is verified with the checksum of the frame before it, so the range normally includes the frame of
- * `header`. But if only one frame is damaged, its checksum may be recoverable, and the range then ends with
- * it.
+ * Verifying a record needs the running CRC of the previous frame. That frame is damaged, so the range
+ * normally includes the frame of `header` too. But if only one frame is damaged, its CRC may be recoverable.
+ * The range is then just that one frame.
  */
 function endOf(bytes: Buffer, before: ScanPosition, header: FoundFrame): ScanPosition {
   if (header.index !== before.index + 2) return header;

@@ -25,7 +25,8 @@ import { isHole } from './damage-policy';
 import { type DamagedRange, type FramesEnd, findDamagedRanges, seqBefore } from './damaged-ranges';
 
 /**
- * The progress of a scan: the index that it has reached, and its position in the bytes of all segment files.
+ * The progress of a scan. `records` is the last index that it has reached, and `bytes` is its position within
+ * the total size of the segment files.
  */
 export interface ScanProgress {
   readonly records: number;
@@ -62,10 +63,11 @@ export interface ScanParams extends StoreLocation {
   readonly covered?: readonly Segment[];
   /** The store id that the segment headers must have. If it is null, the first intact header decides. */
   readonly storeId: string | null;
+  /** The *synced marker*, which says how far the log is known to be durable (format/sync-marker.ts). */
   readonly synced: SyncedUpTo;
   /**
-   * The saved commit index. A bad frame up to this index is never taken for a torn write, even if the marker
-   * lags.
+   * The saved commit index. A bad frame up to this index is never taken for a torn write, even if the synced
+   * marker has not reached that frame.
    */
   readonly commit: number;
   /** The saved control records. Without them, the scan treats no damage as a hole. */
@@ -161,6 +163,7 @@ export class LogScan {
       if (isUnwritten && next === undefined && Math.max(synced.index, commit) <= lastIndex) this.tornBytes = size;
       else if (!this.passes('damaged-header', name, 0, headerFault(header, 0))) return null;
     } else {
+      // `add` returns the set, whose first element is the id in the first intact header.
       const [firstId = ''] = this.storeIds.add(start.storeId);
       const fault = startFault(start, { storeId: storeId ?? firstId, lastIndex, running });
       if (fault !== null && !this.passes('wrong-header', name, 0, `it ${fault}`)) return null;
@@ -176,8 +179,8 @@ export class LogScan {
     const visit = (frame: Frame): boolean => this.takeFrame(frame, segment);
     const report = (at: number) => onChunk({ records: outline.lastIndex, bytes: bytesBefore + at, bytesTotal });
     let end = await scanFile(file, segment.endPosition, size, visit, report);
-    // A `short` stop may be a hole too, because the length in a misplaced header may reach past the end of
-    // the file.
+    // A frame that seems to reach past the end of the file (`short`) may be a hole too. Its header may come
+    // from a sector that the disk has written to the wrong place.
     while (end.stop === 'bad' || end.stop === 'short') {
       const hole = await this.skipHole(file, end, await this.endOf(segment, size, next));
       if (hole === null) break;
@@ -185,6 +188,7 @@ export class LogScan {
       onHole?.(hole, segment);
       end = await scanFile(file, hole.after, size, visit, report, RESUMED_CHUNK_BYTES);
     }
+    // `takeFrame` has stopped the scan at a fault, which it has already reported.
     if (end.stop === 'enough') return false;
     segment.endAt(end);
     // Only the last segment can end with a torn write or with unused space.

@@ -6,9 +6,9 @@
  *
  *     patch.json gets the new sector ─▶ the sector is written and synced ─▶ patch.json is removed
  *
- * A crash before patch.json is durable leaves the sector untouched. After a later crash, the next open
- * repeats the write from patch.json (`finishPatch`). The sectors in between hold only bytes that are being
- * replaced, so they need no journal.
+ * A crash before patch.json is durable leaves the sector untouched. Once the file is durable, the next open
+ * can repeat the write from it (`finishPatch`). The sectors between the first and the last hold only bytes
+ * that are being replaced, so they need no journal.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -50,8 +50,8 @@ interface Journal extends Omit<Patch, 'bytes' | 'framesEnd'> {
  * Writes the patch durably, and skips unchanged sectors at both ends. Resolves with false if the disk then
  * does not return what was written. Nothing else may write to the log meanwhile.
  *
- * Rejects with a `StorageError`; after `full`, the caller should repeat the patch. Rejects with `Unreadable`,
- * and changes nothing, if the patch shares a sector with unreadable records.
+ * Rejects with a `StorageError`. If its code is `full`, the caller should repeat the patch. Rejects with
+ * `Unreadable`, and changes nothing, if the patch shares a sector with unreadable records.
  */
 export async function patchSegment(location: StoreLocation, patch: Patch): Promise<boolean> {
   const { fileSystem, directory } = location;
@@ -107,8 +107,8 @@ async function changedSectors(disk: OpenFile, start: number, sectors: Buffer): P
 }
 
 /**
- * Returns the error for a missing segment. It is not fatal, because the scrub may restore the file from an
- * open descriptor.
+ * Returns the error for a missing segment. It is not fatal: if this process still has the deleted file open,
+ * the scrub can restore it.
  */
 export function missingFault(name: string): Error {
   return repairingFault(`${name} is missing`);
@@ -122,8 +122,8 @@ export async function finishPatch(location: StoreLocation): Promise<void> {
   const { fileSystem, directory } = location;
   const names = (await fileSystem.list(directory)).filter((name) => name.startsWith(JOURNAL));
   if (names.length === 0) return;
-  // After a kill, the journal's name may not be durable yet. A power loss during the write below could then
-  // tear the sector and lose the journal too.
+  // The previous process may have been killed before it synced the folder. A power loss during the write
+  // below could then tear the sector and lose the journal too.
   await fileSystem.syncDirectory(directory);
   const journal = (await unlessDamaged(readSmallFile(fileSystem, { directory, name: JOURNAL }))) as Journal | null;
   const synced = await readSynced(fileSystem, join(directory, MARKER));

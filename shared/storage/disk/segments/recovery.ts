@@ -2,9 +2,10 @@
  * Recovers the log from the segment files at open. It scans the part that no checkpoint covers (log-scan.ts),
  * and truncates a torn tail. It tolerates holes and damaged segment headers, and rejects on any other fault.
  *
- * Records after the synced marker may read as intact and yet not be on the disk: after a failed fsync, the
- * kernel may mark unwritten pages as clean, and those pages outlive the process. So recovery writes these
- * records again and syncs them before they count as durable.
+ * The *synced marker* (format/sync-marker.ts) says how far the log is known to be durable. Later records may
+ * read as intact and yet not be on the disk: after a failed fsync, the kernel may mark unwritten pages as
+ * clean, and those pages outlive the process. So recovery writes these records again and syncs them before
+ * they count as durable.
  */
 import { join } from 'node:path';
 import { damagedFault } from '#storage/storage-fault';
@@ -50,8 +51,8 @@ export async function recoverLog(options: RecoveryOptions): Promise<LogScan> {
 }
 
 /**
- * Finishes an interrupted drop. A drop saves the new base before it removes the segments up to that base, so
- * a crash in between leaves such segments. If the segment after the base is missing, this removes nothing and
+ * Removes any segments up to the base. They remain after a crash during a *drop*, which saves a new base and
+ * then deletes the trimmed segments. If the segment after the base is missing, this removes nothing and
  * throws `damaged`.
  */
 async function removeDropped({ fileSystem, directory, base }: RecoveryOptions): Promise<void> {

@@ -1,7 +1,8 @@
 /**
  * Replaces a file by a copy of itself, read from an open descriptor. There are two uses:
  *
- * - The scrub restores a segment or an index run that is missing or damaged on the disk.
+ * - A segment or an index run was deleted, replaced or damaged on the disk, but still reads intact through
+ *   the descriptor that this process has open. The scrub then restores the file.
  * - A write or truncation would destroy unreadable bytes of a segment, which may be intact and become
  *   readable again. So the *original* file moves into a set-aside folder, and the log continues on a copy
  *   that has filler (io/bad-sectors.ts) in place of those bytes.
@@ -27,7 +28,8 @@ export interface Rewrite {
   readonly name: string;
   /**
    * The name under which the copy is written. The default is `<name>.new`, which `finishRewrite` handles for
-   * segments. Any other name must be one that every open removes.
+   * segments. A crash can leave the copy behind, so other code at open must remove a copy with any other
+   * name.
    */
   readonly temporary?: string;
   /** The number of bytes to copy. The default is the size of the source. */

@@ -1,22 +1,24 @@
 /**
  * Presents the segment files as one log that can be appended to, read and truncated. It deals in files and
- * bytes, and knows nothing of the hard state, the write queue or ids.
+ * bytes, and knows nothing of the hard state, the write queue or ids. A *drop* deletes whole segments from
+ * the start of the log.
  *
  * A single writer (writer.ts) calls `appendGroup`, `truncateAfter`, `split`, `rollAfter` and `rewrite`, one
  * at a time. Reads may come at any moment (reading/segment-reader.ts, reading/scattered-reader.ts).
  *
  * A new segment is created only after the previous one is synced, so only the last segment can have a torn
- * tail. While groups are small, the last file is extended ahead with zeros, because a sync is much faster if
- * the file size is unchanged. The zeros are truncated before the next segment is created, at `close`, and by
- * the next open.
+ * tail. While groups are small, the last file is preallocated with zeros (the *zeros ahead*), because a sync
+ * is much faster if the file size is unchanged. The zeros are truncated before the next segment is created,
+ * at `close`, and by the next open.
  *
  * A truncation takes three steps. A crash at any moment leaves the old end, the new end, or the end of a
  * segment between the two.
  *
- * 1. The synced marker is lowered durably. Otherwise the next open would take the shorter log for damage.
+ * 1. The synced marker (format/sync-marker.ts) is lowered durably. Otherwise the next open would take the
+ *    shorter log for damage.
  * 2. The later segments are removed, last one first. Each removal is synced, so that a crash leaves no gap.
- * 3. The remaining segment is truncated and synced. If the new end is its start, it stays as an empty file,
- *    because a concurrent drop may be removing all segments before it.
+ * 3. The last remaining segment is truncated and synced. Its file stays even if it then has no record,
+ *    because a concurrent drop may be removing all earlier segments.
  */
 import { join } from 'node:path';
 import { Distribution, DURATIONS_S } from '#process/distribution';
@@ -45,8 +47,8 @@ import { type Piece, splitSegment } from './split';
 import { type Between, type Pace, type SegmentFiles, type VerifiedLog, verifyFrames } from './verifier';
 
 /**
- * A group counts as small if the zeros ahead are at least this many times its size. Writing the zeros is
- * extra work, which pays off only if they serve several groups.
+ * Zeros are written ahead only if they have space for at least this many groups of the current size. Writing
+ * the zeros is extra work, which pays off only if they serve several groups.
  */
 const SMALL_SHARE = 8;
 
@@ -66,7 +68,6 @@ interface SegmentedLogOptions {
   readonly base: LogPoint;
 }
 
-/** The durable log of a store. Positions are indexes; `running` is a CRC-32. */
 export class SegmentedLog {
   /** The last segment's file, open for writing, or null until a write needs it. */
   private active: OpenFile | null = null;
@@ -78,7 +79,7 @@ export class SegmentedLog {
   /** The truncation or rewrite that is under way, or else the last one. */
   private changing: Promise<void> = Promise.resolve();
   private readonly verified: Omit<VerifiedLog, 'withSegment'>;
-  /** The last dropped record. All segments come after it. */
+  /** The last record before the first segment. Its index is 0 if nothing was dropped. */
   base: LogPoint;
   /** The durations of the syncs in `appendGroup`, in seconds. */
   readonly syncs = new Distribution(DURATIONS_S);
@@ -164,8 +165,8 @@ export class SegmentedLog {
     const kept = this.segments.filter(({ firstIndex }) => firstIndex <= index + 1).at(-1) as Segment;
     const position =
       index < kept.firstIndex ? kept.positionBefore(index) : await this.reader.positionBehind(kept, index);
-    // The folder and the file are opened before any change, so that a lack of descriptors cannot stop it
-    // halfway.
+    // The folder and the file are opened before any change, so that a lack of descriptors cannot stop the
+    // truncation halfway.
     await withFile(openDirectory(this.options.fileSystem, this.options.directory, what), async (folder) => {
       const file = await this.openOrFault(kept, what);
       this.changing = this.fatalIfFails(what, () => this.truncateTo(index, { kept, position, file, folder }));
@@ -203,7 +204,7 @@ export class SegmentedLog {
     return this.reader.read(segment, rangeOf(segment, from, limits));
   }
 
-  /** Adds at least one more of the records at `indexes` to the sink (see `ScatteredReader.read`). */
+  /** Reads the next few of the records at `indexes` into the sink (see `ScatteredReader.read`). */
   readScattered(indexes: readonly number[], within: Within, sink: RecordSink, onRecord: OnRecord): Promise<void> {
     return this.scattered.read(indexes, within, sink, onRecord);
   }
@@ -240,8 +241,9 @@ export class SegmentedLog {
   }
 
   /**
-   * Returns the last record after which the log still has at least `bytes`, or the base if the log is
-   * smaller. The result is rounded down to a read point.
+   * Returns the highest index after which the log still has at least `bytes`, or the base if the log is
+   * smaller. The result is rounded down to a *read point*, a frame whose position is known
+   * (format/read-points.ts).
    */
   indexKeeping(bytes: number): number {
     let wanted = bytes;
@@ -252,11 +254,9 @@ export class SegmentedLog {
     return this.base.index;
   }
 
-  /**
-   * If the read points here are too sparse, this also starts a search that makes the next call more precise.
-   */
   private indexKeepingIn(segment: Segment, bytes: number): number {
     const position = segment.positionKeeping(bytes);
+    // If the read points are too sparse here, a background search adds a point for the next call to use.
     if (segment.isFar(position.index + 1)) this.reader.approachOffset(segment, position, bytes).catch(() => undefined);
     return position.index;
   }
@@ -280,7 +280,8 @@ export class SegmentedLog {
 
   /**
    * Calls `use` with the file that this process has open for the segment, even if that file has been deleted
-   * or replaced on the disk. The writer may close the file, so no other caller may keep it across an `await`.
+   * or replaced on the disk. The writer may close the file at any time, so `use` may keep it across an
+   * `await` only if it runs as a task of the writer.
    */
   withOwnFile<T>(segment: Segment, use: (file: OpenFile) => Promise<T>): Promise<T> {
     return this.active !== null && segment === this.segments.at(-1)

@@ -1,8 +1,9 @@
 /**
- * Splits a segment in two, so that a drop can end in the middle of a file (operations/dropping.ts).
+ * Splits a segment in two. Trimmed records are dropped by deleting whole segments, so a split is needed if
+ * the trim point lies in the middle of a file (operations/dropping.ts).
  *
  * The frames after the split point, the *piece*, are copied into a new segment, and the old file is then
- * truncated. A long segment is split repeatedly from its end, so each step needs only the free space for its
+ * truncated. A long segment is split repeatedly from its end, so each split needs only the free space for its
  * own piece.
  *
  * Every record is in some segment at every moment. The steps, and what the next open does after a crash, are:
@@ -13,7 +14,7 @@
  * 3. The old file is truncated and synced.
  * 4. split.json is removed.
  *
- * Every release can open the log that results from a finished split.
+ * A finished split leaves only ordinary segments, so older releases can open the log too.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';

@@ -1,6 +1,7 @@
 /**
- * Verifies the frames of a segment while the store is open, and adds their read points. The scrub and the
- * search for holes use it.
+ * Verifies the frames of a segment while the store is open. The scrub and the search for holes use it. Along
+ * the way, it records frame positions as *read points*, at which later reads can start
+ * (format/read-points.ts).
  *
  * A concurrent truncation may change the bytes under the scan. So a failed scan first waits for any
  * truncation under way. The failure counts only if the segment is still in the log and was not truncated
@@ -15,7 +16,8 @@ import type { OpenFile } from '../io/file-system';
 const CHUNK_BYTES = 256 * 1024;
 
 /**
- * Throttles a verification, which awaits it with the size of each chunk. Resolving with false stops the work.
+ * Throttles a verification. It is called with the size of each verified chunk, and the next chunk waits for
+ * its promise. The result false stops the verification.
  */
 export type Pace = (bytes: number) => Promise<boolean>;
 
@@ -29,14 +31,15 @@ export interface VerifiedLog {
   pathOf(segment: Segment): string;
   /** Calls `read` with the segment's open file. Rejects with a `StorageError`. */
   withSegment<T>(segment: Segment, read: (file: OpenFile) => Promise<T>): Promise<T>;
-  /** Resolves when no truncation is under way. */
+  /** Resolves when the current truncation or rewrite, if any, has ended. */
   changeEnds(): Promise<void>;
 }
 
 /**
- * Verifies the frames between two positions. Resolves with false if `pace` has stopped the work. Resolves
- * with true if the frames are intact, or if the segment was truncated or dropped meanwhile. Rejects with a
- * `DamagedFrame`, or with another `StorageError`.
+ * Verifies the frames between two positions. Resolves with false if `pace` has stopped the work, and with
+ * true if the frames are intact. It also resolves with true, without a verdict, if the segment has left the
+ * log or its `generation` has changed meanwhile. Rejects with a `DamagedFrame`, or with another
+ * `StorageError`.
  */
 export async function verifyFrames(
   log: VerifiedLog,

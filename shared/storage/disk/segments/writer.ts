@@ -126,8 +126,8 @@ export class GroupWriter {
   }
 
   /**
-   * Stops the writer permanently, and rejects all queued work. The store also calls this for faults in other
-   * files.
+   * Stops the writer permanently, and rejects all queued work. The store also calls this after a fatal fault
+   * outside the segments, such as a failed write of the hard state.
    */
   fail(failure: StorageError): void {
     this.failure ??= failure;

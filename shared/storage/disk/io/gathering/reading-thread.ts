@@ -20,8 +20,9 @@ const FIELDS = 3;
 
 /**
  * The thread's program. It is a string, because a node is shipped as one bundled file. For each batch, the
- * program replies with the number of ranges that it has read completely. The first error or short read ends
- * the batch, and the caller reads the remaining ranges itself.
+ * program replies with the number of ranges that it has read completely. It checks the deadline before every
+ * fourth range. The first error or short read also ends the batch, and the caller reads the remaining ranges
+ * itself.
  */
 const PROGRAM = `
 const { readSync } = require('node:fs');

@@ -28,8 +28,8 @@ export class KeptLock {
   }
 
   /**
-   * Makes all further writes of the store fail, which interrupts a salvage. The next start resumes the
-   * salvage.
+   * Makes all further writes of the store fail. A node that is stopping calls this to interrupt a repair of
+   * its store, which may take minutes. The next start resumes the repair.
    */
   revoke(): void {
     this.isRevoked = true;

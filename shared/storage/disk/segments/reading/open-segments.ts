@@ -9,8 +9,8 @@ import type { FileSystem, OpenFile } from '#storage/disk/io/file-system';
 import { storageFault } from '#storage/storage-fault';
 
 /**
- * The most files that are kept open, which is enough for 2 GiB of log. They count against the descriptors
- * that the HTTP server leaves to the rest of the process.
+ * The most files that are kept open, which is enough for 2 GiB of log. They must fit into the descriptors
+ * that the HTTP server reserves for the rest of the process (shared/http/server.ts).
  */
 const KEPT_MAX = 32;
 
@@ -28,8 +28,8 @@ export interface Lease {
 
 export class OpenSegments {
   /**
-   * The number of completed reads. `withSegment` counts itself; a caller that takes a lease must count its
-   * reads.
+   * The number of completed reads. `withSegment` increments it, but a caller that takes a lease directly must
+   * add its own reads.
    */
   readCount = 0;
   private readonly kept = new Map<Segment, Lease>();

@@ -53,8 +53,8 @@ export class DecodedRecords extends RecordSink {
 /** The initial size of the buffer, which is enough for a short stream. */
 const FIRST_BYTES = 8 * 1024;
 /**
- * A margin on the projected size. Later records tend to be a little longer, because their seqs and versions
- * have more digits.
+ * When the buffer grows, the size of the remaining records is projected from the earlier ones, times this
+ * factor. Later records tend to be a little longer, because their seqs and versions have more digits.
  */
 const SLACK = 1.1;
 

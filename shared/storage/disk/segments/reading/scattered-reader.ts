@@ -1,9 +1,12 @@
 /**
  * Reads records that lie far apart in the log, such as the entries of one stream.
  *
- * For each record it reads the small range between the two read points around that record. Ranges that touch
- * are merged into one *piece*, and all pieces go to the `Gatherer` in one call. The wanted records are
- * verified in full; of the other frames in a piece, only the headers are.
+ * A segment knows the positions of only some frames, its *read points* (format/read-points.ts). So a record
+ * is read with its whole *span*, the range between the two read points around it. If the span is long, the
+ * file is first searched for a nearer point.
+ *
+ * Spans that touch are merged into one *piece*, and all pieces go to the `Gatherer` in one call. The wanted
+ * records are verified in full. In the other frames of a piece, only the headers are verified.
  */
 
 import { FRAME_HEADER_BYTES, Frame, readFrameHeader } from '#storage/disk/format/frame';
@@ -38,6 +41,7 @@ export type OnRecord = (index: number, buffer: Buffer, start: number, end: numbe
 
 /**
  * Consecutive frames that hold `count` of the wanted records, beginning with the record at `indexes[start]`.
+ * The frames begin at the read point `scanPosition`, whose offset in the file is `position`.
  */
 interface Piece extends FileRange {
   readonly lease: Lease;
@@ -58,8 +62,8 @@ interface ScatteredParts {
 
 export class ScatteredReader {
   /**
-   * `frame` and `bounds` are reused for each piece to avoid garbage, which was measured at a third of a
-   * read's cost.
+   * `frame` and `bounds` are reused for each piece. In a measurement, garbage caused a third of a read's
+   * cost.
    */
   private readonly frame = new Frame();
   private readonly bounds: number[] = [];
@@ -126,6 +130,7 @@ export class ScatteredReader {
         piece?.lease.segment === segment &&
         scanPosition.offset <= piece.position + piece.length &&
         end >= piece.position;
+      // A span that lies completely within the piece adds no bytes.
       bytes += touches && scanPosition.offset >= piece.position && end <= piece.position + piece.length ? 0 : length;
       if (piece !== undefined && bytes > READ_BYTES_MAX) return;
       // This is an estimate, because a span does not say how large each of its records is.
@@ -141,7 +146,10 @@ export class ScatteredReader {
     }
   }
 
-  /** Verifies the piece's records, and notes in `bounds` where each begins and ends, in the order of the file. */
+  /**
+   * Verifies the piece's wanted records, and stores their start and end in `bounds`, in the order of the
+   * file.
+   */
   private locate(piece: Piece, indexes: readonly number[], buffer: Buffer, start: number, end: number): void {
     const { frame, bounds } = this;
     let { index, running } = piece.scanPosition;

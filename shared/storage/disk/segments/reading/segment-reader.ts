@@ -23,7 +23,10 @@ const SHORT_RECORDS = 1_024;
 /** `approachOffset` begins to look for a frame this many bytes before its target. */
 const AHEAD_BYTES = 8 * 1024;
 
-/** The records to read: `from` and at most up to `last`. They must be durable and in one segment. */
+/**
+ * The records to read. The read begins at `from`, and ends at `last` or earlier. All these records must be
+ * durable and in one segment.
+ */
 interface ReadRange extends Pick<ReadLimits, 'allocate'> {
   readonly from: number;
   readonly last: number;
@@ -44,7 +47,10 @@ export class SegmentReader {
     if (damaged !== null) throw new DamagedFrame(this.files.pathOf(segment), damaged);
   }
 
-  /** Tries to add a read point after `position`, a little more than `bytes` before the end of the segment. */
+  /**
+   * Tries to add a read point that is a little more than `bytes` before the end of the segment. The search
+   * covers the range from the read point `position` to the next one.
+   */
   async approachOffset(segment: Segment, position: ScanPosition, bytes: number): Promise<void> {
     const { generation } = segment;
     const span = segment.spanOf(position.index + 1);
@@ -144,8 +150,9 @@ export class SegmentReader {
     const wanted = segment.offsetBehind(last) - position.offset;
     const needed = segment.offsetBehind(from) - position.offset;
     const chunk = Math.min(READ_CHUNK_BYTES, maxBytes);
-    // An unread segment may have no read points ahead. The read then ends inside a frame, and the next read
-    // searches for that frame.
+    // The read should end at a read point within the chunk. But if the open has skipped the segment
+    // (`unread`), there may be no such point. The read then ends inside a frame, and the next read searches
+    // for that frame.
     const enough = segment.unread === null ? segment.offsetWithin(position, chunk) - position.offset : chunk;
     const buffer = allocate(Math.max(needed, Math.min(wanted, enough)));
     const count = await this.files.withSegment(segment, (file) => file.read(buffer, position.offset));

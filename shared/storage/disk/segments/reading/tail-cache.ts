@@ -47,8 +47,8 @@ export class TailCache {
   }
 
   /**
-   * Evicts the oldest records down to the size limit, but none after `stableIndex`. The record that crosses
-   * the limit stays, because a large entry would otherwise be evicted before its receipt is built.
+   * Evicts the oldest records, but none after `stableIndex`. A record stays if the cache would fall below its
+   * size limit without it. Otherwise a large entry would be evicted before its receipt is built.
    */
   evict(stableIndex: number): void {
     let first = this.firstIndex;
@@ -56,8 +56,8 @@ export class TailCache {
       const rest = this.bytes - costOf(this.records[this.dropped] as LogRecord);
       if (rest < this.bytesMax) break;
       this.bytes = rest;
-      // The slot is cleared at once. Otherwise an array that compaction has discarded in V8's old generation
-      // would keep the record alive until a full garbage collection.
+      // The slot is cleared at once, instead of by the compaction below. V8 may keep the replaced array until
+      // a full garbage collection, and that array would keep the record alive.
       this.records[this.dropped] = undefined;
       this.dropped += 1;
       first += 1;
