@@ -118,7 +118,7 @@ class MeasuredDiskSpace implements DiskSpace {
     const left = this.freeBytes - bytes;
     if (freeBytesMin > 0 && left < freeBytesMin) {
       this.refusedBytes = Math.min(bytes, REFUSED_BYTES_MAX);
-      this.become(this.facts());
+      this.setShortage(this.describeShortage());
     }
     const fitsReserve = mayUseReserve && !this.isExhausted && left >= freeBytesMin / FLOOR_SHARE;
     if (this.shortage !== null && !fitsReserve) throw tooLittleSpace('the log was not extended', this.shortage);
@@ -178,7 +178,7 @@ class MeasuredDiskSpace implements DiskSpace {
     this.isExhausted ||= this.freeBytes < EXHAUSTED_BYTES;
     const needed = freeBytesMin + (this.shortage === null ? 0 : Math.max(RESUME_BYTES, this.refusedBytes));
     const isShort = this.isExhausted || (freeBytesMin > 0 && this.freeBytes < needed);
-    this.become(isShort ? this.facts() : null);
+    this.setShortage(isShort ? this.describeShortage() : null);
     this.timer = setTimeout(() => void this.measure(), MEASURE_MS).unref();
   }
 
@@ -191,15 +191,15 @@ class MeasuredDiskSpace implements DiskSpace {
   private exhaust(): void {
     this.isExhausted = true;
     this.freeBytes = 0;
-    if (!this.isClosed) this.become(this.facts());
+    if (!this.isClosed) this.setShortage(this.describeShortage());
   }
 
-  private facts(): Shortage {
+  private describeShortage(): Shortage {
     const freeBytes = Number.isFinite(this.freeBytes) ? this.freeBytes : 0;
     return { freeBytes, freeBytesMin: this.options.freeBytesMin };
   }
 
-  private become(shortage: Shortage | null): void {
+  private setShortage(shortage: Shortage | null): void {
     const isChange = (shortage === null) !== (this.shortage === null);
     this.shortage = shortage;
     if (shortage === null) this.refusedBytes = 0;

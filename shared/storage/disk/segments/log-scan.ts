@@ -150,7 +150,7 @@ export class LogScan {
     const { running } = this.segments.at(-1) ?? base;
     const segment = new Segment({ firstIndex: lastIndex + 1, running }, spacingFor(this.bytesTotal));
     if (name !== segment.name) {
-      this.passes('records', name, null, `it should begin with record ${lastIndex + 1}: a segment is missing`);
+      this.reportFault('records', name, null, `it should begin with record ${lastIndex + 1}: a segment is missing`);
       return null;
     }
     const header = await readRange(file, 0, SEGMENT_HEADER_BYTES);
@@ -161,12 +161,12 @@ export class LogScan {
       // write, unless the segment should hold synced or committed records.
       const isUnwritten = size < header.length || (size === header.length && hasUnwrittenSector(header, 0));
       if (isUnwritten && next === undefined && Math.max(synced.index, commit) <= lastIndex) this.tornBytes = size;
-      else if (!this.passes('damaged-header', name, 0, headerFault(header, 0))) return null;
+      else if (!this.reportFault('damaged-header', name, 0, headerFault(header, 0))) return null;
     } else {
       // `add` returns the set, whose first element is the id in the first intact header.
       const [firstId = ''] = this.storeIds.add(start.storeId);
       const fault = startFault(start, { storeId: storeId ?? firstId, lastIndex, running });
-      if (fault !== null && !this.passes('wrong-header', name, 0, `it ${fault}`)) return null;
+      if (fault !== null && !this.reportFault('wrong-header', name, 0, `it ${fault}`)) return null;
     }
     this.segments.push(segment);
     return segment;
@@ -193,7 +193,7 @@ export class LogScan {
     segment.endAt(end);
     // Only the last segment can end with a torn write or with unused space.
     if (end.stop === 'end' || (next === undefined && (await this.isUnfinished(file, end, size)))) return true;
-    return this.passes('records', segment.name, end.offset, end.fault || 'the file ends inside it');
+    return this.reportFault('records', segment.name, end.offset, end.fault || 'the file ends inside it');
   }
 
   /**
@@ -203,7 +203,10 @@ export class LogScan {
     const { directory, outline, synced, onFrame } = this.params;
     const { index, epoch, seq, kind, offset } = frame;
     const contradictsMarker = index === synced.index && frame.running !== synced.running;
-    if (contradictsMarker && !this.passes('marker', segment.name, offset, 'it is not the one that was made durable'))
+    if (
+      contradictsMarker &&
+      !this.reportFault('marker', segment.name, offset, 'it is not the one that was made durable')
+    )
       return false;
     try {
       const control = kind === FrameKind.control ? decodeRecord(index, frame.bytes).control : null;
@@ -213,7 +216,7 @@ export class LogScan {
       const what = cause instanceof Error ? cause.message : String(cause);
       if (cause instanceof UnknownControlError) throw laterVersionFault(`${directory}: ${what}`, cause);
       outline.truncateAfter(index - 1);
-      return this.passes('records', segment.name, offset, what);
+      return this.reportFault('records', segment.name, offset, what);
     }
     segment.noteFrame(frame);
     return true;
@@ -273,7 +276,7 @@ export class LogScan {
   }
 
   /** Reports a fault at the next record, and returns whether the scan continues. */
-  private passes(kind: LogFault['kind'], file: string, offset: number | null, what: string): boolean {
+  private reportFault(kind: LogFault['kind'], file: string, offset: number | null, what: string): boolean {
     const { outline, onFault } = this.params;
     return onFault({ kind, file, offset, record: outline.lastIndex + 1, what }) && kind !== 'records';
   }

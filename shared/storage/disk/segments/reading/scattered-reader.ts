@@ -155,7 +155,7 @@ export class ScatteredReader {
     let { index, running } = piece.scanPosition;
     for (let at = start, found = 0; found < piece.count; at += frame.size) {
       index += 1;
-      const isWanted = index === indexes[positionOf(piece, indexes, found)];
+      const isWanted = index === indexes[listIndexOf(piece, indexes, found)];
       const isWhole = at + FRAME_HEADER_BYTES <= end && readFrameHeader(buffer, at, frame) && at + frame.size <= end;
       frame.runningBefore = running;
       if (!isWhole || frame.index !== index || (isWanted && !frame.isIntact)) {
@@ -175,7 +175,7 @@ export class ScatteredReader {
   private pass(piece: Piece, indexes: readonly number[], buffer: Buffer, sink: RecordSink, onRecord: OnRecord): void {
     const { bounds } = this;
     for (let each = 0; each < piece.count; each += 1) {
-      const found = positionOf(piece, indexes, each) - piece.start;
+      const found = listIndexOf(piece, indexes, each) - piece.start;
       const index = indexes[piece.start + each] as number;
       const start = bounds[2 * found] as number;
       const end = bounds[2 * found + 1] as number;
@@ -186,10 +186,10 @@ export class ScatteredReader {
 }
 
 /**
- * Returns the position in `indexes` of the piece's nth wanted record, counted from 0 in the order of the
+ * Returns the place in `indexes` of the piece's nth wanted record, counted from 0 in the order of the
  * file.
  */
-function positionOf({ start, count }: Piece, indexes: readonly number[], nth: number): number {
+function listIndexOf({ start, count }: Piece, indexes: readonly number[], nth: number): number {
   const isDescending = count > 1 && (indexes[start] as number) > (indexes[start + 1] as number);
   return start + (isDescending ? count - 1 - nth : nth);
 }
