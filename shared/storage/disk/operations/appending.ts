@@ -92,9 +92,11 @@ export class Appending {
   readonly flushableIndex = (): number => (this.parts.writer.failure === null ? this.parts.writer.stableIndex : 0);
 
   /**
-   * Raises the format in store.json if the records include a `format` or `trim` record, and otherwise returns
-   * null. The records are written only afterwards. An older release that does not know them then refuses the
-   * store, instead of taking it for damaged.
+   * Raises the format in store.json if the records include a `format` or `trim` record. An older release that
+   * does not know such a record then refuses the store, instead of reporting damage.
+   *
+   * Returns a promise that the writer awaits before it writes the records, or null if there is no such
+   * record.
    */
   private raiseFormatFor(records: readonly LogRecord[]): Promise<void> | null {
     const kinds = records.filter(({ control }) => control !== null).map(({ control }) => control?.control);

@@ -22,8 +22,8 @@ interface ChangeParts extends StoreParts {
 
 export class StoreChanges {
   /**
-   * An operation in `orFault`, such as a snapshot or a drop, has found the disk full since the last
-   * `pruneSetAside`.
+   * Whether an operation that `orFault` runs, such as a snapshot or a drop, has failed on a full disk since
+   * the last `DiskLogStore.pruneSetAside`.
    */
   wasRefusedSpace = false;
   /** The end of the queue of small-file changes. */
@@ -100,9 +100,7 @@ export class StoreChanges {
     return this.parts.writer.inTurn(() => aroundUnreadable(this.parts, work));
   };
 
-  /**
-   * Stops the store because background work has failed, which no caller waits for. Damage is also reported.
-   */
+  /** Stops the store after a failure of background work, and calls `onDamage` if the cause is damage. */
   failInBackground(what: string, cause: unknown): void {
     if (isDamage(cause)) this.parts.onDamage(cause);
     this.parts.writer.fail(storageFault(what, cause));

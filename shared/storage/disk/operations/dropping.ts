@@ -112,8 +112,8 @@ export class Dropping {
       // The old checkpoint describes the segments before the split. A checkpoint of version 2 also holds ids
       // in clear text.
       await this.replaceCheckpoint();
-      // The drop may have removed a hole that needed a set-aside folder, and the split may have set aside
-      // another original (segments/rewrite.ts).
+      // The folders are purged again. A folder that was spared for the repair of a hole can be erased if the
+      // drop has removed that hole. The split may also have set aside another file (segments/rewrite.ts).
       unreadable = await purgeSetAside();
     }
     if (unreadable !== undefined) throw repairingFault(`${unreadable} has an unreadable file`);
@@ -133,6 +133,7 @@ export class Dropping {
   /** Removes the checkpoint durably, and starts a new one if the log is large enough. */
   async replaceCheckpoint(): Promise<void> {
     const { log, checkpoints, makeCheckpoint } = this.parts;
+    // Every checkpoint covers more than index −1.
     await checkpoints.dropAbove(-1);
     checkpoints.note(log.bytes);
     checkpoints.saveIfDue(makeCheckpoint);
@@ -142,7 +143,8 @@ export class Dropping {
    * Makes a segment begin right after the record at `index`. The caller must be inside `exclusively`.
    *
    * The later records move to new segments in pieces, from the end backwards, and holes move with them. On a
-   * full disk the pieces shrink until they fit. Nothing before the record's nearest read point is read.
+   * full disk the pieces shrink until they fit. The segment is scanned only from the last read point
+   * (format/read-points.ts) before the record, and not from its start.
    */
   async split(index: number): Promise<void> {
     const { log, holes, checkpoints, inTurn, splitBytes = PIECE_BYTES } = this.parts;

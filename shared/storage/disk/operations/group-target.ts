@@ -48,7 +48,8 @@ export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace },
     },
     async truncateAfter(index) {
       // The truncation must find the end of the record at `index`, so any damage on the way becomes a hole
-      // first. Other faults are ignored here, because the truncation reports them itself.
+      // first. If the verification fails, `positionBehind` still lets the truncation's scan begin after the
+      // preceding hole. Other faults are ignored here, because the truncation reports them itself.
       if (index > log.base.index && index < log.lastIndex)
         await holes
           .verify(log.segmentOf(index), index, async () => true)

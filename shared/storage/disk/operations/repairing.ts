@@ -51,6 +51,7 @@ export class Repairing {
     this.safeguards = new Safeguards({ ...parts, damagedIndex, fail }, parts.controlCount);
   }
 
+  /** Offers records from another node to the hole that needs them. */
   async patch(records: readonly LogRecord[], prevChecksum?: number): Promise<void> {
     this.changes.checkWritable();
     await this.changes.orFault('damaged records could not be replaced', () =>
@@ -58,6 +59,7 @@ export class Repairing {
     );
   }
 
+  /** Tries to fill the holes from this node's own sources, like `repair`, but waits for the result. */
   async reread(): Promise<void> {
     this.changes.checkWritable();
     await this.changes.orFault('a hole could not be filled', () =>
@@ -66,8 +68,8 @@ export class Repairing {
   }
 
   /**
-   * Rewrites the headers of these segments. An open can do without a header, so after a transient fault the
-   * header is left to the next scrub.
+   * Rewrites the headers of these segments. The store can open with a damaged header, so after a transient
+   * fault the header is left to the next scrub.
    */
   readonly repairHeaders = async (segments: readonly Segment[]): Promise<void> => {
     const { openSegments, report } = this.parts;

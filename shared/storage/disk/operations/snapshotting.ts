@@ -41,15 +41,16 @@ export class Snapshotting {
 
   async takeSnapshot(piece: SnapshotPiece): Promise<SnapshotProgress> {
     this.changes.checkWritable();
-    // The first piece accounts for the whole snapshot, which may use the disk's reserve.
+    // At the first piece, the free space must suffice for the whole snapshot. The disk's reserve may be used.
     if (piece.offset === 0) this.parts.space.take(piece.size, true);
     return this.changes.orFault('the snapshot could not be stored', () => this.parts.snapshots.take(piece));
   }
 
   async installSnapshot(): Promise<void> {
     const { location, setAside } = this.parts;
-    // Only a running node can tell which set-aside records it may delete, so the next open could not free
-    // their space. The node therefore keeps running until the unpacked snapshot fits.
+    // The installation is refused until the unpacked snapshot fits on the disk. A running node can make space
+    // by pruning the set-aside folders. The next open could not, because it cannot tell which of their
+    // records exist elsewhere.
     if (!setAside.isEmpty)
       await this.changes.orFault('the snapshot cannot be unpacked', () =>
         checkSpaceToUnpack(location, this.parts.log.bytes),

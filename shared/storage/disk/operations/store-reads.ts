@@ -2,8 +2,8 @@
  * Reads the records of a disk store. The newest records come from the tail cache, which has every record that
  * is not durable yet. The others come from the segment files.
  *
- * Scattered reads (`readAt`, `readEntriesAt`) also use the record cache. Repairs and backups read ranges, and
- * the scrub reads whole files, so that cache hides no damage from them.
+ * Only scattered reads (`readAt`, `readEntriesAt`) also use the record cache. Repairs, backups and the scrub
+ * make no scattered reads, so the record cache cannot hide damage on the disk from them.
  */
 import type { LogRecord } from '#protocol/record';
 import { type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '#storage/log-store';

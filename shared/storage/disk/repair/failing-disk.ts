@@ -3,9 +3,11 @@
  *
  * If store.json or promise.json is unreadable, a repair follows, and sets aside everything that it cannot
  * read. On a disk that fails every read for a while, that would empty the log although the error is
- * transient. So the open first looks for a second unreadable file. A read error in either of the two files
- * starts the search, because the page cache may still hold the other file. A single unreadable file counts as
- * a bad sector, and is repaired as usual.
+ * transient. So the open first looks for a second unreadable file. A single unreadable file counts as a bad
+ * sector, and is repaired as usual.
+ *
+ * The search does not wait for both store.json and promise.json to fail, because the page cache may still
+ * serve one of them on a failing disk.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';

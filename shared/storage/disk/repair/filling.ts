@@ -7,9 +7,10 @@
  * A copy may come from another node (`take`, driven by `#protocol/log/repair`) or from this node (`repair`).
  * This node has several sources:
  *
- * - The segment itself, because a read error may have passed, or only a frame header may be damaged.
+ * - The segment itself, because a read error may be transient, or only a frame header may be damaged.
  * - The segment's *original*: its earlier file, which was set aside as unreadable (segments/rewrite.ts).
- * - The tail cache, and the outline, from which control records can be encoded again.
+ * - The tail cache, which holds the newest records.
+ * - The outline, from which control records can be encoded again.
  *
  * No drop, split or other filling may run meanwhile, so the caller uses `Dropping.exclusively`.
  */
@@ -48,8 +49,8 @@ export class Filling {
   constructor(private readonly parts: FillingParts) {}
 
   /**
-   * Fills every hole for which this node has a copy, and makes sure that the next open can find the other
-   * holes again.
+   * Fills every hole for which this node has a copy. The other holes may outlast a restart, so this also
+   * makes sure that the next open can tell where each of them ends.
    */
   async repair(): Promise<void> {
     const { holes, openSegments, patch, rollAfter } = this.parts;
@@ -190,9 +191,9 @@ export class Filling {
     const isWhole = copy.index === before.index;
     const hasWrongSize = isWhole ? start.offset !== before.offset : start.offset <= before.offset;
     if (hasWrongSize) return this.widen(hole, copy, records);
-    // An unreadable sector often makes two adjacent holes, and can be overwritten in place only as a whole.
-    // Filling the first hole alone would need a copy of the entire segment. So the holes are joined, which
-    // gives the second hole one repair round to find its records too.
+    // Two adjacent holes may share an unreadable sector, which can be overwritten in place only as a whole.
+    // Filling the first hole alone would need a copy of the entire segment. So the holes are joined, and the
+    // write waits for the second hole's records. If they do not come, the next `repair` separates the holes.
     if (next?.before.index === after.index && hasFiller(old)) {
       const [both] = holes.replace([hole, next], [{ ...next, before }]) as [OpenHole];
       both.copy = { ...copy, records };
@@ -213,11 +214,12 @@ export class Filling {
 
   /**
    * Handles a verified copy whose size differs from that of its hole. Either the frames between this hole and
-   * a neighbouring hole are misplaced (segments/damaged-ranges.ts), or the segment's end or the next segment
-   * is lost.
+   * a neighbouring hole are *misplaced* (intact, but written to the wrong sector), or the segment's end or
+   * the next segment is lost.
    *
-   * The hole is merged with its neighbour, including the frames between them. If the segment has no other
-   * hole, the store gives up the hole, and this rejects with `damaged`.
+   * Merges the hole with its neighbour, including the frames between them, and resolves with true. Resolves
+   * with false if the merge is postponed. If the segment has no other hole, this makes the next open set
+   * aside the end of the log, and rejects with `damaged`.
    */
   private async widen(hole: OpenHole, copy: OpenHole['copy'], records: readonly LogRecord[]): Promise<boolean> {
     const { holes } = this.parts;
@@ -247,6 +249,7 @@ export class Filling {
     const { holes, recordAt } = this.parts;
     const { before } = hole;
     const index = wholeIndexAt((await recordAt(before.index)) ?? before);
+    // If that record lies in an earlier hole, the log must end before the earlier hole too.
     hole.keptIndex = holes.at(index)?.keptIndex ?? index;
   }
 }
@@ -276,8 +279,9 @@ function lastRecordOnDisk({ after, header }: OpenHole, copy: OpenHole['copy'], o
 }
 
 /**
- * Copies the intact frame headers of `old` into `frames`. Only the old header knows the frame's position in
- * the group in which it was first written.
+ * Copies the intact frame headers of `old` into `frames`. A header states the frame's position in the group
+ * that first wrote it, which a copy cannot know. Recovery uses that position to tell damage from a torn write
+ * (format/tail-verdict.ts).
  */
 function keepHeaders(frames: Buffer, old: Buffer, start: ScanPosition): void {
   const own = new Frame();

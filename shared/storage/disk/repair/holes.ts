@@ -1,7 +1,12 @@
 /**
  * Tracks the holes of an open store. A *hole* is a range of committed records that are damaged, and that keep
- * their place in the log. Reads stop before a hole, and a read inside it fails with `repairing`. A hole lasts
- * until a copy fills it (filling.ts), a trim drops it, or an operator abandons it.
+ * their place in the log. segments/damage-policy.ts decides which damage qualifies. Reads stop before a hole,
+ * and a read inside it fails with `repairing`. A hole lasts until a copy fills it (filling.ts), a trim drops
+ * it, or an operator abandons it.
+ *
+ * A read scans a segment from a *read point*: the known offset and checksum of a frame
+ * (format/read-points.ts). The end of each hole is made a read point, so that the records after the hole stay
+ * readable.
  *
  * Holes are known only in memory. After a restart, the open, a read or the scrub finds them again.
  */
@@ -21,8 +26,8 @@ import type { Between, Pace, SegmentFiles } from '../segments/verifier';
 import type { StoreParts } from '../store-parts';
 
 /**
- * The number of times that a read is repeated after damage which `isolate` does not confirm. Beyond that, the
- * read fails with `damaged`, and the store must be reopened.
+ * The most retries of a read that finds damage where the second read in `isolate` finds none. After these
+ * retries the read fails with `damaged`, and the store must be reopened.
  */
 export const REREADS_MAX = 8;
 
@@ -31,10 +36,11 @@ export interface OpenHole extends DamagedRange {
   /** The records that have arrived from other nodes so far, and the point in the log that they follow. */
   copy: LogPoint & { readonly records: readonly LogRecord[] };
   /**
-   * The end of the last whole unit before the hole. It is absent until the record before the hole was read.
+   * The index at which the log is truncated if the hole is abandoned: the end of the last whole unit before
+   * the hole. It is absent until the record before the hole has been read.
    */
   keptIndex?: number;
-  /** The hole includes frames that look intact but are misplaced, so it must not be narrowed again. */
+  /** The hole includes intact frames that lie at the wrong offset, so it must not be narrowed again. */
   isWidened?: true;
   /**
    * The two holes from which this hole was joined, because they share an unreadable sector. The copy of the
@@ -86,8 +92,8 @@ export class Holes {
   }
 
   /**
-   * A message for the operator about the holes and their remedies. It omits holes that a drop will remove,
-   * because they are trimmed and indexed.
+   * A message for the operator about the holes and their remedies. It omits a hole whose records are trimmed
+   * and whose postings are in the indexes, because a drop will remove such a hole.
    */
   get losses(): readonly string[] {
     const { outline, indexes } = this.parts;
@@ -171,6 +177,7 @@ export class Holes {
    */
   async positionBehind(index: number): Promise<ScanPosition> {
     const hole = this.at(index);
+    // Both branches add the read points that the scan needs. `intactAround` also throws inside a hole.
     if (hole?.after.index === index) hole.segment.addPoint(hole.after);
     else this.intactAround(index);
     return this.parts.log.positionBehind(index);
@@ -205,6 +212,8 @@ export class Holes {
     if (!(error instanceof DamagedFrame)) throw error;
     const segment = log.all.find((each) => openSegments.pathOf(each) === error.path);
     if (segment === undefined) return;
+    // The generation changes if the segment is truncated, split or searched while this call waits in the
+    // queue.
     const { generation } = segment;
     const done = this.isolating.then(() =>
       segment.generation === generation ? this.confirm(segment, source) : undefined,

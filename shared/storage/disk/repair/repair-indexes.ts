@@ -1,15 +1,15 @@
 /**
  * Repairs the id and stream indexes of a store that does not open, while its repair is planned (plan.ts).
  *
- * The next open indexes all readable records from the log again. So only the runs up to the last trimmed or
- * damaged record are kept, because the log cannot rebuild their postings. Damage in those runs is handled as
- * follows:
+ * The next open indexes all readable records from the log again. But the log cannot rebuild the postings of
+ * records that were dropped or lie in a hole. So only the runs up to the base or the last hole are kept.
+ * Damage in those runs is handled as follows:
  *
  * | Damage | Remedy |
  * | --- | --- |
  * | A block | The run is marked (indexes/runs/damage-marks.ts). Only lookups that need the block fail. |
  * | Fences, filter or trailer | They are derived from the blocks (repair-run.ts). |
- * | Anything more, or a missing run | For trimmed records, a placeholder fails every lookup in its range. |
+ * | An unusable or missing run | Up to the base, a placeholder fails every lookup in the run's range. |
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -43,6 +43,7 @@ export async function repairIndexes(
   const owner = { storeId, salt: base.salt.slice(0, SALT_LENGTH) };
   const stamps: RunStamp[] = [];
   for (const name of [IDS, STREAMS]) {
+    // The dropped records have stream postings only if the log was upgraded to streams before the base.
     const neededTo = name === IDS || isUpgraded(base) ? base.outline.lastIndex : 0;
     const kept = await repairIndex(locationOf(location, name), owner, {
       neededTo,
@@ -55,7 +56,7 @@ export async function repairIndexes(
 
 /**
  * Keeps consecutive runs from record 1 up to `keptTo`, as far as they exist, and removes all other runs. The
- * records up to `neededTo` are trimmed, so a placeholder stands in for any run that is missing there.
+ * records up to `neededTo` have left the log, so a placeholder stands in for any run that is missing there.
  */
 async function repairIndex(
   folder: StoreLocation,
@@ -95,8 +96,7 @@ async function repairIndex(
 
 /**
  * Opens the longest usable run that begins at record `from`. Unusable runs are renamed to `*.unreadable`. If
- * no run is usable, it writes a placeholder for trimmed records, or resolves with null if `from` is beyond
- * them.
+ * no run is usable, it writes a placeholder, or resolves with null if `from` is beyond `neededTo`.
  */
 async function runFrom(
   folder: StoreLocation,

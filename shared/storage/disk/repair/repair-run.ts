@@ -1,8 +1,9 @@
 /**
  * Repairs one index run that does not open, or writes a placeholder for a lost run (see repair-indexes.ts).
  *
- * A run consists of blocks of postings, followed by fences, a Bloom filter and a trailer
- * (indexes/runs/sorted-run.ts). Those three parts can be derived from intact blocks.
+ * A run consists of blocks of postings, followed by *fences* (the first 48 bits of each block's first hash),
+ * a Bloom filter and a trailer (indexes/runs/sorted-run.ts). Those three parts can be derived from intact
+ * blocks.
  */
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';

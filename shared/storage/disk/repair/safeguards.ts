@@ -32,8 +32,8 @@ export class Safeguards {
   /**
    * Queues a save, because the hard state or the holes may have changed.
    *
-   * @param disk the scrub's view of the folder. If it is given, controls.json is read again first, so that a
-   * damaged file is rewritten.
+   * @param disk the store's folder with reads that bypass the page cache, which the scrub passes.
+   * controls.json is then read again first, so that a damaged file is rewritten.
    */
   update(disk?: StoreLocation): void {
     if (this.isQueued && disk === undefined) return;

@@ -1,7 +1,7 @@
 /**
- * Installs a snapshot (snapshots/snapshot.ts) in place of a log that ends before the base of the other nodes.
- * Everything that the store has acknowledged is already committed and trimmed, so the store keeps its id and
- * its hard state.
+ * Replaces a store's log with a snapshot (snapshots/snapshot.ts). A node needs that when the other nodes have
+ * already dropped the records that it lacks. Everything that the store has acknowledged is then committed and
+ * trimmed, so the store keeps its id and its hard state.
  *
  * The running store only writes `salvage.json` (`beginInstallation`), and the next open does the rest. The
  * old log is deleted before the snapshot is unpacked, so that the snapshot can use its space. `salvage.json`
@@ -12,9 +12,9 @@
  * The file also holds the store id and the hard state, and it is removed last. After a crash in either phase,
  * the next open can therefore start the installation again.
  *
- * Releases up to 0.3 used the same file for repairs: they moved the store into a subfolder and copied its
- * intact prefix back, which could never finish on a small disk. `undo` reverts such a repair, and the open
- * then repeats it in place (plan.ts).
+ * The names of the phases come from releases up to 0.3, which used the same file for repairs. They moved the
+ * store into a subfolder and copied its intact prefix back, which could never finish on a small disk. `undo`
+ * reverts such a repair, and the open then repeats it in place (plan.ts).
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -42,7 +42,7 @@ import type { Belongings, Finding } from './plan';
 /** The reason why a store was repaired or replaced. `snapshot` stands for `LogStore.installSnapshot`. */
 export type SalvageReason = Finding['why'] | 'snapshot';
 
-/** The content of salvage.json. */
+/** The content of salvage.json: an unfinished installation, or an older release's unfinished repair. */
 export interface Salvage {
   readonly phase: 'moving' | 'copying';
   readonly why: SalvageReason;

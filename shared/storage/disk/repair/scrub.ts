@@ -3,8 +3,10 @@
  *
  * The scrub verifies what the next start will read. So it opens each file by its name, and bypasses the page
  * cache. Damaged records become holes (holes.ts). Any other damage is repaired by rewriting the file, if this
- * process still has the content in memory, in the page cache or through an open descriptor. Reopening the
- * store would lose that intact copy, or be misled by it.
+ * process still has the content in memory, in the page cache or through an open descriptor.
+ *
+ * Reopening the store would not help in that case. The reopen would lose the intact copy, or read that copy
+ * from the page cache and miss the damage.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -116,8 +118,8 @@ export class Scrub {
   }
 
   /**
-   * Verifies the identity, the frames and the header of a segment's file. Resolves with false if `pace` has
-   * stopped the pass.
+   * Verifies a segment's frames and header, and that its name still refers to the file that the store has
+   * open. Resolves with false if `pace` has stopped the pass.
    */
   private async segment(segment: Segment): Promise<boolean> {
     const { log, files, holes, repairHeaders } = this.parts;
@@ -172,6 +174,7 @@ export class Scrub {
   private async indexRun(name: typeof IDS | typeof STREAMS, run: SortedRun): Promise<boolean> {
     const index = this.parts.indexes[name];
     await index.withRuns(async (runs) => (runs.includes(run) ? run.loadFilter() : undefined));
+    // The run's damage is already known, and only another node's snapshot can repair it.
     if (run.isLossy) return true;
     const shouldContinue = await unlessDamaged(
       this.withName(join(name, run.name), (file) => run.verify(file, this.pace)),
@@ -193,8 +196,8 @@ export class Scrub {
   }
 
   /**
-   * Makes the file's reads note in `source` if they were served from the page cache. A file system may accept
-   * O_DIRECT and still use its cache, which only the kernel's I/O accounting reveals.
+   * Wraps the file's `read`, so that a read which the page cache serves sets `source` to `page-cache`. A file
+   * system may accept O_DIRECT and still use its cache, which only the kernel's I/O accounting reveals.
    */
   private measured(file: OpenFile): OpenFile {
     const read = file.read.bind(file);

@@ -21,8 +21,8 @@ import { framesOf, stubOf } from './frames';
 import { type LoadedSegment, loadSegment, moveTail, segmentsAmong, UNFINISHED_PART } from './parts';
 
 /**
- * Files that are removed whole. An unfinished part holds entries, and a checkpoint of version 2 holds ids in
- * clear text.
+ * Files that are removed whole. The temporary file of a part (parts.ts) holds entries, and a checkpoint of
+ * version 2 holds ids in clear text.
  */
 const LEFTOVERS = [UNFINISHED_PART, CHECKPOINT, `${CHECKPOINT}.new`];
 const CHUNK_BYTES = 256 * 1024;
@@ -63,8 +63,8 @@ export async function eraseUpTo(folder: StoreLocation, seq: number, mustFree = f
 }
 
 /**
- * Returns where the bytes after the entry `seq` begin, or null if the segment keeps nothing. A damaged range
- * is kept only if all its entries must be above `seq`.
+ * Returns where the bytes after the entry `seq` begin, or null if the segment keeps nothing. Damaged bytes
+ * are erased too, unless it is certain that they hold only entries above `seq`.
  */
 function boundaryOf({ name, bytes }: LoadedSegment, seq: number): Boundary | null {
   let before: { readonly offset: number; readonly running: number; readonly seq: number } | null = null;
@@ -75,8 +75,8 @@ function boundaryOf({ name, bytes }: LoadedSegment, seq: number): Boundary | nul
     }
     // This is the first frame to keep. Any damage between the entry `seq` and this frame is kept too.
     if (before?.seq === seq) return { ...before, firstSeq: seq + 1 };
-    // The segment's first seq is at least this, even if all records before the frame were entries. Index 0
-    // marks a stub.
+    // This is a lower bound for the segment's first seq: it assumes that every record before the frame was an
+    // entry. A frame with index 0 is a stub, which carries the seq before the kept entries.
     const firstSeq = frame.index === 0 ? frame.seq + 1 : frame.seq - (frame.index - (firstIndexOf(name) ?? 0));
     if (before === null && firstSeq > seq) return { offset: SEGMENT_HEADER_BYTES, running: 0, firstSeq };
     return { offset: frame.offset, running: frame.runningBefore, firstSeq: frame.seq };

@@ -30,11 +30,15 @@ export function statusOf(former: FormerLog, own: OwnLog): SetAsideStatus {
   const branch = committedBranch(former, own);
   if (branch === null) return 'missing';
   if (branch.epochAt(former.lastIndex) === former.epoch) return 'held';
+  // A committed record of a later epoch means that the log has continued without the folder's other records.
   const hasPassed = branch.lastEpoch > former.epoch && branch.lastIndex >= former.commit;
   return hasPassed || branch.lastIndex >= former.lastIndex ? 'superseded' : 'missing';
 }
 
-/** Returns the seq up to which the store or the peer has the folder's entries, apart from superseded ones. */
+/**
+ * Returns the seq up to which the folder's entries are not needed: the store or the peer has each of them, or
+ * the log has continued without it.
+ */
 export function copiedSeqOf(former: FormerLog, own: OwnLog, peer: PeerLog | null): number {
   const isPeerCurrent = peer !== null && peer.log === former.log && peer.epoch >= former.epoch;
   return Math.max(committedBranch(former, own)?.lastSeq ?? 0, isPeerCurrent ? peer.lastSeq : 0);

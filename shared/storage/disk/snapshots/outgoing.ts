@@ -2,11 +2,13 @@
  * Generates the snapshot of one base straight from the indexes, so that it takes no space on the sender's
  * disk.
  *
- * Every piece that is sent states the size of the whole snapshot. So a first pass divides the snapshot into
- * *parts*, and notes only their sizes and checksums. Apart from the header and the tail, each part holds the
- * postings of one range of hashes. A requested piece is then made by merging those ranges from the runs
- * again. Merges of the index in between do not change the result, because a snapshot has only the newest
- * posting of each key.
+ * The receiver requests the snapshot in *pieces*, by offset, and every piece states the size of the whole
+ * snapshot. So a first pass generates the snapshot without keeping it, and notes the size and checksum of
+ * each *part*: the header, the postings of one range of hashes, or the tail.
+ *
+ * A requested piece is made by generating its parts from the runs again. The index may have merged runs since
+ * the first pass. That does not change the result, because a snapshot has only the newest posting of each
+ * key.
  */
 import { crc32 } from 'node:zlib';
 import { partitionPoint } from '#protocol/partition-point';
@@ -68,7 +70,8 @@ export class OutgoingSnapshot {
     const loaded: Buffer[] = [];
     for (let at = partitionPoint(1, parts.length, (each) => (parts[each] as Part).offset <= offset) - 1; ; at += 1) {
       const part = parts[at];
-      // A piece ends between two parts if it can, so that no part is merged twice.
+      // A piece ends between two parts if it can, so that the next piece need not generate the same part
+      // again.
       if (part === undefined || (loaded.length > 0 && part.offset + part.size > end)) break;
       const bytes = await part.load();
       if (bytes.length !== part.size || crc32(bytes) !== part.crc) return null;

@@ -7,9 +7,9 @@
  *     the postings of the client-chosen ids of entries up to the base (indexes/runs/postings.ts), ascending
  *     u32 CRC-32 of all that
  *
- * A base of format 3 has the magic "RLOGSNP2", which releases without streams refuse. The ids are then
- * followed by the postings of each stream's newest version and position, ascending, and by their number as a
- * u48.
+ * If the base has format 3, which adds streams, the magic is "RLOGSNP2". Releases without streams refuse that
+ * magic. The ids are then followed by the stream postings, ascending, and by their number as a u48. These
+ * postings hold each stream's newest version, and the newest consumer position stored in the stream.
  *
  * Numbers are big-endian. The base names the salt of the hashes, so another store can use the postings. A
  * snapshot travels in pieces that may begin at any offset, so a lost piece is simply requested again. A
@@ -100,8 +100,9 @@ export async function checkSnapshot(location: StoreLocation): Promise<LogOutline
 }
 
 /**
- * Writes the indexes and the base of a new store from the received snapshot, and resolves with the base. If
- * the snapshot is not intact, it rejects with a `StorageError` `damaged` before it writes anything.
+ * Writes the indexes and the base of a new store from the received snapshot, and resolves with the base. The
+ * folder must hold no store yet. If the snapshot is not intact, this rejects with a `StorageError` `damaged`
+ * before it writes anything.
  */
 export async function unpackSnapshot(location: StoreLocation, storeId: string): Promise<LogBase> {
   return withSnapshot(location, SNAPSHOT_IN, async (taken) => {

@@ -31,9 +31,7 @@ interface SnapshotParts extends StoreParts {
 }
 
 export class Snapshots {
-  /**
-   * The outgoing snapshots by base index. A promise resolves with null if its base was outdated meanwhile.
-   */
+  /** The outgoing snapshots by base index, each as the promise of `measure`. */
   private readonly sent = new Map<number, Promise<OutgoingSnapshot | null>>();
   /**
    * The progress of the incoming snapshot, or null if none is arriving. `next` is the offset of the next
@@ -49,8 +47,9 @@ export class Snapshots {
   constructor(private readonly parts: SnapshotParts) {}
 
   /**
-   * Resolves with a piece of the snapshot up to `baseIndex`, or with null if that index is below the base or
-   * is not trimmed. All readers of a base share the pass that measures its snapshot.
+   * Resolves with a piece of the snapshot up to `baseIndex`. Resolves with null if that index is below the
+   * base or is not trimmed, or if a later trim has changed the indexes. All readers of a base share one call
+   * of `measure`.
    */
   async read(baseIndex: number, offset: number): Promise<SnapshotPiece | null> {
     const { files, outline, log, indexes, pieceBytes = PIECE_BYTES } = this.parts;
@@ -139,8 +138,8 @@ export class Snapshots {
   }
 
   /**
-   * Runs the first pass over the snapshot of this base (outgoing.ts). Resolves with null if the base is
-   * outdated.
+   * Runs the first pass (outgoing.ts), which finds the size of the snapshot up to `index`. Resolves with null
+   * if a later trim has made that snapshot impossible, or if the store is closing.
    */
   private async measure(index: number): Promise<OutgoingSnapshot | null> {
     const { outline, log, indexes, flushableIndex, checksumAt, isClosing } = this.parts;
