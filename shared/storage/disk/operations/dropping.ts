@@ -105,7 +105,7 @@ export class Dropping {
     }
     await this.dropSegments(index);
     const purgeSetAside = () => setAside.purge(outline.seqAt(index), this.parts.holes.areIn);
-    let unreadable = await purgeSetAside();
+    let unpurgedFolder = await purgeSetAside();
     if (log.base.index < index) {
       await this.split(index);
       await this.dropSegments(index);
@@ -114,9 +114,9 @@ export class Dropping {
       await this.replaceCheckpoint();
       // The folders are purged again. A folder that was spared for the repair of a hole can be erased if the
       // drop has removed that hole. The split may also have set aside another file (segments/rewrite.ts).
-      unreadable = await purgeSetAside();
+      unpurgedFolder = await purgeSetAside();
     }
-    if (unreadable !== undefined) throw repairingFault(`${unreadable} has an unreadable file`);
+    if (unpurgedFolder !== undefined) throw repairingFault(`${unpurgedFolder} has an unreadable file`);
   }
 
   /**

@@ -144,7 +144,7 @@ export class StoreReads {
    */
   private async retrying<T>(awaited: readonly number[] | null, read: () => T | Promise<T>): Promise<T> {
     const { checkpoints, holes } = this.parts;
-    const rereads: string[] = [];
+    const pastErrors: string[] = [];
     for (;;) {
       const { generation } = this;
       try {
@@ -154,8 +154,8 @@ export class StoreReads {
       } catch (error) {
         if (generation !== this.generation) continue;
         if (isRepairing(error) && awaited !== null && (await holes.awaitRepair(awaited))) continue;
-        const isStuck = rereads.filter((each) => each === String(error)).length === REREADS_MAX;
-        rereads.push(String(error));
+        const isStuck = pastErrors.filter((each) => each === String(error)).length === REREADS_MAX;
+        pastErrors.push(String(error));
         await checkpoints.watch(() => (isStuck ? Promise.reject(error as Error) : holes.isolate(error)));
       }
     }

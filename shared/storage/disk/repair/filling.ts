@@ -55,14 +55,14 @@ export class Filling {
   async repair(): Promise<void> {
     const { holes, openSegments, patch, rollAfter } = this.parts;
     // A transient fault, such as a full disk, is thrown only after the loop, so that it delays no other hole.
-    let refusal: Error | undefined;
+    let transientFault: Error | undefined;
     for (const hole of holes.open)
       await this.repairHole(hole).catch((error: unknown) => {
         if (!isTransient(error)) throw error;
-        refusal = error;
+        transientFault = error;
       });
     for (const hole of holes.open) await this.updateKeptIndex(hole);
-    if (refusal !== undefined) throw refusal;
+    if (transientFault !== undefined) throw transientFault;
     for (const { after, segment } of holes.open.filter(({ header }) => header === null)) {
       // No frame header is known to mark the end of this hole. The next open then takes the hole's end from
       // the size of the file, and its checksum from the next segment's header. So the file must reach that
@@ -188,8 +188,8 @@ export class Filling {
     const group = encodeGroup([kinded], copy.running);
     if (group?.lastIndex !== after.index || group.running !== after.running) return false;
     const start = { index: copy.index, running: copy.running, offset: after.offset - group.bytes.length };
-    const isWhole = copy.index === before.index;
-    const hasWrongSize = isWhole ? start.offset !== before.offset : start.offset <= before.offset;
+    const coversWholeHole = copy.index === before.index;
+    const hasWrongSize = coversWholeHole ? start.offset !== before.offset : start.offset <= before.offset;
     if (hasWrongSize) return this.widen(hole, copy, records);
     // Two adjacent holes may share an unreadable sector, which can be overwritten in place only as a whole.
     // Filling the first hole alone would need a copy of the entire segment. So the holes are joined, and the
@@ -204,7 +204,7 @@ export class Filling {
     keepHeaders(group.bytes, old.subarray(start.offset - before.offset), start);
     await patch(segment, start.offset, group.bytes);
     indexes.fill(kinded);
-    holes.replace([hole], isWhole ? [] : [{ before, after: start, header: null }]);
+    holes.replace([hole], coversWholeHole ? [] : [{ before, after: start, header: null }]);
     report('store.repaired', { what: holes.describe({ before: start, after }) });
     // The repaired records may reveal where the unit before a later hole begins.
     for (const each of holes.open)

@@ -41,10 +41,12 @@ export async function repairRun(
 ): Promise<boolean> {
   return withFile(fileSystem.open(join(directory, runName(range)), 'write'), async (file) => {
     const size = await file.size();
-    const highs: number[] = [];
-    const count = await readPostings(file, (block, at) => void (at === 0 && highs.push(highAt(block, at))));
-    const fences = encodeFences(highs);
-    const offset = highs.length * BLOCK_BYTES;
+    const firstHashes: number[] = [];
+    const count = await readPostings(file, (block, at) => {
+      if (at === 0) firstHashes.push(highAt(block, at));
+    });
+    const fences = encodeFences(firstHashes);
+    const offset = firstHashes.length * BLOCK_BYTES;
     const filterBytes = size - offset - fences.length - TRAILER_BYTES;
     if (filterBytes < filterBytesFor(count)) return false;
     const stored = decodeTrailer(await readRange(file, size - TRAILER_BYTES, TRAILER_BYTES));
@@ -55,10 +57,10 @@ export async function repairRun(
     if (!hasAllBlocks) return false;
     const filter = new BloomFilter(Buffer.alloc(filterBytes));
     await readPostings(file, (block, at) => filter.add(highAt(block, at), lowAt(block, at)));
-    const memory = Buffer.concat([fences, filter.bytes]);
+    const fencesAndFilter = Buffer.concat([fences, filter.bytes]);
     const facts = stored ?? { ...owner, ...range, count, level: levelOf(count) };
     await file.write(
-      Buffer.concat([memory, encodeTrailer({ ...facts, filterBytes, memoryCrc: crc32(memory) })]),
+      Buffer.concat([fencesAndFilter, encodeTrailer({ ...facts, filterBytes, memoryCrc: crc32(fencesAndFilter) })]),
       offset,
     );
     await file.sync();
@@ -76,9 +78,16 @@ export async function writePlaceholder(
   owner: RunOwner,
 ): Promise<void> {
   const filter = Buffer.alloc(filterBytesFor(1), 0xff);
-  const memory = Buffer.concat([encodeFences([0]), filter]);
-  const facts = { ...owner, ...range, count: 1, level: 0, filterBytes: filter.length, memoryCrc: crc32(memory) };
-  const content = Buffer.concat([Buffer.alloc(BLOCK_BYTES), memory, encodeTrailer(facts)]);
+  const fencesAndFilter = Buffer.concat([encodeFences([0]), filter]);
+  const facts = {
+    ...owner,
+    ...range,
+    count: 1,
+    level: 0,
+    filterBytes: filter.length,
+    memoryCrc: crc32(fencesAndFilter),
+  };
+  const content = Buffer.concat([Buffer.alloc(BLOCK_BYTES), fencesAndFilter, encodeTrailer(facts)]);
   const names = { directory, temporary: 'new.run', name: runName(range) };
   await writeFileAs(fileSystem, names, (file) => file.write(content, 0));
 }

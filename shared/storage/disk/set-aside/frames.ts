@@ -28,7 +28,9 @@ export function framesOf(bytes: Buffer, before = 0): ReturnType<typeof framesIn>
   const offset = SEGMENT_HEADER_BYTES;
   const from = (running: number) => framesIn(bytes.subarray(offset), { offset, running });
   const [first] = from(before);
-  return from(first === undefined || first[1] ? before : bytes.readUInt32LE(RUNNING_AT));
+  const isFirstIntact = first?.[1] ?? true;
+  // If `before` does not verify the first record, the CRC in the segment's header is used instead.
+  return from(isFirstIntact ? before : bytes.readUInt32LE(RUNNING_AT));
 }
 
 /**

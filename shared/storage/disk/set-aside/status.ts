@@ -31,8 +31,8 @@ export function statusOf(former: FormerLog, own: OwnLog): SetAsideStatus {
   if (branch === null) return 'missing';
   if (branch.epochAt(former.lastIndex) === former.epoch) return 'held';
   // A committed record of a later epoch means that the log has continued without the folder's other records.
-  const hasPassed = branch.lastEpoch > former.epoch && branch.lastIndex >= former.commit;
-  return hasPassed || branch.lastIndex >= former.lastIndex ? 'superseded' : 'missing';
+  const hasLaterEpoch = branch.lastEpoch > former.epoch && branch.lastIndex >= former.commit;
+  return hasLaterEpoch || branch.lastIndex >= former.lastIndex ? 'superseded' : 'missing';
 }
 
 /**

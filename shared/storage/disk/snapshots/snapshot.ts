@@ -40,7 +40,7 @@ const SPACE_PROBE = 'snapshot-room';
  * postings.
  */
 const UNPACKED_SHARE = 1.125;
-const UNPACKED_BYTES_MIN = 32 * 1024;
+const UNPACKED_OVERHEAD_BYTES = 32 * 1024;
 
 const MAGIC = 'RLOGSNP1';
 const STREAMS_MAGIC = 'RLOGSNP2';
@@ -122,7 +122,7 @@ export async function checkSpaceToUnpack(location: StoreLocation, freedBytes: nu
   const bytes = await withSnapshot(
     location,
     SNAPSHOT_IN,
-    async ({ size }) => size * UNPACKED_SHARE + UNPACKED_BYTES_MIN - freedBytes,
+    async ({ size }) => size * UNPACKED_SHARE + UNPACKED_OVERHEAD_BYTES - freedBytes,
   );
   const file = await fileSystem.open(join(directory, SPACE_PROBE), 'create');
   try {
