@@ -58,6 +58,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     whatIf: (lost) => view.whatIf(performance.now(), lost, broker.standbys.names),
     removeMember: (node) => operators.changeMember('remove', node),
     admitMember: (node) => operators.changeMember('admit', node),
+    // If the log has a hole, a force first has to give up the damaged records.
     ...withDamage(
       {
         forcePlan: (begin) => driver.repairer.reread().then(() => view.forcePlan(performance.now(), begin)),
@@ -75,6 +76,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     ...statusOf(parts, context, () => queue?.rejected ?? 0),
   };
   const queue = createAppendQueue(node, parts.lookups, context);
+  // The append queue and the committed stream run only while this master holds the lock.
   for (const work of [queue, stream]) if (work !== null) broker.accompany(work);
   return node;
 }
@@ -107,8 +109,8 @@ function statusOf(
     members,
     health: () => {
       const { shortage, losses: storeLosses } = store;
-      // Retention notices a repair only at its next check, so its messages are shown only while the store
-      // itself reports damage.
+      // `retention.losses` can be stale, because retention notices a repair only at its next check. Those
+      // messages are therefore shown only while the store itself reports damage.
       const losses = storeLosses.length === 0 ? storeLosses : [...storeLosses, ...(retention?.losses ?? [])];
       const retentionWarnings = retention === null ? [] : [...retention.warnings, ...retention.obstacles];
       const grantWarnings = settings.http.grants?.warnings ?? [];

@@ -43,7 +43,7 @@ const HISTORY_ENTRIES_MAX = 1_000_000;
 export interface MasterSettings extends NodeSettings {
   /**
    * If true, the master may campaign without the lock, because it has won a pre-vote or was named as
-   * successor. A promotable node sets this for one role instance.
+   * successor. No variable sets this. A promotable node decides it each time that it takes the master's role.
    */
   readonly isNominated?: boolean;
   readonly secondaries: readonly string[];
@@ -89,6 +89,7 @@ export const MASTER_FIELDS = {
   }, 'all'),
   QUORUM_APPEND: flagField(true),
   LOG_FORMAT: settingField<string>((text) => {
+    // Logging libraries also read LOG_FORMAT, so a value such as `json` is ignored.
     const value = isLoggerFormat(text) ? '3' : text.trim();
     return value === '2' || value === '3' ? { value } : wrong(text, 'must be one of 2, 3');
   }, '3'),

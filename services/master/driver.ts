@@ -148,8 +148,8 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
 
   /**
    * Passes a wire message to the core, unless it belongs to a snapshot transfer or a repair.
-   * @param mayBeOvertaken true if the message came through the lock's queue, so that later messages may have
-   * overtaken it
+   * @param mayBeOvertaken true if a promotable master received the message through the lock's queue. The
+   * sender's later messages may then have arrived first, over the control connection.
    */
   receive(message: WireMessage, replyTo: string | null, mayBeOvertaken = false): void {
     if (message.type === 'ack') this.persistence.recordAck(message.node, performance.now());

@@ -89,8 +89,9 @@ function createCore(context: Context, late: Late) {
   reader.watch(() => leases.follow());
   const dispatch = (event: MasterEvent) => late().driver.dispatch(event);
   const clocks = new VoterClocks();
-  // If the median falls between two clocks, either of them may be wrong. With RETENTION_AGE the later clock
-  // is used, because a timestamp that is too early would make the entry expire early.
+  // A new entry is stamped with the median of the nodes' clocks if this node's clock is behind it. An even
+  // number of clocks has two middle ones, and either may be wrong. With RETENTION_AGE the later one is used,
+  // because a timestamp that is too early would make the entry expire early.
   const tie = (settings.retention?.ageMs ?? null) === null ? 'earlier' : 'later';
   const entryTime = () => clocks.stamp({ own: Date.now(), now: performance.now() }, view.members, tie);
   const tracing = MasterTracing.create(view, logger, topologyOf(settings.logName).entriesExchange);

@@ -29,16 +29,17 @@ export interface MasterPort {
   readonly reader: LogReader;
   readonly backups: BackupSource;
   /**
-   * Appends the units of one request in order. Each unit succeeds or fails on its own, and `listener`
-   * receives the outcomes. The method never throws.
+   * Appends the units of one request in order. They are given as *runs*: consecutive units with the same
+   * parameters. Each unit succeeds or fails on its own, and `listener` receives the outcomes. The method
+   * never throws.
    *
    * If the client disconnects, its waits end, but the entries that were appended stay in the log. The
    * listener then gets a placeholder outcome, which is not sent.
    */
   append(runs: readonly UnitRun[], client: WaitingClient, listener: UnitListener): void;
   /**
-   * Returns the work of `append` as a task, without scheduling it. A caller that parses the request in a task
-   * of its own continues with this one.
+   * Returns the work of `append` as a task, without scheduling it. A caller that already runs in the
+   * scheduler, to parse the request, delegates to this task with `yield*`.
    */
   submission(runs: readonly UnitRun[], client: WaitingClient, listener: UnitListener): Task;
   readonly scheduler: Scheduler;
@@ -110,8 +111,10 @@ export interface MasterPort {
   /** Resolves with what a force would do at this moment, including the entries that it would lose. */
   forcePlan(begin: 'best' | 'new'): Promise<ForcePlan>;
   /**
-   * Forces a configuration (`best`), or a new log where there is none (`new`). Resolves with the plan, which
-   * is carried out only if it is `ready`.
+   * Forces the log to continue without a majority. Resolves with the plan, which is carried out only if it is
+   * `ready`.
+   * @param begin `best` continues the most up-to-date log that is left, and `new` bootstraps a log where
+   * there is none
    * @param approved the id of the plan that the operator has approved. If it is absent, any plan may be
    * carried out.
    */

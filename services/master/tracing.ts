@@ -49,7 +49,7 @@ interface OpenAppend {
   requestId?: string | undefined;
 }
 
-/** The outcomes that a client gets as a status of 500 or above. */
+/** The outcomes that mark an append's span as an error. Most of them reach the client as a 5xx status. */
 const FAILURES: ReadonlySet<AppendAnswer['outcome']> = new Set(['refused', 'unresolved', 'unreadable']);
 
 export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {

@@ -145,6 +145,10 @@ function idConflict({ seq }: OutcomeOf<'id-conflict'>): Problem {
   return { kind: PROBLEM_KINDS.idConflict, detail, members: { seq } };
 }
 
+/**
+ * Returns the problem for an id that belongs to an erased or trimmed entry. `erased` is set if the append
+ * repeats earlier entries apart from their erased content, and holds the range of their seqs.
+ */
 function removedConflict({ seq, erased }: OutcomeOf<'id-conflict'>, lines: Lines): Problem {
   const detail = erased
     ? `entry ${seq} was appended with the same id, stream and type, and was erased since; a retry has nothing to add`
@@ -160,7 +164,7 @@ export function refusedProblem({ problem, detail, retryAfterS, quorum, missing }
   return {
     kind: REFUSALS[problem],
     detail,
-    // A real quorum is never 0. That value comes from a leadership that has ended and counts no nodes.
+    // A leadership that has ended knows no quorum, and reports `required: 0` as a placeholder.
     members: quorum.required === 0 ? {} : { quorum, missing: missing.map(shownMissing) },
     headers: { 'Retry-After': String(retryAfterS) },
   };

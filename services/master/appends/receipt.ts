@@ -11,6 +11,7 @@ import type { Outcome, OutcomeOf } from '#master/core/append';
 import { entryOf } from '#protocol/record';
 import { reignRunAt, tokenAt, tokenText } from '#protocol/resume-token';
 
+/** `trimmed` is the success of a retry: an earlier attempt appended the entries, which were trimmed since. */
 type Success = OutcomeOf<'acknowledged' | 'trimmed'>;
 
 export interface ReceiptForm {
@@ -26,7 +27,7 @@ export interface ReceiptForm {
   readonly isStamped?: boolean;
   /**
    * The `rlog-writer` header that the caller's grant gives new entries, or null if the grant removes that
-   * header. Only a stamped range reports it.
+   * header. Only the receipt of a range reports it, and only with `isStamped`.
    */
   readonly writer?: string | null | undefined;
   /**

@@ -56,8 +56,8 @@ export function normalizeAppend<Body>(body: Body): Body {
 }
 
 /**
- * Returns whether the field may be omitted. Even `message` may be, in a check and in a line that has
- * `entries`.
+ * Returns whether the field may be omitted. Two kinds of line need no `message`: a check, which only states a
+ * stream's expected version, and a line that holds a bulk append in `entries`.
  */
 function isOptional(name: string, { check, entries }: Readonly<Record<string, unknown>>): boolean {
   return OPTIONAL.has(name) || (name === 'message' && (check === true || Array.isArray(entries)));
@@ -91,6 +91,8 @@ export function readSingle(
   const { query, headerId } = requestParams;
   const inBody = bodyFaults(body);
   const faults = [...inBody, ...requestParams.faults];
+  // If only the entry's own fields are at fault, the parameters are valid. They are then still compared with
+  // the query, so that the client learns of those faults too.
   if (query === null || !inBody.every(isEntryFieldFault)) return { faults };
   const given = body as NewEntry & BodyParams;
   const id = given.id ?? query.id ?? headerId ?? null;

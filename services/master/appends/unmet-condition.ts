@@ -26,6 +26,7 @@ function describe(unmet: UnmetCondition, lines: readonly number[]): Problem {
     }
     case 'wrong-expected-version': {
       const { stream, version, seq } = unmet;
+      // For a check, the core reports the line number. For an entry, it reports the number among the entries.
       const line = unmet.isCheck ? unmet.line : lines[unmet.line - 1];
       const where = line === undefined ? '' : ` before line ${line}`;
       const detail = `stream "${stream}" has version ${version}${where}, not the expectedVersion; ${DECIDE_AGAIN}`;

@@ -57,8 +57,8 @@ export class Writer {
   }
 
   /**
-   * Admits all entries of an atomic append, or returns the first problem. Each check needs the right to read
-   * its stream.
+   * Admits all entries of an atomic append, or returns the first problem. A *check* is a condition on a
+   * stream's version that writes no entry, and it needs the right to read that stream.
    */
   *admitUnit({ entries, checks = [] }: Unit): Sliced<NewEntry[] | Problem> {
     const denied = checks.find(({ stream }) => !covers(this.grant.read, stream));

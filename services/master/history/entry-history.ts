@@ -44,7 +44,7 @@ type View = Pick<MasterView, 'leadership' | 'lastSeq' | 'head' | 'commit' | 'ack
 /** The advances of each stage during one leadership. */
 class Positions {
   readonly received: Milestones;
-  /** The `X-Request-Id` that caused each mark of `received`, indexed by the mark's slot. */
+  /** The `X-Request-Id` behind each advance of `received`, at the advance's slot in that ring buffer. */
   readonly requestIds: (string | null)[] = [];
   readonly stored: Milestones;
   readonly published: Milestones;
@@ -80,8 +80,8 @@ export class EntryHistory {
   private leadership: MasterView['leadership'] = null;
   private positions: Positions;
   /**
-   * The latest large append that the core continues in later steps, whose `loaded` events have no request id.
-   * One is enough, because the driver runs only one such append at a time.
+   * The latest large append that the core has paused. The core continues it with `loaded` events, which carry
+   * no request id, so the id is kept here. The driver runs only one such append at a time.
    */
   private paused: Pick<Append, 'request' | 'requestId'> | null = null;
 

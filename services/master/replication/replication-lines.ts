@@ -26,6 +26,7 @@ export class MasterLines implements StepObserver<MasterEvent, MasterEffect> {
     if (head > this.head && leadership !== null)
       this.log.write('replication.appended', { first: this.head + 1, seq: head });
     this.head = head;
+    // A message that names its sender's store, such as an ack or a heartbeat, may report a new position.
     if (event.type === 'wire' && 'store' in event.message) this.noteAcked(event.message.node);
     for (const effect of effects) {
       const published = effect.do === 'publish' ? seqsOf(effect.publish.records) : null;

@@ -26,9 +26,9 @@ interface AppendRequestsOptions extends AppendEventsOptions, Pick<SubmissionPart
   readonly limit: {
     /** Returns the size up to which the broker is known to accept every message. */
     knownBytes(): number;
-    /** Returns true if no trial is needed to tell whether the broker accepts a message of this size. */
+    /** Returns true if it is already known whether the broker accepts a message of this size. */
     isKnown(bytes: number): boolean;
-    /** Finds out whether the broker accepts a message of this size. */
+    /** Publishes a dummy message to find out whether the broker accepts a message of this size. */
     learn(bytes: number): Promise<void>;
   };
   readonly situation: () => Situation;
@@ -46,8 +46,8 @@ export class AppendRequests {
 
   append(runs: readonly UnitRun[], client: WaitingClient, listener: UnitListener): void {
     const task = this.submission(runs, client, listener);
-    // Only deliveries from the AMQP append queue have a `turn`. Each one is submitted after the previous one
-    // has its place in the log, so they would each wait for the whole backlog if they were not urgent.
+    // Only deliveries from the AMQP append queue have a `turn`. That queue submits them one at a time, so
+    // without priority each delivery would wait for the scheduler's whole backlog.
     if (client.turn === undefined) this.scheduler.run(task, runs[0]?.order?.producer);
     else this.scheduler.runUrgently(task);
   }
@@ -114,13 +114,14 @@ export class AppendRequests {
   }
 
   /**
-   * Returns the size of the largest message that these entries need and that the broker may or may not
-   * accept. Returns 0 if the broker's answer is known for all of them.
-   * @param cost the cost of the whole request. If the request is too large to encode in one turn, the sizes
-   * are estimated from above.
+   * Returns the largest size that has to be tested at the broker before these entries are appended, or 0 if
+   * no test is needed. An entry's size is that of an AMQP message that carries only this entry.
+   * @param cost the scheduler's cost of the whole request
    */
   private unknownSize(entries: readonly NewEntry[], cost: number): number {
     const { limit } = this.options;
+    // An exact size requires encoding the entry, so a cheap upper bound is used if it is at most `enough`. A
+    // request that is too large to encode in one turn accepts much rougher bounds.
     const enough = cost > TURN_COST_MAX ? MESSAGE_BYTES_MAX : limit.knownBytes();
     return entries.reduce((most, entry) => {
       const bytes = entryMessageBytes(entry, enough, entries.length);

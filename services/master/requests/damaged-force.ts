@@ -38,15 +38,16 @@ export function withDamage(intact: Forcing, node: RepairingNode): Forcing {
       const obstacle = obstacleTo(ordinary, node.repairer);
       if (obstacle === null) {
         const result = await intact.force(begin, approved);
-        // This node may have been elected, with its hole, while the request waited. No plan has the id
-        // `none`, so the operator is shown the new plan and nothing is forced.
+        // This node may have been elected despite its hole while the request waited. The ordinary force is
+        // then refused, and the operator gets a `plan-changed` refusal that describes the plan for the hole.
+        // `none` is an id that matches no plan.
         const late = result.state === 'refused' ? obstacleTo(result, node.repairer) : null;
         return late === null ? result : ifApproved(planWithout(late, result), 'none');
       }
       const plan = ifApproved(planWithout(obstacle, ordinary), approved);
       if (plan.state !== 'ready') return plan;
-      // This call forces nothing, but makes the master keep the lock. Approving a plan that is still
-      // `fetching` also lets a blank master adopt the log.
+      // This call forces nothing, because a `fetching` plan is not ready and `none` matches no plan. It makes
+      // the master keep the lock. Approving the `fetching` plan also lets a blank master adopt the log.
       await intact.force(begin, ordinary.state === 'fetching' ? ordinary.plan : 'none');
       node.abandon(obstacle.index);
       return SEARCHING;

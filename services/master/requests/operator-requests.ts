@@ -19,8 +19,8 @@ const UNCONFIRMED: ForcePlan = {
 
 export class OperatorRequests {
   /**
-   * @param confirmLock asks the broker whether this process still holds the lock. It resolves with true if
-   * the process does not believe that it holds the lock.
+   * @param confirmLock asks the broker whether this process still holds the lock. Without a broker session it
+   * resolves with true, because the core then already knows that it has no lock.
    */
   constructor(
     private readonly pending: PendingRequests,
@@ -32,10 +32,7 @@ export class OperatorRequests {
     return this.pending.ask<'memberChange'>((request) => ({ type, request, node }));
   }
 
-  /**
-   * Asks the core to force, and resolves with its plan. Nothing is forced unless the broker confirms the
-   * lock.
-   */
+  /** Asks the core to force, and resolves with its plan. Nothing is forced if `confirmLock` returns false. */
   async force(begin: 'best' | 'new', approved?: string): Promise<ForcePlan> {
     if (!(await this.confirmLock())) return UNCONFIRMED;
     return this.pending.ask<'force'>((request) => ({

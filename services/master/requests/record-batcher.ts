@@ -22,8 +22,8 @@ export class RecordBatcher {
   /** The latest read, for as long as it has not started and its range can still grow. */
   private open: BatchedRead | null = null;
   /**
-   * The reads have their own scheduler. In that of the appends, they would wait behind later requests, and
-   * behind the rest of their own request.
+   * The reads have their own scheduler. If they shared the scheduler of the appends, they would wait behind
+   * later requests, and behind the rest of their own request.
    */
   private readonly scheduler = new Scheduler();
 

@@ -5,8 +5,8 @@
  * to the core. A *slice* is the work of a task up to its next `yield`. Each *turn* of the event loop has a
  * budget, which tasks use up by calling `spend`.
  *
- * - Tasks start in order of arrival while the turn has budget left, which is normally during the call to
- *   `run`. The others wait with their bodies unparsed, which takes a fraction of the memory of the parsed
+ * - Tasks start in order of arrival while the turn has budget left, so `run` normally starts its task at
+ *   once. Any other task waits with its body unparsed, which takes a fraction of the memory of the parsed
  *   entries.
  * - A task is *short* until it ends a slice with a plain `yield`, and *long* from then on. Long tasks
  *   continue one at a time, with one slice per turn.
@@ -33,8 +33,8 @@ export type Task = Generator<undefined | Promise<void> | 'exclusive', void, void
  */
 export const TURN_COST_MAX = 2_048;
 /**
- * The number of parsed bytes that cost 1. A busy master thus handles finished syncs and acks after every 64
- * KiB, so that parsing, syncing and replicating overlap.
+ * Parsing this many bytes uses up one unit of the budget. A busy master thus handles finished syncs and acks
+ * after every 64 KiB, so that parsing, syncing and replicating overlap.
  */
 export const BYTES_PER_COST = 32;
 /**

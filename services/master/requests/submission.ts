@@ -47,9 +47,9 @@ export class Submission {
   /** True if the request has `Rlog-Order`. No other append may then come between its units. */
   private readonly isOrdered: boolean;
   /**
-   * The order under which a divided request is submitted, or null if the request takes one turn. If the
-   * client gave no order, a private one is made up. The order keeps the core from appending a unit after an
-   * earlier turn's unit was refused, or was lost in a failed write.
+   * The producer and request number that all parts of a divided request carry, or null if the request takes
+   * one turn. They let the core refuse a unit if a unit of an earlier turn was refused, or was lost in a
+   * failed write. If the client sent no `Rlog-Order`, a *private order* is made up.
    */
   private order: RequestOrder | null = null;
   private firstRefusal: Refused | null = null;
@@ -122,8 +122,8 @@ export class Submission {
     this.requests.push(event.request);
     tracing?.begin(event.request, client);
     dispatch(event);
-    // An append that still waits, and not merely to be rejected, has its place in the log. The AMQP append
-    // queue may then submit its next delivery.
+    // The AMQP append queue may submit its next delivery once this append has its place in the log. That is
+    // so if the append is still unanswered, unless the core only holds back a rejection.
     if (client.turn !== undefined && waiting.has(event.request) && !isConfirming(event.request)) client.turn.pass();
     const { count } = wait;
     if (count === unitsIn(run)) return costOf(entries);
@@ -167,8 +167,8 @@ function unitsIn({ isBulk, entries }: UnitRun): number {
 }
 
 /**
- * Makes up an order for a divided request. Its producer cannot clash with a client's, whose name cannot
- * contain "#".
+ * Makes up an order for a divided request. Clients cannot use "#" in a producer's name, so the name is
+ * unique.
  */
 function privateOrder(request: number): RequestOrder {
   return { producer: `#${request}`, request: 1, after: 0, isFailStop: false, follows: null };

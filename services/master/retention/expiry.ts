@@ -5,8 +5,8 @@
  * its timestamp is compared with the voters' time (voter-clocks.ts). Whatever its timestamp, such an entry
  * expires once this master has led for one retention period.
  *
- * An entry that is dated later than the entries after it holds up their expiry. It is reported but not
- * trimmed, because the wrong timestamps may be theirs.
+ * Only a prefix of the log can be trimmed, so an entry with a late timestamp blocks the expired entries that
+ * follow it. That only causes a warning: the late timestamp may be right, and the earlier ones wrong.
  */
 import type { LogReader } from '#http/reading/log-reader';
 import type { Entry } from '#protocol/entry';
@@ -17,10 +17,7 @@ import { AgedEntries } from './aged-entries';
 import { CommitAges } from './commit-ages';
 import { SKEW_MS_MAX, type VoterClocks } from './voter-clocks';
 
-/**
- * The number of segments after the first unexpired entry that are checked for expired entries, at one read
- * each.
- */
+/** The most segments that `precedesExpired` checks. Each one costs a read. */
 const PROBES_MAX = 16;
 
 export interface ExpiryParts {
@@ -93,7 +90,8 @@ export class Expiry {
     const young = await this.aged.endOf({ from, to }, isOld);
     const kept = young > to ? null : await this.entryAt(young);
     if (kept === null && young <= to && young >= this.parts.view.first) {
-      // The entry is damaged. That delays nothing if it is from the current epoch, which needs no timestamps.
+      // The entry is damaged, so its timestamp is unknown. An entry of the current epoch ages without its
+      // timestamp, so only an entry of an earlier epoch is reported as damaged.
       const isDamaged = outline.epochAt(outline.indexOf(young) ?? outline.lastIndex) !== epoch.epoch;
       return { young, warnings: [], isDamaged };
     }

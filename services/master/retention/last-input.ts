@@ -46,6 +46,7 @@ export async function lastInputBelow(before: number, view: View, store: Store): 
 }
 
 function isInput(record: LogRecord): boolean {
+  // A record shows a consumer's position without parsing. A fence is recognized only by the entry's `type`.
   return !isBookkeeping(record) && !isBookkeeping(entryWithoutHeadersOf(record.bytes));
 }
 

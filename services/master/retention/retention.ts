@@ -6,10 +6,11 @@
  *   store's segment files. While any node's disk is full, they trim exactly at the limit instead.
  * - RETENTION_AGE sets how long entries are kept (expiry.ts). It always trims exactly, and a purge follows.
  *
- * A trim record stays in the log for ever, so retention usually only moves the trim point. It still writes a
- * record now and then, because ID_RETENTION needs one, and so do nodes of releases up to 0.3.0. The interval
- * between those records doubles up to a limit. It stays short while a disk is full, or while twice as many
- * ids are kept as required.
+ * An operator's trim appends a trim record, which stays in the log for ever. Retention trims too often for
+ * that, so it usually only moves the trim point in the hard state. It still writes a record now and then,
+ * because ID_RETENTION needs one, and so do nodes of releases up to 0.3.0. The interval between those records
+ * doubles up to a limit. It stays short while a disk is full, or while the expired ids that wait for a record
+ * number at least ID_RETENTION and `EXPIRED_IDS_MIN`.
  */
 import type { Trace } from '#amqp/trace';
 import { type LogStore, StorageError } from '#storage/log-store';
@@ -68,6 +69,7 @@ export class Retention {
   /** True if a whole file has become trimmable since the last trim record. */
   private hasFreedFile = false;
   private recordedAt = Number.NEGATIVE_INFINITY;
+  /** The current interval between trim records. The first record doubles it to `RECORD_MS.first`. */
   private recordMs = RECORD_MS.first / 2;
   /** The seq below which a purge was last announced. */
   private purged = 1;

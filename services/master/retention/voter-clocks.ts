@@ -5,9 +5,9 @@
  * A node's clock is read from the AMQP timestamp of its messages, which has whole seconds. The time in
  * transit can only make that clock seem late, and a late clock only delays a trim.
  *
- * A clock that is set makes a *step* against the monotonic clock. If the voters' time makes a step, nobody
- * knows whether the old or the new time is right. The time is then unknown until the clocks return, or until
- * this node restarts.
+ * When somebody sets a wall clock, it jumps relative to the monotonic clock. Such a jump is a *step*. If the
+ * voters' time makes a step, nobody knows whether the old or the new time is right. The time is then unknown
+ * until the clocks are set back to the old time, or until this node restarts.
  */
 import type { Voter } from '#protocol/record';
 import { majorityIndex } from '#protocol/voters';
@@ -25,8 +25,8 @@ export class VoterClocks {
   /** The offset of each node's wall clock from this node's monotonic clock. */
   private readonly offsets = new Map<string, number>();
   /**
-   * The offsets when `time` last returned a time, against which steps are measured. A clock that is first
-   * heard later has made no step.
+   * The offsets when `time` last returned a time. Steps are measured against them, and a node that has no
+   * offset here counts as having made no step.
    */
   private reported: ReadonlyMap<string, number> = new Map();
   private step = 0;
@@ -52,6 +52,7 @@ export class VoterClocks {
     peers: readonly string[],
     tie: 'earlier' | 'later',
   ): number {
+    // The median is used only if `own` is behind it, so it can be picked from the peers' clocks alone.
     const descending = peers.flatMap((peer) => this.offsets.get(peer) ?? []).sort((a, b) => b - a);
     const middle = (tie === 'later' ? Math.floor : Math.ceil)(descending.length / 2);
     const median = now + (descending[middle] ?? Number.NEGATIVE_INFINITY);

@@ -141,8 +141,8 @@ export function memberHealth(view: MasterView, queues: QueueWatch | null, now: n
 
 /**
  * Returns the smallest loss of disks that the log would not survive, if some nodes are not voters yet. A
- * minority of the nodes may then be a majority of the voters, so the log is less safe than its size suggests.
- * Returns null if every node is a voter, or if the log has no voters.
+ * minority of the nodes may then be a majority of the voters, so the log can be less safe than its size
+ * suggests. Returns null if every node is a voter, or if the log has no voters.
  */
 function unsurvivableLosses({ committedVoters: voters, members, nodes: names }: MasterView): Unsurvivable | null {
   const nodes = nodeCount(members.length);

@@ -34,6 +34,7 @@ interface ReporterParts {
 export class MasterReporter {
   private readonly clock = new StableWallClock();
   private readonly oldest: OldestEntry;
+  /** The cached result of `whyClosed`, and the monotonic time at which it was computed. */
   private closed: { readonly at: number; readonly value: MasterReport['closed'] } = { at: 0, value: null };
 
   constructor(private readonly parts: ReporterParts) {
@@ -66,6 +67,7 @@ export class MasterReporter {
       voters,
       quorum: health.quorum,
       closed: this.whyClosed(now, health),
+      // Only the counts of `exposure()` are used. In a report, `oldestMs` is a timestamp instead of an age.
       exposure: { ...counted(exposure({ head, commit, acked, voters: voters.length, oldestMs: 0 })), oldestMs },
       members: members.map((member) => this.memberOf(member, now)),
       foreign: health.foreign.map(({ id, log }) => ({ id, log })),
