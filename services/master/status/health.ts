@@ -20,7 +20,8 @@ import type { MasterHealth, MemberHealth, Unsurvivable } from './health-schema';
 const WITHOUT_QUORUM =
   'QUORUM_APPEND=false: an acknowledged entry can be lost with a minority, and two masters can lead at once';
 
-const USELESS = 'any node of this log may lead, so this standby never does: set PROMOTABLE=true here, and not STANDBY';
+const STANDBY_NEVER_LEADS =
+  'any node of this log may lead, so this standby never does: set PROMOTABLE=true here, and not STANDBY';
 
 const OUTDATED =
   'outdated, and unable to follow a log of format 3. Install this release there (older releases can join only a log that was bootstrapped with LOG_FORMAT=2)';
@@ -65,10 +66,10 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
   const foreign = view.foreign(now);
   const { fullNodes: full, unpurged } = view;
   const { format } = view.outline;
-  const fenced = format === 3 ? view.olderNodes(now) : [];
-  const outdated = [...new Set([...parts.outdated, ...fenced])];
+  const tooOldForFormat = format === 3 ? view.olderNodes(now) : [];
+  const outdated = [...new Set([...parts.outdated, ...tooOldForFormat])];
   const warnings = [...warningsOf(view, settings), ...hindrances];
-  if (fenced.length > 0) warnings.push(`${fenced.map(nodeLabel).join(', ')}: ${OUTDATED}`);
+  if (tooOldForFormat.length > 0) warnings.push(`${tooOldForFormat.map(nodeLabel).join(', ')}: ${OUTDATED}`);
   const isHealthy =
     members.every((member) => member.status === 'Healthy') &&
     view.isConfigurationComplete &&
@@ -161,7 +162,7 @@ function warningsOf(
   settings: MasterSettings,
 ): readonly string[] {
   const warnings = settings.quorumAppend ? [] : [WITHOUT_QUORUM];
-  if (isUseless) warnings.push(USELESS);
+  if (isUseless) warnings.push(STANDBY_NEVER_LEADS);
   const hasLog = outline.newestConfiguration().members !== null;
   const logId = identity === null ? '' : logIdOf(identity);
   if (hasLog && settings.logId === 'new')
