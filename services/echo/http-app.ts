@@ -1,6 +1,6 @@
 /**
- * Serves `POST /echo`, which responds with the message that it received. This is step 0 of docs/tutorial.md:
- * the smallest service on the HTTP stack that the log's nodes use.
+ * Serves `POST /echo`, which responds with the message that it received. This is the step "Echo" of
+ * docs/tutorial.md: the smallest service on the HTTP stack that the log's nodes use.
  */
 
 import Router from '@koa/router';

@@ -43,7 +43,8 @@ export type SecondaryNode = SecondaryPort &
      */
     askForPreVotes(onAnswer: () => void): void;
     /**
-     * Reports whether a probe has found the master's reply queue gone, which shortens the election timeout.
+     * Records the result of a probe of the master's reply queue. If the queue is gone, the election timeout
+     * is shortened.
      */
     recordProbe(probe: QueueProbe, isGone: boolean): void;
   };
@@ -70,7 +71,8 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
       up: () => driver.dispatch({ type: 'up' }),
       down: () => driver.becomeDown(),
       blockedChanged: (reason) => driver.dispatch({ type: 'blocked', blocked: reason !== null }),
-      // These two need no event, because the broker's status is read whenever it is shown.
+      // The machine needs no event for the next two changes. The broker's status is read whenever it is
+      // shown.
       troubleChanged: () => undefined,
       messageLimitChanged: () => undefined,
       control: (message, replyTo) => {
@@ -98,8 +100,8 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     lines: settings.logsReplication ? new SecondaryLines(view, new ReplicationLog(logger)) : null,
   });
 
-  // A lagging node fails `/readyz`, unless the lag is injected. The tutorial's exercise injects a delay to
-  // show the lag, and an orchestrator must leave that node alone.
+  // A lagging node fails `/readyz`, unless the injector has a delay set or still holds batches (`inHand`).
+  // The tutorial's exercise injects a delay to show the lag, and an orchestrator must leave that node alone.
   const reportsLagging = () => lag.isLagging && injector.settings.delayMs === 0 && injector.inHand === 0;
   const health = () => {
     const { shortage, losses } = context.store;

@@ -71,9 +71,9 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     if (message.type !== 'entries') return hand(false);
     this.batches.observe(entriesIn(message.records));
     const { injector, machine, lines } = this.parts;
-    // A starting node consumes its queue only after a fetch has shown that its log matches the master's. A
-    // copy without records shows that too, so it skips the injected delay. Otherwise a queued entry would
-    // wait for the delay of this answer, and then for its own.
+    // A starting node consumes its queue only after the answer to a fetch has shown that its log matches the
+    // master's. The answer's header is enough for that, so the machine gets a copy without records at once.
+    // Otherwise a queued entry would wait for the injected delay of this answer, and then for its own.
     if (injector.settings.delayMs > 0 && !machine.view.matchesMaster && hasEntries(message))
       this.dispatch({ type: 'wire', message: { ...message, records: [] }, replyTo, fail: false });
     const injected = lines?.arrive(message, 'fetched');
@@ -131,8 +131,9 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
         isSuspect: view.status === 'differs' || view.status === 'foreign',
       }),
       ask(node, message) {
-        // A master with a fixed role receives no broadcasts, even while it is a candidate. So the master is
-        // asked directly. If no master is known, the request also goes to the queue of the lock.
+        // A master with a fixed role receives no broadcasts, whether it leads or campaigns. So a request for
+        // the leader is sent to its queue. If no leader is known, the request also goes to the lock queue
+        // (`null`), where a candidate can receive it.
         const leader = view.leaderAt(performance.now())?.node;
         if (leader === node) return void broker.sendTo(view.masterQueue, message);
         broker.broadcast(message);
@@ -210,8 +211,9 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
 
   private async lookUpChecksum(index: number): Promise<void> {
     const checksum = await this.retryTransient(() => this.parts.store.checksumAt(index)).catch(nullIfTrimmed);
-    // If the record was trimmed meanwhile, no event is needed: the machine continues its search after the
-    // trimmed part.
+    // The machine needs the checksum to find where its log differs from the master's
+    // (core/identity/integrity.ts). If the record was trimmed meanwhile, no event is needed: at its next
+    // retry, the search skips the trimmed records.
     if (checksum !== null) this.dispatch({ type: 'checksum', index, checksum });
   }
 

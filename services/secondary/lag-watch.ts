@@ -1,10 +1,12 @@
 /**
- * Detects a secondary that is alive but does not keep up. Such a node fails `/readyz`, and marks its reads as
- * stale.
+ * Detects a secondary that is alive but does not keep up. Such a node marks its reads as stale, and fails
+ * `/readyz` unless the lag is injected.
  *
- * A node starts *lagging* when it has lacked a committed entry for `LAGGING_AFTER_MS`, and is no closer to
- * the commit than it was then. It stays lagging until it lacks no entry of that age, so that a fluctuating
- * lag does not make the state flap. The class reads no clock: the caller passes the time, in milliseconds.
+ * A node starts *lagging* when it still lacks an entry that was committed `LAGGING_AFTER_MS` ago, and its
+ * distance to the commit has not shrunk since then. It stays lagging until it has all entries that were
+ * committed so long ago, so that a fluctuating lag does not make the state flap.
+ *
+ * The class reads no clock: the caller passes the time, in milliseconds.
  */
 
 const LAGGING_AFTER_MS = 3_000;

@@ -84,8 +84,9 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
   }
 
   /**
-   * Returns the seqs that are missing after the end of the log, or null if there is no gap. An announced head
-   * counts only once the node fetches, because until then the batch is usually on its way.
+   * Returns the seqs that are missing after the end of the log, or null if there is no gap. A gap ends before
+   * the first buffered record. If nothing is buffered, it ends at the master's announced head, but only once
+   * the node fetches: until then, the missing batch is usually on its way.
    */
   private gap(isFetching: boolean): Seqs | null {
     const { outline, bufferedRanges, head, matchesMaster } = this.view;

@@ -13,9 +13,10 @@ import { confirmRead } from './confirm-read';
  * Checks that the log holds all `positions`, or throws a `ProblemError`. Resolves with a function that tells
  * whether the log still holds them, which the caller checks after each `await`.
  *
- * A master that has been replaced without noticing also lacks entries. So if a position or `seq` is missing,
- * a majority must first confirm that this master leads. Only then is the position reported as lost (409), or
- * may the caller report `seq` as absent.
+ * If a position is missing, or `seq` is above the head, a majority must first confirm that this master leads.
+ * A master that has been replaced without noticing lacks the newer entries, and must not report them as lost
+ * (409) or absent.
+ * @param seq the entry that the caller reports on. The caller itself answers if that entry is absent.
  */
 export async function requireHeld(
   ctx: Context,

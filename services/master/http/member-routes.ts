@@ -97,7 +97,8 @@ export const TRANSFER = z.strictObject({ to: ADMIT.shape.id.exactOptional() }, {
 
 function addTransferRoute(router: Router, { master, waits }: MemberRoutesOptions, readBody: BodyReader): void {
   router.post('/members/transfer', async (ctx) => {
-    // The body is optional: without one, the most up-to-date node takes over. A chunked body has no length.
+    // Without a body, the most up-to-date node takes over. A chunked body has no `Content-Length`, so
+    // `Transfer-Encoding` is checked too.
     const hasBody = Number(ctx.get('Content-Length')) > 0 || ctx.get('Transfer-Encoding') !== '';
     const body = hasBody ? await readBody(ctx) : { value: {} };
     if ('problem' in body) return sendProblem(ctx, body.problem);

@@ -2,8 +2,8 @@
 import type { MasterPort } from '../ports';
 
 /**
- * Returns the `detail` of the problem, which names `nodes`. Members that are down get different advice:
- * whatever their release, they cannot tell a new master what they support.
+ * Returns the `detail` of the problem, which names `nodes`. A member that is down gets different advice,
+ * because its release may be fine: it may only have had no chance to tell a new master what it supports.
  * @param feature the words that follow "supports", such as "trimming"
  * @param requirement a sentence that says what the members that are up must do
  */

@@ -35,8 +35,8 @@ export interface SecondaryBrokerOptions extends ControlOptions {
 }
 
 /**
- * The callbacks of the adapter. For a secondary, the exclusive queue that `AdapterEvents` mentions is the
- * control queue of its node id. If a callback throws, its delivery stays unsettled.
+ * The callbacks of the adapter. The exclusive queue to which `locked` and `down` refer is this node's control
+ * queue. If a callback throws, its delivery stays unsettled.
  */
 export interface SecondaryBrokerEvents extends AdapterEvents {
   /** The control queue is bound and consumed. No message arrives before this call. */
@@ -87,6 +87,8 @@ export class SecondaryBroker {
       ...host,
       delivery: (name, delivery) => this.takeAnswer(name, delivery),
     });
+    // If the node may open only one connection, the backlog link opens none and *borrows* the control
+    // connection.
     this.backlog = new AmqpLink<void>(
       { ...options, anchor: this.control, connections: options.connections === 1 ? 0 : 1, purpose: 'consume' },
       {
@@ -117,8 +119,8 @@ export class SecondaryBroker {
   async close(): Promise<void> {
     this.isClosed = true;
     const stopped = this.entries.stop();
-    // `leave` keeps a borrowed connection open, so the next role need not reconnect even if there is only one
-    // connection.
+    // If the backlog link has borrowed the control connection, `leave` keeps that connection open. So the
+    // next role need not reconnect.
     await this.control.detach(this.backlog, async () => void (await Promise.all([stopped, this.backlog.leave()])));
     if (this.options.control === undefined) await this.control.close();
   }

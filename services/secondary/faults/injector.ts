@@ -29,8 +29,8 @@ export interface FaultyDelivery {
 }
 
 /**
- * Returns whether the message has a client's entry. A batch of control records has none, nor has the empty
- * answer to a probe.
+ * Returns whether the message has a client's entry. It is false for a batch of control records, and for the
+ * empty answer to a probe (a fetch that asks for no records).
  */
 export function hasEntries(message: WireMessage): boolean {
   return message.type === 'entries' && message.records.some(({ control }) => control === null);
@@ -128,7 +128,8 @@ export class FaultInjector {
 
   /**
    * Hands the batch over after `delayMs`. A batch without entries waits only for the delayed batches before
-   * it. With a delay of its own, it could make the next append wait twice.
+   * it. If control records were delayed too, the first append after a start would wait for their delay and
+   * then for its own.
    */
   private delay(batch: FaultyDelivery): void {
     const { delayMs } = this.faults;

@@ -52,8 +52,8 @@ export function secondaryReadings({ view, broker, batches }: SecondaryParts): Ro
     rlog_master_changes_total: view.masterChanges,
     rlog_is_master: 0,
     rlog_hears_master: Number(view.leaderAt(performance.now()) !== null),
-    // A secondary never stands for election. A promotable node counts on from these values in its role as a
-    // master.
+    // A secondary never stands for election. On a promotable node, the master's role reports the elections in
+    // the same two series.
     rlog_elections_total: [
       { labels: { outcome: 'won' }, value: 0 },
       { labels: { outcome: 'lost' }, value: 0 },

@@ -2,14 +2,17 @@
  * Decides how large the NDJSON body of an append may be. MAX_BODY_BYTES has two exemptions, so a body is
  * first read with an allowance for them, and is checked exactly once it is parsed:
  *
- * - In a bulk append, the line of one *position entry* (an entry that stores a consumer's position) is free.
+ * - In a bulk append, the line of one *position entry* (an entry that stores a consumer's position) does not
+ *   count.
  * - An import (`Rlog-Import: true`) may exceed the limit by what the export has added.
  *
- * An exported append is larger than the request that stored it: every line is an object with an id and its
- * writer, each stream has a condition, and a message from AMQP gains escapes. So for an import,
- * MAX_BODY_BYTES limits the *content*, which leaves these additions out. No accepted request is smaller than
- * its content, and an export does not change the content. An imported log can therefore be exported and
- * imported again.
+ * An exported append is larger than the request that stored it. Every line is an object with an id and its
+ * writer, and each stream gets a condition (`expectedVersion`). A message that arrived over AMQP also gains
+ * JSON escapes.
+ *
+ * So for an import, MAX_BODY_BYTES limits only the *content*: the size without these additions. The content
+ * of an append is at most as large as its request was, and an export does not change it. An imported log can
+ * therefore be exported and imported again.
  */
 import type { IncomingMessage } from 'node:http';
 import { type RawBody, readRawBody, tooLarge } from '#http/body/raw';
@@ -24,8 +27,8 @@ import { type AppendOptions, boundsOf } from './options';
 import type { RequestHead } from './request-head';
 
 /**
- * The allowance for each line of an import. An export adds up to 54 bytes to a line. The rest of the
- * allowance covers a position entry, and the conditions of 1,000 streams.
+ * The allowance for each line of an import. An export adds up to 54 bytes to a line. Summed over
+ * `BULK_LINES_MAX` lines, the spare bytes cover a position entry and the conditions of 1,000 streams.
  */
 const LINE_GROWTH_BYTES = 60;
 const WRITER_BYTES_MAX = `"headers":{"${WRITER_HEADER}":""},`.length + WRITER_LENGTH_MAX;
@@ -71,8 +74,8 @@ function importBytesMax({ bodyBytesMax, messageBytesMax, hasGrants }: AppendOpti
 }
 
 /**
- * Returns whether an atomic append has more than `bytesMax` bytes of content. An append of one entry never
- * has, because only the limits of its fields apply to it.
+ * Returns whether an atomic append has more than `bytesMax` bytes of content. An append of one entry is
+ * exempt, and is bounded only by the limits of its fields.
  */
 export function* hasMoreContent(entries: readonly NewEntry[], bytesMax: number): Sliced<boolean> {
   if (entries.length === 1) return false;

@@ -3,7 +3,7 @@
  * check (check-line.ts). Empty lines are skipped. All faults are reported at once, each with its line number.
  *
  * The lines are not validated by a generic schema, because a request of 100 entries spends most of its time
- * here. A valid line costs one `JSON.parse` and two checks; only an invalid line costs more.
+ * here. A valid line costs one `JSON.parse` and two tests of its fields. Only an invalid line costs more.
  */
 import { isUtf8 } from 'node:buffer';
 import type { RequestFault } from '#http/problem';
@@ -25,8 +25,8 @@ import { everyLine, FAULTS_EXPLAINED_MAX, lineOfValue, type ParsedLine, SLICE_LI
 export const BULK_LINES_MAX = 100_000;
 
 /**
- * An entry with fewer headers than this keeps its hidden classes, which then take less memory than a
- * dictionary.
+ * `withoutHiddenClasses` leaves an entry with fewer headers than this alone, because so few headers take less
+ * memory in an ordinary object than in a dictionary.
  */
 const FEW_HEADERS = 4;
 
@@ -40,7 +40,8 @@ export interface LineFault extends RequestFault {
 export const NO_LINE: RequestFault = { path: '', message: 'the body is empty: it must have a line' };
 
 /**
- * A valid bulk append. `lines` holds the line number of each entry, from 1. It skips empty lines and checks.
+ * A valid bulk append. `lines` holds the line number of each entry, from 1. The numbers have gaps where the
+ * body has an empty line or a check.
  */
 export interface BulkLines {
   readonly entries: readonly NewEntry[];
@@ -145,6 +146,7 @@ class LineReader implements BulkLines {
   }
 
   private take(line: number, entry: NewEntry): void {
+    // Hidden classes do harm only in great numbers, so the entries of the first slice are not copied.
     this.entries.push(this.count < SLICE_LINES_MAX ? entry : withoutHiddenClasses(entry));
     this.lines.push(line);
     if (isLarger(entry.message, messageBytesMaxOf(entry, this.messageBytesMax))) this.largeLines.push(line);

@@ -8,15 +8,16 @@
 import type { MasterPort } from '#master/ports';
 
 /**
- * The limit on how long a finished request still counts. Its replication and the collection of its garbage go
- * on after the response, so a request counts for as long again as it took.
+ * The longest time for which the master stays busy after a request has finished. The replication of the
+ * request and the collection of its garbage go on after the response. So the master stays busy for as long
+ * again as the request took, up to this limit.
  */
 const LINGER_MS_MAX = 1_000;
 
 export class BusyPeriod {
   /** For each large request in progress, the time at which it turned out to be large. */
   private readonly since = new Map<object, number>();
-  /** The number of large requests that are in progress, or have finished but still count. */
+  /** The number of large requests that keep the master busy, including those that have just finished. */
   private count = 0;
 
   constructor(private readonly master: Pick<MasterPort, 'setBusy'>) {}

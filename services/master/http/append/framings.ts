@@ -3,7 +3,8 @@
  * whole or not at all.
  *
  * If a function here returns a problem, the whole request is refused. If each line is a unit of its own, an
- * invalid line is refused alone and recorded in `Units`. Only a fail-stop request also loses its later lines.
+ * invalid line is refused alone and recorded in `Units`. In a fail-stop request (order-header.ts), all later
+ * lines are then refused too.
  */
 import { parseJsonBody } from '#http/body/json';
 import { tooLarge } from '#http/body/raw';
@@ -24,8 +25,8 @@ import { Units } from './units';
 type Limits = Pick<AppendOptions, 'messageBytesMax' | 'bodyBytesMax'>;
 
 /**
- * The fault of a fail-stop request whose lines are units, and which overlaps its predecessor. Masters up to
- * 0.3.0 would accept such a request even if the predecessor had an invalid line.
+ * The fault of a fail-stop request whose lines are units, if it is sent before the previous request is
+ * answered. Masters up to 0.3.0 would accept such a request even if the previous request had an invalid line.
  */
 const OVERLAPPING_FAIL_STOP: RequestFault = {
   path: 'Rlog-Order: after',
@@ -63,8 +64,9 @@ export function* unitsOfNdjson(body: Buffer, requestHead: RequestHead, limits: L
   const message = formatFault(body);
   if (message !== null) return invalidRequest([...faults, { path: '', message }]);
   if (faults.length === 0 && requestHead.framing !== 'bulk') return yield* unitsOfLines(body, requestHead, limits);
-  // An invalid request is parsed on as a bulk append, so that the problem also lists the faults of its lines.
-  // That does not work with `atomic=lines`: a valid line with `entries` would be reported as faulty.
+  // If the query or a header is invalid, the body is still parsed as a bulk append, so that the problem also
+  // lists the faults of its lines. That does not work with `atomic=lines`: a valid line with `entries` would
+  // be reported as faulty.
   if (requestHead.framing === 'lines') return invalidRequest(faults);
   const parsed = yield* parseBulkBody(body, messageBytesMax);
   const isOversized = countedBytes(body, parsed) > bodyBytesMax;

@@ -25,8 +25,8 @@ const LINE_FEED = 0x0a;
 const BLANKS: readonly number[] = [LINE_FEED, 0x20, 0x0d, 0x09];
 
 /**
- * A slice ends after this many lines, or with the line that reaches `SLICE_BYTES`. With the worst lines,
- * either limit takes 20 ms to reach.
+ * A slice ends after this many lines, or with the line that reaches `SLICE_BYTES`. In the worst case, parsing
+ * a slice takes 20 ms under either limit.
  */
 export const SLICE_LINES_MAX = 1_024;
 
@@ -37,6 +37,8 @@ export const SLICE_LINES_MAX = 1_024;
 export function formatFault(body: Buffer): string | null {
   const start = textOf(body.subarray(0, 16));
   if (isUtf16(start)) return `the body is ${UTF16_FAULT}`;
+  // An array that spans several lines has a first line that is only `[`, or that begins with `[` and ends
+  // with `,` or `{`. Its last line ends with `]`.
   const isArray =
     /^\s*\[/.test(start) &&
     /^\s*\[(?:.*[,{])?[ \t\r]*\n/.test(textOf(body.subarray(0, SNIFFED_BYTES))) &&
@@ -109,7 +111,8 @@ class LineCursor {
     this.start = 0;
     const piece = body.subarray(decoded, this.decoded);
     // In a body with invalid UTF-8, only the affected lines shall fail. Latin-1 keeps every byte, so that
-    // each line can be checked and decoded on its own.
+    // each line can be checked and decoded on its own. In a valid body, `textOf` strips a byte order mark
+    // from the first piece.
     if (!this.isValid) this.text = piece.toString('latin1');
     else this.text = decoded === 0 ? textOf(piece) : piece.toString();
   }

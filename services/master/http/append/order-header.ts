@@ -1,6 +1,7 @@
 /**
  * Parses `Rlog-Order: producer=NAME, request=7, after=6`, by which a producer keeps overlapping requests in
- * order (core/admission/producers.ts). Two further conditions are optional:
+ * order (core/admission/producers.ts). In this example, request 7 is appended only if request 6 was accepted.
+ * Two further conditions are optional:
  *
  * - `failStop=true` makes the request *fail-stop*: once a line is not appended, no later line may be.
  * - `seq` and `epoch` name an entry that must still be in the log.

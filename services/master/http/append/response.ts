@@ -6,8 +6,8 @@
  * is NDJSON, with one line and one `status` for each unit. Units can end in any order, so a line is sent once
  * all earlier units have ended. Units that end together are sent together.
  *
- * A slow client makes the master hold outcomes, but not messages. An entry is read from the store when its
- * line is built, and a line is built only when the connection has taken the earlier ones.
+ * While a client reads slowly, only the outcomes wait in memory, and not the messages. An entry is read from
+ * the store when its line is built, and a line is built only when the connection has taken the earlier ones.
  */
 import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -91,6 +91,7 @@ export class AppendResponse implements UnitListener {
     const { units, master, isLine } = this;
     const lines = units.lines.get(at);
     if (!isSuccess(outcome)) return problemOfOutcome(outcome, committedAt(master), lines);
+    // A client that sends `Rlog-Holds` gets the timestamp and resume token in the receipt of a bulk append.
     const isStamped = units.requestHead.holds !== undefined;
     const writer = units.requestHead.writer?.grant.name;
     return receiptOf(outcome, { count: lines?.length, isStamped, writer, isLine }, master.reader);
@@ -156,9 +157,9 @@ export class AppendResponse implements UnitListener {
   }
 
   /**
-   * Removes the next outcome from `ended`, and returns it. Retried entries end one by one. If they are
-   * consecutive in the log, their outcomes are joined, so that one read of the store serves all their
-   * receipts.
+   * Removes the next outcome from `ended`, and returns it. Each entry that an earlier attempt had already
+   * stored has an outcome of its own. If such entries are consecutive in the log, their outcomes are joined,
+   * so that one read of the store serves all their receipts.
    */
   private takeJoined(): Ended {
     let joined = this.ended.get(this.at) as Ended;

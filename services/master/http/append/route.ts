@@ -55,9 +55,9 @@ async function answerAppend(ctx: Context, options: AppendOptions): Promise<void>
   try {
     const requestHead = readRequestHead(ctx, options);
     const submitted = await readAndSubmit(ctx, requestHead, options);
-    // A refused request appends nothing, but if it has an id, an earlier attempt may have stored its entry.
-    // The refusal of a parsed unit can already say so in `stored`. For any other problem, `sendRefusal` fills
-    // it in.
+    // A refused request appends nothing. But if it has an id, an earlier attempt may have stored its entry,
+    // and the field `stored` must say so. The problem of a parsed unit may have that field already. Otherwise
+    // `sendRefusal` adds it.
     if ('kind' in submitted && submitted.members?.stored !== undefined) return sendProblem(ctx, submitted);
     if ('kind' in submitted) return await sendRefusal(ctx, submitted);
     await submitted.send(ctx);

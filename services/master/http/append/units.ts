@@ -18,8 +18,8 @@ import { type BulkLines, isLarger } from './bulk-request';
 import type { RequestHead } from './request-head';
 
 /**
- * These limits keep a run of single entries small, because one availability check admits the whole run, and
- * one outcome answers it.
+ * These limits keep a run of single entries small. The master checks only once for a whole run that it can
+ * accept appends, and the entries of a run share one outcome.
  */
 const RUN_ENTRIES_MAX = 1_024;
 const RUN_LENGTH_MAX = 256 * 1024;

@@ -1,6 +1,6 @@
 /**
- * Describes the master's responses for the OpenAPI document. The master does not validate its responses with
- * them.
+ * Defines the schemas of the master's responses for the OpenAPI document. The master does not validate its
+ * responses against these schemas.
  */
 import { z } from 'zod';
 import { ACKS, WHOLE } from '#http/openapi/schemas';
