@@ -30,9 +30,9 @@ export function addHistoryRoute(
     if (entry === undefined) throw noSuchEntry(seq, position);
     permitEntry(ctx, entry);
     setPosition(ctx, position);
-    const biography = history(seq);
-    if (biography === null) sendProblem(ctx, { kind: PROBLEM_KINDS.historyGone, detail: GONE, members: { seq } });
-    else ctx.body = { seq, receivedAt: entryOf(entry).ts, ...biography };
+    const timeline = history(seq);
+    if (timeline === null) sendProblem(ctx, { kind: PROBLEM_KINDS.historyGone, detail: GONE, members: { seq } });
+    else ctx.body = { seq, receivedAt: entryOf(entry).ts, ...timeline };
   };
   router.get('/messages/:seq/history', readsQuery(atLeader(master, send)));
 }

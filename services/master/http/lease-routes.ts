@@ -72,8 +72,8 @@ export function addLeaseRoutes(router: Router, master: Leasing, bounds: BodyBoun
 
 /** Returns whether an instance of the consumer holds its lease, or null if this node cannot know. */
 export function isConsumerActive(master: Leasing, name: string): boolean | null {
-  const table = master.leases();
-  return 'outcome' in table ? null : table.isHeld(performance.now(), name);
+  const tableOrRefusal = master.leases();
+  return 'outcome' in tableOrRefusal ? null : tableOrRefusal.isHeld(performance.now(), name);
 }
 
 function nameFaults(name: string): readonly RequestFault[] {
@@ -87,8 +87,8 @@ function nameFaults(name: string): readonly RequestFault[] {
  * not lead
  */
 function tableOf(master: Leasing, request: Pick<Context, 'url' | 'req'>): LeaseTable {
-  const table = master.leases();
-  if (!('outcome' in table)) return table;
+  const tableOrRefusal = master.leases();
+  if (!('outcome' in tableOrRefusal)) return tableOrRefusal;
   const leader = master.leaderUrl();
-  throw new ProblemError(leader === null ? refusedProblem(table) : onlyAtMaster(leader, request));
+  throw new ProblemError(leader === null ? refusedProblem(tableOrRefusal) : onlyAtMaster(leader, request));
 }

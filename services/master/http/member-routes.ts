@@ -152,8 +152,8 @@ export function forceBody(logName: string) {
 function addForceRoutes(router: Router, { master, logName, waits }: MemberRoutesOptions, readBody: BodyReader): void {
   const schema = forceBody(logName);
   const sendPlans = async (ctx: Context): Promise<void> => {
-    const [force, begin] = await Promise.all([master.forcePlan('best'), master.forcePlan('new')]);
-    ctx.body = { log: logName, ...force, new: begin };
+    const [bestLogPlan, newLogPlan] = await Promise.all([master.forcePlan('best'), master.forcePlan('new')]);
+    ctx.body = { log: logName, ...bestLogPlan, new: newLogPlan };
   };
   router.get('/members/force', sendPlans);
   router.post('/members/force', async (ctx) => {

@@ -175,12 +175,12 @@ export class AppendResponse implements UnitListener {
     }
   }
 
-  private async linesOf(at: number, { count, outcome, response: formed }: Ended): Promise<Buffer> {
+  private async linesOf(at: number, { count, outcome, response: prebuilt }: Ended): Promise<Buffer> {
     if (outcome.outcome === 'unresolved' && count > 1) return Buffer.from(this.unresolvedLines(at, count, outcome));
-    const response = formed ?? this.responseOf(at, outcome);
+    const response = prebuilt ?? this.responseOf(at, outcome);
     if ('kind' in response) return Buffer.from(lineOf(response).repeat(count));
     const { text } = await response;
-    if (!formed && outcome.outcome === 'acknowledged' && this.master.reader.position().epoch !== this.epoch)
+    if (!prebuilt && outcome.outcome === 'acknowledged' && this.master.reader.position().epoch !== this.epoch)
       throw new Error(`entry ${outcome.first} was acknowledged in an earlier epoch, and may have been replaced`);
     return text;
   }
