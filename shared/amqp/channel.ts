@@ -1,6 +1,7 @@
 /**
- * Wraps one AMQP channel of amqplib. Every request to the broker returns a promise that always settles, and
- * the channel's end is a promise too. `ack` and `requeue` do nothing once the channel has ended.
+ * Wraps one AMQP channel of amqplib. Every request to the broker returns a promise that never stays pending
+ * indefinitely, and the channel's end is a promise too. `ack` and `requeue` do nothing once the channel has
+ * ended.
  *
  * A channel ends when the broker refuses a request, when the connection ends, or when `close` is called. A
  * declaration that may be refused therefore needs a channel of its own.
@@ -39,8 +40,8 @@ export interface ChannelOptions {
   /** Enables publisher confirms, which `publishConfirmed` needs. */
   readonly confirm?: boolean;
   /**
-   * The number of frames that may wait on each side of amqplib's stream buffer before `publish` returns
-   * false.
+   * The high-water mark of the channel's write buffer, in frames. The buffer is a `PassThrough` stream, whose
+   * writable and readable sides each hold this many frames before `publish` returns false.
    */
   readonly highWaterMark?: number;
 }

@@ -1,6 +1,9 @@
 /**
- * Takes an exclusive queue as a lock, such as the master's lock or a node's id.
+ * Takes an exclusive queue as a lock. One such lock admits a single master, and another reserves a node's id.
  * shared/protocol/exclusive-names.ts decides the steps, and this file sends them to the broker.
+ *
+ * A queue's name can stay locked after its broker has gone down. The lock is then taken under a *fallback*
+ * name: `name.2`, `name.3` and so on.
  */
 import {
   findHolder,

@@ -33,8 +33,8 @@ export class LinkTrouble {
   }
 
   /**
-   * Clears all reasons, because the link has found a broker. They are kept if this broker has accepted a
-   * connection before and then failed.
+   * Clears all reasons, because the link has connected to a broker. If this broker's last failure came after
+   * it had accepted the connection, connecting proves nothing, and the reasons are kept.
    */
   recordConnected(url: string): void {
     if (this.reasons.get(describeUrl(url))?.wasConnected !== true) this.clear();

@@ -52,8 +52,8 @@ export interface LinkOptions {
    */
   readonly connections: 0 | 1 | 2;
   /**
-   * The name of the link in logs, and of its first connection. That connection is called `publish` by
-   * default.
+   * The name of the link in logs, and the name of its first connection. Without a purpose, the logs name no
+   * link and the connection is called `publish`.
    */
   readonly purpose?: string;
   /** The AMQP heartbeat in seconds. */
@@ -119,7 +119,7 @@ const EVENT_OF_END: Readonly<Record<SessionEnd['phase'], LogEvent>> = {
 };
 
 const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5000 };
-/** The number of attempts after a stable session that may use `quickRetryMs` instead of the backoff. */
+/** The most quick retries (`LinkRole.quickRetryMs`) in a row. A stable session resets the count. */
 export const QUICK_RETRIES = 32;
 const CONNECT_TIMEOUT_MS = 5000;
 /**
@@ -145,6 +145,7 @@ export class AmqpLink<Ready> implements Anchor {
    * session.
    */
   private stopWaiting: () => void = () => undefined;
+  /** The anchor's session at the last attempt to connect. The link borrows it only if it equals `session`. */
   private borrowed: AmqpSession | null = null;
   private readonly waitingForUp = new Set<() => void>();
   private readonly reasons = new LinkTrouble();
@@ -272,7 +273,8 @@ export class AmqpLink<Ready> implements Anchor {
     this.reportEnd(url, end);
     // A session that this side has closed is no reason to leave the broker.
     if (end.error.code !== 'closed' && anchorSession === null) brokers.turn();
-    // With a long election timeout, the first quick retries would be slower than the backoff.
+    // `quickMs` grows with the election timeout, and can exceed the first delays of the normal backoff. Quick
+    // retries therefore start with short delays, which grow up to `quickMs`.
     const delayMs = quickMs === null ? this.retryDelayMs() : Math.min(quickMs, RETRY.delayMsMin * this.failures);
     await pause(delayMs, this.stop.signal);
   }
@@ -441,8 +443,8 @@ export class AmqpLink<Ready> implements Anchor {
 
   private reportEnd(url: string, { phase, error }: SessionEnd): void {
     const failure = `${phase} ${error.code}`;
-    // An unresolved host name within a round causes no warning. The list may name brokers that are not
-    // deployed, as in compose.yaml.
+    // The list may name brokers that are not deployed, as in compose.yaml. A host name that does not resolve
+    // therefore causes a warning only if it completes a round of failures.
     const isSkipped = isUnresolved(error) && !Number.isInteger(this.roundsOf(this.failures));
     const level = isSkipped || failure === this.lastFailure ? 'debug' : 'warn';
     if (!isSkipped) this.lastFailure = failure;

@@ -4,8 +4,8 @@
  *
  * The outbox drops and counts a message if it has no session, if the broker blocks the connection, or if the
  * outbox is *full*. It is full from the moment at which the channel's buffer passes its high-water mark until
- * the buffer has drained. amqplib holds `FRAMES_MAX` frames of at most 128 KiB on each side of that buffer,
- * so the outbox holds at most 32 MiB plus one message.
+ * the buffer has drained. That buffer holds twice `FRAMES_MAX` frames (`ChannelOptions.highWaterMark`) of at
+ * most 128 KiB, so the outbox holds at most 32 MiB plus one message.
  */
 import type { Options } from 'amqplib/callback_api';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';

@@ -3,7 +3,8 @@
  * batches, and receives the other nodes' messages.
  *
  * The *lock* is the exclusive replies queue, which the broker deletes when the consuming connection ends. The
- * lock merely avoids contested elections; safety comes from epochs. Each session passes through these states:
+ * lock merely avoids contested elections; safety comes from epochs. Each session (shared/amqp/session.ts)
+ * passes through these states:
  *
  *     locked out   Another process has the lock, or may have it. The master retries at least once a second.
  *     declaring    The master has the lock, and declares exchanges, queues and bindings. If an exchange
@@ -14,10 +15,13 @@
  * Without a session, batches are rejected and other messages are dropped. Neither is buffered, because only
  * the caller knows what must still arrive.
  *
- * A promotable node also has a *control connection*, which is this session's anchor (shared/amqp/link.ts) and
- * carries announcements, votes and acks. Such a node can lead before this session is up, and after it has
- * ended. Once this session is connected, the master sends fetched records over it, so that they delay no
- * announcement. Records for a repair arrive over it, so that they delay no ack.
+ * A promotable node also has a *control connection*, which carries announcements, votes and acks. Such a node
+ * can therefore lead while the master's session is down. The control connection is the session's *anchor*:
+ * the session uses the same broker, and ends when the control connection ends (shared/amqp/link.ts).
+ *
+ * Records would delay the announcements and acks on the control connection, so they use the session as soon
+ * as it is connected. That applies to the records that a member fetches, and to those that the master
+ * receives to repair its own log.
  */
 import { once } from 'node:events';
 import type { ConsumeMessage } from 'amqplib/callback_api';
@@ -52,12 +56,13 @@ export interface MasterBrokerOptions extends AdapterOptions, MemberQueueSettings
   /** Returns true if this master holds a log. Until then, it must not declare the entries exchange. */
   readonly holdsLog: () => boolean;
   /**
-   * Returns true while this master can work without hearing other nodes, so that silence does not make it
-   * leave its broker.
+   * Returns true while this master can work without hearing other nodes. A node that hears nobody normally
+   * suspects its broker and may switch to another, but such a master stays.
    */
   readonly worksAlone: () => boolean;
   /**
-   * The time for which a broadcast may wait in a queue, in milliseconds. It spans a few heartbeat intervals.
+   * The time after which the broker drops an undelivered broadcast, in milliseconds. It is a few heartbeat
+   * intervals long.
    */
   readonly controlExpiresMs: number;
   /** The source of a batch's trace headers. Without it, entries are not traced. */
@@ -80,8 +85,8 @@ export interface MasterBrokerEvents extends AdapterEvents {
    * A wire message has arrived.
    * @param sentAt the time of sending by the sender's clock, in milliseconds, or null if the message has no
    * timestamp
-   * @param mayBeOvertaken true if a promotable master received it over this session. Later messages may have
-   * arrived earlier, over the control connection.
+   * @param mayBeOvertaken true if the master is promotable and the message did not come over its control
+   * connection. A message that was sent later may then have arrived first.
    */
   message(message: WireMessage, replyTo: string | null, sentAt: number | null, mayBeOvertaken: boolean): void;
 }
@@ -105,9 +110,9 @@ const REPAIR_RETRY: RetryPolicy = { delayMsMin: 200, delayMsMax: 5000 };
  */
 const YIELD_MS = 1500;
 /**
- * The time for which a master leaves the lock to the nodes of another log. Promotable nodes need that long:
- * they pause before they reconnect, and then delay their campaign because they have met this master
- * (succession.ts).
+ * The time for which a master leaves the lock free if members hold another log, so that a node of that log
+ * can take it. Promotable nodes need this long: they pause before they reconnect, and a node that has met a
+ * foreign master delays its campaign (`DISADVANTAGE_MS` in succession.ts).
  */
 const YIELD_TO_OTHERS_MS = 10_000;
 /**
@@ -118,9 +123,11 @@ const LOCK_ANSWER_MS = 3000;
 
 export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, MasterBrokerEvents> {
   readonly standbys: HeardStandbys;
+  /** Warns if a majority of the nodes has the same home broker. */
   private readonly homes = new SharedHomes(() => this.options.members());
   private readonly topology: MasterTopology;
   private readonly standbyListener: StandbyListener;
+  /** The queue in which a promotable master receives the records that it has fetched for a repair. */
   private readonly answers: AnswerQueue;
   /** The current session while it is up, and null otherwise. */
   private active: { readonly session: AmqpSession; readonly publisher: EntriesPublisher } | null = null;
@@ -128,10 +135,11 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   /** The last attempt to take the lock found no holder, but could not rule out that there is one. */
   private isUndecided = false;
   private repairing: Promise<void> | null = null;
+  /** The links of the optional tasks: the append queue and the committed stream (session-work.ts). */
   private readonly works: WorkLink[] = [];
   /** The nodes whose queues have yet to be deleted. Each new session retries the deletion. */
   private readonly leftBehind = new Set<string>();
-  /** The role has ended, although its session may still be closing. */
+  /** `close` was called, so this node is no longer a master. The session may still be closing. */
   private isClosed = false;
   private readonly closed = new AbortController();
   /**
@@ -157,7 +165,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     });
   }
 
-  /** Runs the work whenever this master holds the lock. Must be called before `start`. */
+  /** Adds an optional task, which runs whenever this master holds the lock. Must be called before `start`. */
   accompany(work: SessionWork): void {
     const options = { ...this.options, anchor: this.link, connections: anchoredConnections(this.options) };
     this.works.push(new WorkLink(work, options, this.events));
@@ -301,7 +309,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     const homes = this.homes.warningsWith(this.options.control?.homeName ?? null);
     const hasOnlyControl = this.active === null && this.options.control?.status().up === true;
     const { connected, blocked } = this.link.status();
-    // On a single connection, an alarm suspends the attempt before it has an outcome.
+    // If the session has a single connection, a resource alarm blocks the attempt to take the lock. That
+    // attempt then neither succeeds nor fails.
     const isUndecided = this.active === null && connected && (this.isUndecided || blocked);
     const own = [...(hasOnlyControl ? [WITHOUT_SESSION] : []), ...(isUndecided ? [LOCK_UNDECIDED] : [])];
     return [...super.warnings, ...own, ...this.topology.warnings, ...works, ...homes];
@@ -319,12 +328,12 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 
   /**
-   * Asks the broker whether this process still holds the lock. A process that was cut off believes that it
-   * does for as long as its connection seems alive. A promotable node must also hear its own broadcast,
-   * because it could otherwise have missed a master that leads without the lock.
+   * Asks the broker whether this process still holds the lock. A process that was cut off from the broker may
+   * have lost the lock while its connection still seems alive. A promotable node must also hear its own
+   * broadcast, because it could otherwise have missed a master that leads without the lock.
    *
    * Returns false if another process has the lock, nobody has it, or no answer comes in time. Returns true if
-   * no session is up, because the process then has no belief that could be stale.
+   * no session is up, because the process then does not claim to hold the lock.
    */
   async confirmLock(): Promise<boolean> {
     if (this.active === null) return true;

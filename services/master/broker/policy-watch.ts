@@ -27,8 +27,8 @@ const LIMITS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The lowest harmless value of each limit. A node that stalls for a few seconds can reach a lower limit. The
- * times are in milliseconds, and exceed the protocol's timeouts.
+ * The lowest harmless value of each limit. If a limit is set lower, a node that stalls for a few seconds can
+ * exceed it. The times are in milliseconds, and are longer than every timeout of the protocol.
  */
 const GENEROUS: Readonly<Record<string, number>> = {
   'max-length': 10_000,
@@ -125,6 +125,10 @@ function isTight([name, value]: Setting): boolean {
   return Number(value) < (GENEROUS[name] ?? Number.NEGATIVE_INFINITY);
 }
 
+/**
+ * Returns the limits to report for the rejected queue. An `overflow` that refuses messages counts once the
+ * queue is nearly full, and a length limit counts if it is tight. Every other limit always counts.
+ */
 function harmfulToRejected(answer: QueueAnswer): readonly Setting[] {
   const { messages = 0, message_bytes: bytes = 0 } = answer;
   const limits = limitsIn(answer.effective_policy_definition);

@@ -26,15 +26,18 @@ export interface PublishBatch {
   readonly mandatory: boolean;
 }
 
-/** Repairs the queues that did not accept a batch. The promises reject when the session ends. */
+/**
+ * The callbacks through which the publisher reports the broker's answers, so that failing queues get repaired
+ * (renewal.ts). The promises reject when the session ends.
+ */
 interface Repairs {
   /** Declares and binds the queues again. */
   bindAgain(): Promise<void>;
   /** The broker has confirmed a batch. */
   noteConfirmed(): void;
   /**
-   * A batch was published, or the broker has `answered` with a confirm or nack. After a publish, `oldest` is
-   * the new batch. After an answer, it is the oldest pending batch, or null if none is left.
+   * Called after each publish, with the new batch. Also called after each confirm or nack (`answered`), with
+   * the oldest pending batch, or with null if none is left.
    */
   noteWaiting(oldest: PublishBatch | null, how: { readonly answered: boolean }): void;
   /** The broker has nacked a batch. Resolves when any queues that keep refusing have been recreated. */

@@ -108,6 +108,7 @@ export class QueueWatch {
    */
   async poll(): Promise<void> {
     const now = this.options.now();
+    // The first poll runs `POLL_MS` after `start`, and the first round is due `FIRST_ROUND_MS` after `start`.
     this.roundAt ??= now - POLL_MS + FIRST_ROUND_MS;
     if (now >= this.roundAt) {
       this.roundAt = now + ROUND_MS;
@@ -133,11 +134,13 @@ export class QueueWatch {
       ...members.map((node) => this.ask(queueOf(node), 'member', (answer) => this.take(node, answer))),
       ...[...others].map(([queue, purpose]) => this.ask(queue, purpose, null)),
     ]);
-    // A new master may not have declared a queue yet. If all are missing, the URL or the vhost is wrong.
+    // `ask` returns null for each queue that it has found. A missing queue is no failure, because a new
+    // master may not have declared it yet. If all are missing, the URL or the vhost is wrong.
     const isAnyFound = answers.includes(null);
     const failures = answers.filter((answer) => answer !== null && answer !== NOT_FOUND);
     const failure = failures[0] ?? (isAnyFound || members.length === 0 ? null : NOT_FOUND);
     this.failure = failure;
+    // Only a change of reachability is logged.
     if (members.length === 0 || this.isReachable === (failure === null)) return;
     this.isReachable = failure === null;
     if (failure === null) logEvent(this.options.logger, 'info', 'management.up');

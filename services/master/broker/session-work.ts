@@ -1,7 +1,7 @@
 /**
  * Runs a master's optional tasks at the broker: the append queue and the committed stream. Each such *work*
- * has a connection of its own, unless the node may open no more. A message that makes the broker close the
- * connection then stops only that work.
+ * has a connection of its own, so that a message which makes the broker close the connection stops only that
+ * work. If the node may open no further connection, the work shares the master's session instead.
  *
  * A work runs while this process holds the log's lock. It also takes a second lock on its own connection,
  * because the broker drops the connections of a frozen master one by one. Without that lock, the next master
@@ -30,10 +30,13 @@ export interface SessionWork {
   readonly warnings: readonly string[];
 }
 
-/** The queue of a work's lock. It needs no size limit, because it receives only probes. */
+/**
+ * The exclusive queue that serves as a work's lock. It needs no size limit, because it receives only the
+ * empty messages that test whether its holder is alive (shared/amqp/probe.ts).
+ */
 const LOCK_QUEUE: QueueOptions = { durable: false, exclusive: true, autoDelete: false, arguments: {} };
 const LOCK_RETRY: RetryPolicy = { delayMsMin: 50, delayMsMax: 1_000 };
-/** A session that has lasted so long shows that the cause of the last failure is gone. */
+/** The warning about the last failure is kept until a session has been up for this long. */
 const STABLE_AFTER_MS = 5_000;
 
 /** Keeps a session for one work, and attaches the work whenever that session holds the work's lock. */
@@ -63,6 +66,8 @@ export class WorkLink {
           void work.detach();
         },
         troubleChanged: (reason) => {
+          // The link may clear its reason as soon as a session is up, but the warning stays until the session
+          // is stable.
           this.trouble = reason ?? this.trouble;
         },
         blockedChanged: () => undefined,

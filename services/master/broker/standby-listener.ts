@@ -3,8 +3,9 @@
  * standby can name the leader and knows its epoch. The standby binds a queue of its own to the control
  * exchange, and deletes that queue once it has the lock.
  *
- * The standby answers each announcement with a probe that carries its node id. The leader thus learns that it
- * has a successor (`HeardStandbys`). A release that lacks this feature ignores the probes.
+ * The standby answers each announcement with a *probe*, an empty message whose `app_id` is the standby's node
+ * id. The leader thus learns that it has a successor (`HeardStandbys`). A leader of a release without this
+ * feature ignores the probes.
  *
  * Safety depends on none of this. If the standby cannot listen, it tries again with its next attempt to take
  * the lock.
@@ -72,8 +73,8 @@ export class StandbyListener {
     });
     this.queue = queue;
     await channel.bindQueue(queue, this.topology.controlExchange);
-    // The answers use the publishing connection. The broker may block any connection that publishes, and the
-    // consuming connection will hold the lock.
+    // During a resource alarm, the broker blocks every connection that publishes. The consuming connection
+    // will hold the lock and must not be blocked, so the answers use the publishing connection.
     const answers = await session.openChannel('publish', 'standby');
     void channel.ended.then(() => answers.close(CLOSE_TIMEOUT_MS));
     await channel.consume(queue, {

@@ -8,13 +8,12 @@
  * declares only the control exchange, through which the nodes find each other. A master with a log declares
  * the entries exchange last, after it has tried to declare each queue.
  *
- * Each member's queue is declared on a channel of its own, so that a refusal does not affect the other
- * queues:
+ * A member's queue is deleted and declared again if it exists with other arguments (another QUEUE_MAX_BYTES
+ * or type), or if it is a classic queue whose broker is down. The member then fetches what the queue held.
  *
- * - A queue that exists with other arguments (another QUEUE_MAX_BYTES or type) is deleted and declared again,
- *   and the member fetches what the queue held. The same happens to a classic queue whose broker is down.
- * - A queue that is refused for another reason is skipped, and its member gets only what it fetches. For
- *   example, RabbitMQ before Khepri (4.2) refuses to declare or delete a classic queue whose broker is down.
+ * If the broker refuses a queue, that queue is skipped, and its member gets only what it fetches. For
+ * example, RabbitMQ before Khepri (4.2) can neither delete nor declare a classic queue whose broker is down.
+ * Each queue is declared on a channel of its own, so that a refusal does not affect the other queues.
  */
 
 import type { AmqpChannel, QueueOptions } from '#amqp/channel';

@@ -26,8 +26,8 @@ const COPIED = { headersMax: 16, lengthMax: 1_000 };
 /** amqplib encodes a message's properties in a buffer of this size. */
 const ENCODED_BYTES_MAX = 64 * 1024;
 /**
- * The part of a rejected message's frame that is reserved for the envelope, three short strings, and the
- * reason without its `detail`.
+ * The properties of a rejected copy must fit into one frame. This many bytes are reserved for the frame's own
+ * fields, the two ids, the content type, and the headers `status` and `problem`.
  */
 const RESERVED_BYTES = 1024;
 /** The encoded size of a header's name length, type tag and value length. */
@@ -60,8 +60,8 @@ export async function answerTo(
 }
 
 /**
- * Returns the ids as message properties. An id that the broker would fail to parse as a UUID becomes a header
- * of the same name.
+ * Returns the ids as message properties. A malformed `urn:uuid:` id would make the broker close the
+ * connection (id-properties.ts), so such an id becomes a header of the same name.
  */
 function idsOf({ messageId, correlationId }: { readonly messageId?: unknown; readonly correlationId: unknown }) {
   const headers = Object.entries({ message_id: messageId, correlation_id: correlationId });

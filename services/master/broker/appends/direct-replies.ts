@@ -13,8 +13,8 @@ import type { AppendMessage } from './message';
 
 const PREFIX = 'amq.rabbitmq.reply-to.';
 /**
- * The number of failed replies to remember, which covers several prefetch windows. The oldest are forgotten,
- * because another master may have taken their messages.
+ * The number of failed replies to remember, which covers several prefetch windows. The oldest are forgotten
+ * first. Their messages may never be redelivered here, because another master may have consumed them.
  */
 const REMEMBERED_MAX = 10_000;
 

@@ -1,10 +1,10 @@
 /**
  * Decides what happens to a message of the append queue, given the outcome of its append:
  *
- *     appended   The client gets its reply now. Whatever `w` was, the message is settled only when the entry
- *                is committed, because no later master can remove it then. An append that timed out counts
- *                too, since its entry is in the log.
- *     rejected   The message was not appended, and a retry would end in the same way. The client gets its
+ *     appended   The entry is in the log, even if the wait for its write concern has timed out. The client
+ *                gets its reply now. Whatever `w` was, the message is settled only when the entry is
+ *                committed, because no later master can remove it then.
+ *     rejected   This delivery was not appended, and a retry would end in the same way. The client gets its
  *                reply, and the message moves to the rejected queue.
  *     later      This master cannot append the message, or cannot tell whether it did. The message is
  *                retried with the same id, and the client gets no reply yet.
@@ -17,6 +17,7 @@ export type Disposition =
   | { readonly is: 'later' };
 
 export function dispositionOf(outcome: Outcome): Disposition {
+  // `trimmed` means that an earlier delivery was appended, and that its entry has been trimmed since.
   if (outcome.outcome === 'acknowledged' || outcome.outcome === 'trimmed') return { is: 'appended', seq: outcome.seq };
   // A refusal is temporary, unless corruption has destroyed data that the append depends on (`lost`).
   if (outcome.outcome === 'refused')

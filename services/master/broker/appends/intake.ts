@@ -8,12 +8,14 @@
  * turn and is retried in place. Requeuing it would let others overtake it, and would count against the
  * delivery limit of a quorum queue.
  *
- * A message is rejected only after a majority has confirmed that this master still leads, because a newer
- * master might accept the message. A conflicting append keeps its turn until that confirmation, so that
- * nothing has overtaken it if it must be retried.
+ * With `quorumAppend`, a message is rejected only after a majority has confirmed that this master still
+ * leads, because a newer master might accept the message. An append whose condition has failed, such as
+ * `expectedSeq`, keeps its turn until that confirmation. Nothing has then overtaken the append if it must be
+ * retried.
  *
- * An intake ends when an admitted entry may have been lost, because the epoch changed or a write failed.
- * Nothing is submitted after that, and the broker redelivers every unsettled message with the same id.
+ * An intake ends when an entry that already had its position may have been lost, because the epoch changed or
+ * a write failed. Nothing is submitted after that, and the broker redelivers every unsettled message with the
+ * same id.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -53,6 +55,7 @@ const RETRY_AFTER_ERROR_MS = 1_000;
  */
 const LAST_REDELIVERIES: readonly unknown[] = [16, 17, 18, 19, 20];
 
+/** The reason on a precautionary copy. The original message is still processed as usual. */
 const AT_DELIVERY_LIMIT: Problem = {
   kind: PROBLEM_KINDS.recovering,
   detail:
@@ -60,6 +63,7 @@ const AT_DELIVERY_LIMIT: Problem = {
     'publish it again with the same message_id',
 };
 
+/** The reason on the precautionary copy of a message that the broker will not redeliver (screening.ts). */
 const REMOVED: Problem = {
   kind: PROBLEM_KINDS.recovering,
   detail:
@@ -221,8 +225,8 @@ export class Intake {
    * Copies the message to the rejected queue, and replies with the problem. Returns true if the delivery may
    * be settled.
    *
-   * An earlier delivery of the message may have been appended, under other limits or with more members. In
-   * that case the reply says so, and the message is not copied.
+   * An earlier delivery of the message may have been appended, for example when the size limit was higher or
+   * the log had enough members for its `w`. In that case the reply says so, and the message is not copied.
    * @param isConfirmed true if the outcome has already waited for a majority to confirm this master
    */
   private async reject(delivery: Delivery, problem: Problem, isConfirmed = false): Promise<boolean> {

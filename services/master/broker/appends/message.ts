@@ -32,7 +32,7 @@ interface AppendLimits {
   readonly logName: string;
 }
 
-/** The part of a delivery that is read. */
+/** The fields of a delivery that the append queue uses. */
 export type AppendMessage = Pick<Message, 'properties' | 'content'> & Partial<Pick<Message, 'fields'>>;
 
 /**
@@ -64,8 +64,8 @@ export function readAppend(
 }
 
 /**
- * Returns the message's entry, regardless of its size and write concern. Returns null if the entry is
- * malformed, so that no master can have appended it.
+ * Returns the message's entry, without checking its size or write concern. Returns null if the entry is
+ * malformed, in which case no master can have appended it.
  */
 export function entryIn(message: AppendMessage): NewEntry | null {
   const fields = fieldsOf(message);
@@ -109,7 +109,7 @@ function textOf(value: unknown): string {
 
 /** Returns true if the name is one of `NAMES`, or looks like a misspelling of one of them. */
 function resemblesParameter(name: string): boolean {
-  // Short names are not compared by edit distance, because every short name is close to `w`.
+  // Short names are not compared by edit distance, because any single letter would count as a misspelled `w`.
   return name.toLowerCase() === 'w' || (name.length > 3 && nearestName(name, NAMES) !== null);
 }
 

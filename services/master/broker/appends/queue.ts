@@ -7,9 +7,10 @@
  * the queue when the intake is over, or when the master is not ready and the intake holds no delivery.
  *
  * Closing ends the consumer's channel, and the broker redelivers the unsettled messages. A classic queue puts
- * them back in their original positions. A quorum queue puts them behind the messages that were returned
- * earlier, so the order survives only if each consumer takes all returned messages at once. The prefetch
- * count of a quorum queue is therefore fixed, and does not adapt to the sizes of the messages.
+ * them back in their original positions, but a quorum queue puts them behind the messages that were returned
+ * earlier. If a consumer took only some of the returned messages and returned them again, they would land
+ * behind the rest. So for a quorum queue, the prefetch count is fixed and does not adapt to the sizes of the
+ * messages. Each consumer then takes all returned messages at once.
  */
 import { AmqpError } from '#amqp/error';
 import { type AmqpSession, pause } from '#amqp/session';
@@ -109,6 +110,7 @@ export class AppendQueue implements SessionWork {
         await this.watch(session, traits);
       } catch (error) {
         if (!(error instanceof AmqpError)) throw error;
+        // The backoff starts over if the previous failure has been resolved.
         if (this.trouble === null) attempt = 1;
         if (this.isCurrent(session)) this.noteTrouble('appends.queue-failed', error.message);
       }
@@ -150,7 +152,7 @@ export class AppendQueue implements SessionWork {
 
   /**
    * Opens and closes the queue as the master's readiness changes. Resolves when the session ends or is
-   * detached, and rejects if only the publisher ends.
+   * detached. Rejects if the publisher's channel ends while the session goes on.
    */
   private async watch(session: AmqpSession, traits: QueueTraits): Promise<void> {
     const publisher = await QueuePublisher.open(session, 'answers');

@@ -7,8 +7,9 @@
  * removes the message, because the queue then drops it before the conversion.
  *
  *     consuming    The normal state. Screening begins when the connection ends with such a crash.
- *     screening    The master gets and finishes one message at a time, so that a crash identifies its
- *                  message. Consuming resumes when the queue is empty or `prefetch` messages have passed.
+ *     screening    The master gets one message at a time and settles it before the next, so that a crash
+ *                  identifies its message. Consuming resumes when the queue is empty, or after as many
+ *                  messages as the consumer prefetches.
  *     discarding   After `CRASHES_MIN` gets in a row have crashed, the master gets one message with `noAck`.
  *                  Screening then continues.
  *
@@ -88,7 +89,8 @@ class ScreeningConsumer implements Consumer {
     } catch (error) {
       if (!(error instanceof AmqpError)) throw error;
     }
-    // The consumer handles a missing queue and a lost channel.
+    // The ordinary consumer also starts if screening has failed, because it can handle a missing queue and a
+    // lost channel.
     if (!this.isStopped && session.isOpen) this.consumer.start();
   }
 

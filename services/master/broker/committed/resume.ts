@@ -25,12 +25,14 @@ export function nextSeq(found: readonly ResumeToken[], here: NodePosition, outli
     isReset ||= verdict.verdict === 'reset';
     next = Math.max(next, verdict.from);
   }
-  // Readers learn of a reset only from a message. So if there is no new entry, the last entry is published
-  // again.
+  // A reset means that the stream's end does not continue into this log. Readers can notice that only from a
+  // new message, so if there is no new entry, the last entry is published again.
   return isReset ? Math.max(here.first, Math.min(next, here.head)) : next;
 }
 
-/** Returns the resume token in an `eventId` header, or null if no master has published the message. */
+/**
+ * Returns the resume token in an `eventId` header, or null if the message is not from a master and has none.
+ */
 export function tokenIn(header: unknown): ResumeToken | null {
   const point = typeof header === 'string' ? parseResumePoint(header) : null;
   return point?.kind === 'token' ? point.token : null;

@@ -12,7 +12,10 @@ import { type AmqpSession, pause } from '#amqp/session';
 import type { ResumeToken } from '#protocol/resume-token';
 import { tokenIn } from './resume';
 
-/** A stream refuses a consumer without a prefetch count. A chunk's messages are either small or few. */
+/**
+ * A stream refuses a consumer without a prefetch count. The count need not depend on the messages' size,
+ * because a chunk has only a few large messages.
+ */
 const PREFETCH = 200;
 const CLOSE_TIMEOUT_MS = 1_000;
 

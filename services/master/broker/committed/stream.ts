@@ -1,11 +1,11 @@
 /**
  * Publishes the committed entries to the RabbitMQ stream `<log>.committed` (COMMITTED_STREAM). The publisher
- * is an ordinary reader of the log, so no append waits for it. While clients append, it throttles its
- * catch-up as a member's is throttled (catch-up-pace.ts).
+ * is an ordinary reader of the log, so no append waits for it. If the publisher is behind while clients
+ * append, it is throttled like a member that catches up (catch-up-pace.ts).
  *
  * A *run* begins when this master leads and has a session. The run reads the end of the stream to find the
- * next seq (resume.ts). It then reads, publishes and confirms one chunk of entries at a time. If a channel
- * fails, a new run begins after a backoff.
+ * next seq (resume.ts). It then publishes one chunk of entries at a time, and waits for the chunk's confirms.
+ * If a channel fails, a new run begins after a backoff.
  *
  * A channel delivers in order, so a failed channel loses only a tail, which the next run publishes again. If
  * the broker nacks part of a chunk, the whole chunk is published again. Both cases can produce duplicates,
@@ -36,7 +36,7 @@ import { StreamEnd } from './stream-end';
  */
 const CHUNK_ENTRIES = 200;
 const CHUNK_BYTES = 256 * 1024;
-/** The longest wait before a run checks again that this master still leads. */
+/** The interval at which a run that waits for entries checks whether this master still leads. */
 const LOOK_MS = 200;
 /**
  * A stream that delivers nothing for this long is assumed to be empty. A wrong guess costs only a duplicate.
@@ -49,8 +49,9 @@ const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5_000 };
 interface CommittedStreamOptions {
   readonly reader: Pick<LogReader, 'position' | 'outline' | 'foreign' | 'read' | 'whenVisible'>;
   /**
-   * Returns true if the master accepts trims. A trim waits until its entries are in the stream, so publishing
-   * must also run while full disks keep the leader from committing its first record.
+   * Returns true if the master accepts trims. If full disks keep a new leader from committing its first
+   * record, that leader still accepts trims. A trim waits until its entries are in the stream, so the
+   * publisher must run in that state too.
    */
   readonly canTrim?: () => boolean;
   readonly topology: Pick<Topology, 'committedStream'>;
@@ -110,7 +111,10 @@ export class CommittedStream implements SessionWork {
     return this.session === session && session.isOpen;
   }
 
-  /** Whether this node leads. Only then are its committed entries sure to be those of the log. */
+  /**
+   * Whether this node leads. Only then are its committed entries sure to be those of the log. A master
+   * reports a `logHead` only while it leads.
+   */
   private get mayPublish(): boolean {
     const { reader, canTrim } = this.options;
     return (reader.position().logHead !== null || canTrim?.() === true) && reader.foreign() === null;
