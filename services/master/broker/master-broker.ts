@@ -150,9 +150,9 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   constructor(options: MasterBrokerOptions, events: MasterBrokerEvents) {
     const { node, topology, control } = options;
     const troubleChanged = (): void => events.troubleChanged(this.status().trouble);
-    const shape =
+    const linkOptions =
       control === undefined ? {} : { anchor: control, connections: anchoredConnections(options), purpose: 'publish' };
-    super(options, { ...events, troubleChanged }, topology.repliesQueue, shape, control?.sizes);
+    super(options, { ...events, troubleChanged }, topology.repliesQueue, linkOptions, control?.sizes);
     this.topology = new MasterTopology(topology, options, events.trace);
     this.standbys = new HeardStandbys(options.controlExpiresMs);
     this.standbyListener = new StandbyListener(topology, node, {
@@ -278,8 +278,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
    */
   sendTo(queue: string, message: WireMessage): boolean {
     const { control } = this.options;
-    const isBulk = message.type === 'entries' && this.sending?.isOpen === true;
-    if (control !== undefined && !isBulk) return control.sendTo(queue, message);
+    const usesSession = message.type === 'entries' && this.sending?.isOpen === true;
+    if (control !== undefined && !usesSession) return control.sendTo(queue, message);
     return this.post({ exchange: '', routingKey: queue }, message, null);
   }
 

@@ -99,10 +99,10 @@ export class PolicyWatch {
       return;
     }
     const policy = [answer?.policy, answer?.operator_policy].filter((name) => name).join(' and ');
-    const said = harmful.map(([key, value]) => `${key}=${String(value)}`).join(', ');
+    const limits = harmful.map(([key, value]) => `${key}=${String(value)}`).join(', ');
     const cause = policy === '' ? 'an argument or a default of the broker' : `the policy ${policy}`;
     const advice = purpose === 'appends' ? APPENDS_ADVICE : "exempt the log's queues from it";
-    const sentence = `${cause} limits the queue ${queue} (${said}): ${advice}`;
+    const sentence = `${cause} limits the queue ${queue} (${limits}): ${advice}`;
     if (this.limited.get(queue)?.sentence === sentence) return;
     const isWarning = purpose !== 'member';
     this.limited.set(queue, { sentence, isWarning });

@@ -214,7 +214,9 @@ export class Intake {
         const outcome = await new Promise<Outcome>((resolve, failed) =>
           master.append([run], this.clientOf(delivery), { onOutcome: (_at, _count, ended) => resolve(ended), failed }),
         );
-        if (outcome.outcome !== 'refused' || outcome.problem === 'lost' || delivery.passTurn === null) return outcome;
+        const isTemporaryRefusal = outcome.outcome === 'refused' && outcome.problem !== 'lost';
+        const hasTurn = delivery.passTurn !== null;
+        if (!isTemporaryRefusal || !hasTurn) return outcome;
       }
       await pause(retryDelayMs(RETRY, attempt, Math.random()), this.ended.signal);
     }
@@ -237,11 +239,13 @@ export class Intake {
     if (earlier?.is === 'later') return false;
     passTurn(delivery);
     if (quorumAppend && !isConfirmed && (await master.confirmRead()).outcome !== 'confirmed') return false;
-    const unstored = problem.kind === PROBLEM_KINDS.lost ? {} : { stored: false };
-    const known = earlier?.is === 'appended' ? { stored: true, seq: earlier.seq } : unstored;
-    const members = isLookupForbidden ? MAYBE_STORED_BEFORE : known;
+    // These fields tell the client whether its entry is in the log. If the problem is `lost` data, the master
+    // does not claim that the entry is absent.
+    const notFound = problem.kind === PROBLEM_KINDS.lost ? {} : { stored: false };
+    const lookedUp = earlier?.is === 'appended' ? { stored: true, seq: earlier.seq } : notFound;
+    const storedFields = isLookupForbidden ? MAYBE_STORED_BEFORE : lookedUp;
     if (earlier?.is !== 'appended' && !(await this.copyToRejected(delivery, problem))) return false;
-    await this.answer(delivery, problemAnswer({ ...problem, members: { ...problem.members, ...members } }));
+    await this.answer(delivery, problemAnswer({ ...problem, members: { ...problem.members, ...storedFields } }));
     return true;
   }
 

@@ -56,8 +56,8 @@ export function readAppend(
   faults.push(...headerFaults(properties.headers ?? {}));
   const query = textsOf(properties.headers, (name) => !hasPrefix(name) && resemblesParameter(name));
   const asked = parseQuery(APPEND_QUERY, query);
-  const outside = 'faults' in asked ? { query: null, faults: asked.faults } : { query: asked.data, faults: [] };
-  const read = readSingle(fieldsOf({ properties, content }), { ...outside, defaultWriteConcern: 'majority' });
+  const parsed = 'faults' in asked ? { query: null, faults: asked.faults } : { query: asked.data, faults: [] };
+  const read = readSingle(fieldsOf({ properties, content }), { ...parsed, defaultWriteConcern: 'majority' });
   if ('faults' in read) faults.push(...read.faults.map(inAmqpWords));
   if (faults.length > 0 || 'faults' in read) return { problem: invalidRequest(faults) };
   return { request: Object.assign(read.entry, read.params) };

@@ -142,10 +142,10 @@ export class CommittedStream implements SessionWork {
    * Publishes from this seq until the run is over. While it catches up, it pauses to leave capacity for
    * appends.
    */
-  private async publishOn(first: number, run: PublishRun): Promise<void> {
+  private async publishOn(from: number, run: PublishRun): Promise<void> {
     const { reader } = this.options;
     const pace = new CatchUpPace();
-    for (let next = first; this.isCurrent(run); ) {
+    for (let next = from; this.isCurrent(run); ) {
       const at = performance.now();
       const { head: lastIndex, first } = reader.position();
       // A master without COMMITTED_STREAM may have trimmed entries that were never published.
