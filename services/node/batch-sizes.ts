@@ -43,8 +43,8 @@ export class BatchSizes {
   }
 
   /**
-   * Sends the trial messages of `learn` over `bulk` while that session is open, because a trial is as large
-   * as a batch.
+   * Makes `learn` use `bulk`, the session that carries records, while that session is open. A trial message
+   * is as large as a batch, so it should stay off the control connection.
    */
   prefer(bulk: AmqpSession): void {
     this.bulk = bulk;
@@ -68,7 +68,7 @@ export class BatchSizes {
     const [first] = message.records;
     if (records.length > 0 || first === undefined) return { ...message, records };
     this.noteTooLarge(first);
-    // The operator may have raised the limit, so it is tested again for the next fetch.
+    // The operator may have raised the limit. A trial finds that out, so that a later fetch can succeed.
     const bytes = messageBytesOf(first.bytes.length);
     void this.learn(bytes).then(() => {
       if (bytes <= this.limit.bytesMax) this.tooLargeWarning = null;

@@ -36,17 +36,18 @@ export interface AdapterOptions {
   readonly caFile?: string | null;
   /** The AMQP heartbeat, in seconds. */
   readonly heartbeatS: number;
+  /** The number of AMQP connections in a session. */
   readonly connections: 1 | 2;
   readonly topology: Topology;
   readonly node: string;
   /**
-   * The time without a message from any other node after which the brokers are probed. It grows with each
-   * broker that was left without ending the silence.
+   * The time without a message from any other node after which the brokers are probed. It grows like a
+   * backoff each time the node moves to another broker and still hears nobody.
    */
   readonly silence: RetryPolicy;
 }
 
-/** Even the shortest of these silences lasts longer than a change of master. */
+/** The minimum is longer than a change of master takes, so that a failover does not start a probe. */
 const SILENCE: RetryPolicy = { delayMsMin: 30_000, delayMsMax: 600_000 };
 
 /**
@@ -241,7 +242,10 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
     this.take(queue, delivery);
   }
 
-  /** Returns whether this node has work that needs no other node. Such a node stays with a silent broker. */
+  /**
+   * Returns whether this node has work that needs no other node. It then keeps its broker, however long it
+   * hears nobody.
+   */
   protected worksAlone(): boolean {
     return false;
   }

@@ -71,6 +71,7 @@ interface Machine<Event, Effect> {
   httpUrl: string;
   /** Whether the disk has enough free space for new entries. */
   hasSpace: boolean;
+  /** `mayUseReserve` says whether the next write may use the space that a full disk keeps in reserve. */
   readonly view: { readonly mayUseReserve: boolean };
   /** Handles an event. `now` is in milliseconds of the monotonic clock. */
   step(now: number, event: Event): readonly Effect[];
@@ -164,7 +165,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
 
   protected abstract perform(effect: Effect): void;
 
-  /** The epoch that this node follows, and its log, as its messages name them. */
+  /** The fields that identify this node's messages: its log, and the epoch that it follows. */
   protected abstract get sender(): Sender;
 
   /** The log that this node is catching up with, or null if none is known at present. */
@@ -262,8 +263,9 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       () => this.dispatch({ type: 'stored', generation, checksum: store.checksum, random: Math.random() }),
       (error: unknown) => {
         if (isClosing(error) || isDamage(error)) return this.handleFailure(error);
-        // Pruning must start before the event is dispatched. The event ends a campaign, and with it
-        // `peerLog`, which shows the records that may be deleted.
+        // During a shortage, pruning also deletes the set-aside records that `peerLog` holds. It must start
+        // before the event is dispatched: the event ends a master's campaign, and `peerLog` is null after
+        // that.
         if (isTransient(error)) this.run(this.pruneSetAside());
         this.dispatch({ type: 'storeFailed', generation, ...writeFailureOf(error), random: Math.random() });
       },

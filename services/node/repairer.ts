@@ -44,7 +44,7 @@ interface RepairerParts {
 const SOUGHT_MS = 15_000;
 /**
  * After a reread, the disk rests for this multiple of the reread's duration. A hard disk serves nothing else
- * while it retries a bad sector, so rereads may take only a small share of its time.
+ * while it retries a bad sector, so rereads get only an eleventh of its time.
  */
 const REST_FACTOR = 10;
 const REPAIR_MESSAGES: ReadonlySet<string> = new Set(['entries', 'trimmed', 'diverged', 'fetch', 'abandon']);
@@ -63,7 +63,10 @@ export class Repairer {
    */
   private working = 0;
   private rereading: Promise<void> | null = null;
-  /** Rounds before this time skip the reread, and only ask the other nodes. */
+  /**
+   * The time until which the disk rests. Until then, a round of the repair skips the reread and only asks the
+   * other nodes.
+   */
   private restsUntil = 0;
 
   constructor(private readonly parts: RepairerParts) {
@@ -98,7 +101,8 @@ export class Repairer {
   receive(message: WireMessage, replyTo: string | null): boolean {
     if (!REPAIR_MESSAGES.has(message.type)) return false;
     if (message.type === 'fetch') this.recordSought(message);
-    // The rest ends, because a force must not give up a record that the disk can read again.
+    // An `abandon` comes from a force, which must not give up a record that the disk can read again. So the
+    // next reread may begin at once.
     if (message.type === 'abandon') this.restsUntil = 0;
     const effects = this.repair.receive(this.parts.now(), message, replyTo, this.facts);
     for (const effect of effects ?? []) this.perform(effect);
@@ -128,6 +132,10 @@ export class Repairer {
     return this.sought.get(node) ?? null;
   }
 
+  /**
+   * Notes in `sought` the hole that another node's repair asks for, if this node's log does not reach it. Of
+   * several such holes, the first is kept. A fetch for a record that a force would keep is ignored.
+   */
   private recordSought({ node, from: index, expects, repair }: MessageOf<'fetch'>): void {
     if (repair === undefined || expects === undefined || repair.keptSeq > expects.lastSeq) return;
     if (index > this.facts.outline.lastIndex && index <= (this.unrepairedOn(node)?.index ?? index))

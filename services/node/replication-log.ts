@@ -11,8 +11,8 @@ import type { LogEvent } from '#protocol/log-events';
 import type { LogRecord } from '#protocol/record';
 
 /**
- * The limit applies to each step and peer separately, so that a script's burst of appends is logged in full
- * in a cluster of any size.
+ * The number of lines a second for one kind of event. A kind is a *step* of replication, such as `stored`,
+ * together with its peer. A script's burst of appends is thus logged in full in a cluster of any size.
  */
 const LINES_MAX = 30;
 const WINDOW_MS = 1_000;

@@ -54,7 +54,10 @@ export class SnapshotExchange {
 
   constructor(private readonly parts: SnapshotExchangeParts) {}
 
-  /** Begins to receive the snapshot of this base from `to`, unless that transfer is already under way. */
+  /**
+   * Begins to receive the snapshot that ends at `baseIndex`, unless that transfer is already under way.
+   * Requests go to the queue `to`, or to the master if `to` is null.
+   */
   take(now: number, { to, baseIndex }: { readonly to: string | null; readonly baseIndex: number }): void {
     if (this.taking?.baseIndex === baseIndex && this.taking.to === to) return;
     this.taking = { to, baseIndex, offset: 0, askAt: now, heardAt: now };

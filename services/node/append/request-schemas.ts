@@ -24,7 +24,10 @@ const TERM_FIELDS = {
   expectedSeq: z.int().min(0).optional(),
 } satisfies EveryField<BodyParams>;
 
-/** Finds the invalid parameters in a client's object. `fieldFaults` checks the fields of the entry. */
+/**
+ * Finds the invalid parameters in a client's object. The fields of the entry are checked by `fieldFaults`
+ * (shared/protocol/entry.ts).
+ */
 export function paramFaults(value: object): RequestFault[] {
   const { w = 1, timeoutMs = 0, expectedSeq = 0 } = value as EveryField<BodyParams>;
   const faults: RequestFault[] = [];
@@ -70,8 +73,8 @@ export const CHECK_LINE = z
   .meta({ id: 'CheckLine', description: 'The other lines are appended only if `stream` has this version.' });
 
 /**
- * The largest number of entries in a line that is a bulk append. A line that includes an entry with a
- * `position` may have one more.
+ * The largest number of entries in a line that is a bulk append. One entry with a `position` does not count,
+ * because a consumer adds that entry to output that may already be at the limit.
  */
 export const UNIT_LINE_ENTRIES_MAX = 1_000;
 

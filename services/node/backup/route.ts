@@ -56,7 +56,7 @@ export const BACKUP_QUERY = z.strictObject({
 interface BackupParts {
   readonly backups: BackupSource;
   readonly reader: LogReader;
-  /** The limits that backups share with the tails. */
+  /** The limits that backups share with the other reads of the log. */
   readonly reads: Reads;
   /** Confirms that this node leads the log, or resolves with the reason why it cannot. */
   readonly linearize: (ctx: Context) => Promise<{ readonly head: number } | Problem>;
@@ -108,8 +108,8 @@ async function sendBackup(ctx: Context, parts: BackupParts, concurrency: Concurr
 }
 
 /**
- * Reads each chunk as one step of `read`, so that a backup takes turns with the tails. `BACKUPS_MAX` bounds
- * the number of chunks that wait for their clients.
+ * Reads each chunk as one step of `read`, so that a backup takes turns with the other reads. `BACKUPS_MAX`
+ * bounds the number of chunks that wait for their clients.
  */
 async function* inSteps(chunks: AsyncGenerator<Buffer>, read: Read): AsyncGenerator<Buffer> {
   try {

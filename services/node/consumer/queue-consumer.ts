@@ -32,8 +32,8 @@ import { PrefetchWindow } from './prefetch';
  * One delivery, which can be acknowledged (`settle`) or requeued once. Later calls do nothing, and neither do
  * calls after the channel has ended.
  *
- * The handle also stands in for a waiting client. The end of the channel counts as that client leaving,
- * because the broker then redelivers the message.
+ * The handle is also a `WaitingClient`, so work on a delivery stops like work for an HTTP client that has
+ * left. The client "leaves" when the channel ends, because the broker then redelivers the message.
  */
 export class DeliveryHandle implements WaitingClient {
   hasLeft = false;

@@ -20,7 +20,7 @@ interface AnswerEvents {
 export class AnswerQueue {
   private consumed: { readonly name: string; readonly channel: AmqpChannel } | null = null;
 
-  /** @param prefix the name of the inbox. The queue's name is this prefix followed by random digits. */
+  /** @param prefix the name of the inbox. The queue's name is this prefix, a dot and 15 random digits. */
   constructor(
     private readonly prefix: string,
     private readonly events: AnswerEvents,
@@ -32,8 +32,8 @@ export class AnswerQueue {
   }
 
   /**
-   * Declares and consumes the queue in the background, because a declaration waits for seconds after a broker
-   * is lost.
+   * Declares and consumes the queue in the background. When a cluster has just lost a broker, the others can
+   * take seconds to answer a declaration.
    */
   attach(session: AmqpSession): void {
     this.consume(session).catch((error: unknown) => {

@@ -41,14 +41,17 @@ export interface ControlOptions extends AdapterOptions {
   readonly disconnectTimeoutMs?: number;
 }
 
-/** The role that uses the control connection. Its exclusive queue is the inbox. */
+/**
+ * The callbacks of the role that uses the control connection. In these events, the exclusive queue is the
+ * inbox.
+ */
 export interface ControlRole extends Omit<AdapterEvents, 'trace' | 'callbackThrew'> {
   /** The inbox is bound and consumed. No message comes before this. */
   up(): void;
   message(message: WireMessage, delivery: ConsumeMessage): void;
   /**
-   * This field is present only for a master. Other nodes answer a master in its reply queue instead of its
-   * inbox.
+   * The callbacks that only a master has. While they are present, other nodes are told to answer in the reply
+   * queue instead of the inbox (promotable-link.ts).
    */
   readonly leads?: {
     worksAlone(): boolean;
@@ -71,8 +74,8 @@ export const INBOX: QueueOptions = {
 };
 const LOCK_RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 1000 };
 /**
- * The rest after a withdrawal. A node withdraws from a master with another log, and afterwards checks whether
- * its own master has returned.
+ * The backoff after a withdrawal. A node withdraws when it hears the master of another log, and reconnects
+ * after the backoff to see whether its own master has returned.
  */
 const WITHDRAWN: RetryPolicy = { delayMsMin: 1_000, delayMsMax: 15_000 };
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -128,7 +131,8 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
    * Ends a role, after which messages are dropped until the next role attaches.
    *
    * `close` closes the role's session. That normally happens in the background, because a close waits behind
-   * any pending declaration. It is awaited only if the role has borrowed the control session.
+   * any pending declaration. It is awaited only if the role has no connection of its own (`isBorrowing`), in
+   * which case it closes the control session too.
    */
   async detach(link: Pick<AmqpLink<unknown>, 'isBorrowing'>, close: () => Promise<void>): Promise<void> {
     const { isBorrowing } = link;

@@ -45,12 +45,13 @@ async function resolveHost(host: string): Promise<readonly string[]> {
 
 /**
  * Resolves with whether `address` belongs to this host. It connects a UDP socket to the address, which
- * consults the routing table and sends nothing.
+ * consults the routing table and sends nothing:
+ *
+ * - An IPv4 socket is first bound to `address`. The connect then finds a route only if that address is local.
+ * - An IPv6 socket gets `address` as its source only if that address is local.
  *
  * The simpler tests do not work. Listing the interfaces needs netlink, which our systemd unit denies. Binding
- * alone proves nothing, because `ip_nonlocal_bind` lets any address be bound. Even with that setting, IPv4
- * finds a route only from a local source address. IPv6 chooses the destination as the source if the
- * destination is local.
+ * alone proves nothing, because `ip_nonlocal_bind` lets any address be bound.
  */
 function isOwnAddress(address: string): Promise<boolean> {
   const isV6 = isIPv6(address);

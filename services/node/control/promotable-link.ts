@@ -4,8 +4,8 @@
  * no declaration.
  *
  * The link connects to the node's home broker first (home-broker.ts), and returns there when it can. A move
- * can take the node's vote away for seconds, so the link moves only after an announcement of a working
- * master.
+ * can take the node's vote away for seconds, so the link moves only after an announcement of a *working
+ * master*: one that is not stalled, not stepping down and not newly elected.
  */
 import { randomInt, randomUUID } from 'node:crypto';
 import type { ConsumeMessage } from 'amqplib/callback_api';
@@ -48,8 +48,8 @@ export class PromotableLink extends ControlLink {
   /** Called at each announcement of a working master, which may be this node. */
   private onWorkingMaster: () => void = () => undefined;
   /**
-   * This node's latest announcement as a master. It is null before the first, and after a new session has had
-   * its chance to repeat it.
+   * This node's latest announcement as a master, or null if there is none. `repeatAnnouncement` clears it, so
+   * that it is repeated at most once.
    */
   private lastAnnouncement: WireMessage | null = null;
   /** The monotonic time at which the last session ended, or 0 if none has. */
@@ -64,8 +64,9 @@ export class PromotableLink extends ControlLink {
   }
 
   /**
-   * Broadcasts a probe, and resolves with true when it has come back. Any master that leads without the lock
-   * has then been heard too. Resolves with false if the outbox drops the probe or the signal aborts.
+   * Broadcasts a probe, and resolves with true when it has come back. A node whose own broadcast does not
+   * return could also have missed a master that leads without the lock. Resolves with false if the outbox
+   * drops the probe or the signal aborts.
    */
   async hearsEcho(signal: AbortSignal): Promise<boolean> {
     const correlationId = randomUUID();
@@ -126,7 +127,7 @@ export class PromotableLink extends ControlLink {
   }
 
   /**
-   * Takes the inbox, after a reconnection with a broadcast probe first.
+   * Declares and binds the inbox. After a reconnection, it first broadcasts a probe.
    *
    * A channel's first message to a queue of a lost broker stalls the channel for up to 7 s. The probe incurs
    * that stall while the inbox waits for the broker anyway, so that the stall delays no vote.
@@ -185,8 +186,8 @@ export class PromotableLink extends ControlLink {
   }
 
   /**
-   * Returns a new name for a reply queue. Releases up to 0.3.0 send acks only to the lock's name, or to that
-   * name followed by digits.
+   * Returns a new name for a reply queue: the lock's name followed by random digits. The name must have this
+   * form, because releases up to 0.3.0 send acks only to such a name or to the lock itself.
    */
   private newReplyQueue(): string {
     return `${this.options.topology.repliesQueue}.${randomInt(10 ** 14, 2 ** 48)}`;

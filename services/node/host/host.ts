@@ -7,8 +7,8 @@
  *
  * A role change and a repair both stop the role and start a new instance within the process. Waiting clients
  * are answered, and the role's broker session is closed. A repair also closes and reopens the store, which
- * installs a snapshot, renews the store's id or salvages it. The next instance starts only from what is
- * durable in the store, so every proof about a restart holds here too.
+ * installs a snapshot, renews the store's id or repairs corruption. The next instance starts only from what
+ * is durable in the store, so it has the same guarantees as a restarted process.
  */
 import { setMaxListeners } from 'node:events';
 import type { Logger } from 'pino';
@@ -39,7 +39,7 @@ const LIMITS = {
 } as const;
 
 /**
- * A role instance that has run for this time resets the count of salvages. Corruption that keeps returning
+ * A role instance that has run for this time resets the count of corruptions. Corruption that keeps returning
  * sooner means that the disk is failing.
  */
 const STABLE_MS = 10 * 60_000;
@@ -109,13 +109,11 @@ export class NodeHost<T extends RoleInstance> {
     node.start(this.httpUrl);
   }
 
-  /**
-   * Stops the process's role. The server closes first, so that every client is answered before the node
-   * stops.
-   */
+  /** Shuts the node down. The server closes first, so that every client is answered before the role stops. */
   async stop(): Promise<void> {
     this.stopping.abort();
-    // A salvage may take minutes. Revoking the lock interrupts it, and the next start resumes it.
+    // An open that repairs the store may take minutes. Revoking the lock interrupts it, and the next start
+    // resumes it.
     if (this.reopening?.reason === 'repair' && this.current === null) this.stores.lock.revoke();
     await this.reopening?.done;
     await this.server.close({ answerBlocked: () => this.release() });
@@ -126,8 +124,8 @@ export class NodeHost<T extends RoleInstance> {
   /**
    * Replaces the running role instance, and resolves with whether the next one has started. A failure ends
    * the process.
-   * @param isDiskStalled if true, the next role may be far off, so requests are refused at once instead of
-   * held
+   * @param isDiskStalled if true, requests are refused at once instead of held, because the change may take
+   * long
    */
   async reopen(plan: RoleInstancePlan<T>, reason: Reason, isDiskStalled = false): Promise<boolean> {
     if (this.instance === null) return false;
@@ -199,7 +197,7 @@ export class NodeHost<T extends RoleInstance> {
       logEvent(plan.logger, 'info', 'store.reopened', { elapsedMs: Math.round(performance.now() - startedAt) });
   }
 
-  /** Answers every waiting client, and ends the tails. */
+  /** Answers every waiting client, and ends the event streams. */
   private release(why?: 'deposed'): void {
     this.current?.ending.abort();
     this.current?.instance.node.release?.(why);
@@ -210,6 +208,7 @@ export class NodeHost<T extends RoleInstance> {
     this.adapter.serve(this.reopeningApp);
   }
 
+  /** Ends the process. After a `StorageError` it exits with 74, and leaves the restart to its supervisor. */
   private exit(error: unknown): void {
     this.stopping.abort();
     if (error instanceof StorageError) this.handle.restart(error);

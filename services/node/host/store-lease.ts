@@ -1,7 +1,7 @@
 /**
- * Lends an open store to one role. When the role closes the store, it may really stay open for the next role.
- * That saves the syncs of a close and an open, and keeps the caches. The former role is fenced as if by a
- * close: its writes have ended, and each later operation is rejected with `closed`.
+ * Lends an open store to one role. When the role calls `close`, the underlying store may stay open for the
+ * next role. That saves the syncs of a close and an open, and keeps the caches. The former role is fenced as
+ * if by a close: its writes have ended, and each later operation is rejected with `closed`.
  *
  * On a slow disk, the next role does not wait for a commit index that is being saved. It starts from the
  * older commit index, as it would after a crash. The store saves the new role's hard state after that pending
@@ -24,8 +24,9 @@ type Operation = {
  *
  * - A `read` has no effect.
  * - A `write` is awaited before the next role begins.
- * - A `drop` can take long. While one runs, the store is really closed, which interrupts the operation.
- * - A `replace` takes effect at the next open, so the store is really closed.
+ * - A `drop` is any operation that can take long. If one is running, the handover gives way to a real close,
+ *   which interrupts the operation.
+ * - A `replace` takes effect at the next open, so it needs a real close too.
  */
 const OPERATIONS: Readonly<Record<Exclude<Operation, 'close'>, 'read' | 'write' | 'drop' | 'replace'>> = {
   append: 'write',
@@ -86,8 +87,8 @@ export class StoreLease {
     const get = (_: unknown, name: PropertyKey): unknown => {
       if (own.has(name)) return own.get(name);
       const value: unknown = Reflect.get(lent, name);
-      // Methods are bound to the real store. A lookup runs for each entry, and would otherwise go through the
-      // proxy for each field that it reads.
+      // Methods are bound to the real store, so that they read its fields without going through the proxy.
+      // That matters for the lookups that run once for each entry.
       return typeof value === 'function' ? own.set(name, value.bind(lent)).get(name) : value;
     };
     this.store = new Proxy<LogStore>(lent, { get });

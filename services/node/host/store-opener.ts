@@ -14,8 +14,8 @@ import { closedFault, isFailedSync, isTransient } from '#storage/storage-fault';
 import { StoreLease } from './store-lease';
 
 /**
- * The backoff between attempts to reopen the store while free space or file descriptors are lacking. The
- * first open of a process is not retried.
+ * The backoff between attempts to reopen the store while free space or file descriptors are lacking. It adds
+ * up to half a minute. The first open of a process is not retried.
  */
 const RETRY_DELAYS_MS = [100, 1_000, 4_000, 10_000, 15_000];
 

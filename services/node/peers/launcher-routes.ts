@@ -2,9 +2,8 @@
  * Serves `POST /nodes/<id>/stop`, `/start`, `/pause` and `/resume`, which work if a launcher runs the nodes
  * (launcher.ts).
  *
- * The routes require a JSON body, although it is always `{}`. A browser lets a page of another origin send a
- * request without such a body, and asks for no CORS preflight. That page could then stop nodes that listen on
- * loopback without a token.
+ * The routes require a JSON body, although it is always `{}`, because that makes a browser send a CORS
+ * preflight. Otherwise a page of any origin could stop nodes that listen on loopback without a token.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';

@@ -39,8 +39,7 @@ export class Launcher {
   }
 
   /**
-   * Has the launcher perform the action `to` on a node. Resolves with the node's new state, or with the
-   * problem.
+   * Has the launcher perform an action on a node. Resolves with the node's new state, or with the problem.
    */
   async perform(node: string, to: NodeAction): Promise<LauncherAnswer> {
     try {

@@ -3,7 +3,8 @@
  *
  * A master that hangs or loses power closes no connection. A deadline would not do either, because an append
  * may rightly wait an hour for its write concern. So the master is probed at `/livez` while it owes
- * responses.
+ * responses. The limits are shorter for a *former* master: another node leads now, or this node's role is
+ * ending.
  *
  * Time is counted in ticks, so that a pause of this process is not mistaken for silence of the master.
  */
@@ -15,7 +16,7 @@ const TICK_MS = 500;
  * A master that answers no probe for this time is lost. A busy master or a garbage collection takes far less.
  */
 const SILENT_MS_MAX = 5_000;
-/** The limit on the silence of a master whose status is `former`. */
+/** A former master that answers no probe for this time is lost. */
 const FORMER_SILENT_MS_MAX = 1_500;
 /**
  * The time that a former master gets to answer, even if it answers probes. It knows more about its requests

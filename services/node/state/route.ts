@@ -15,8 +15,8 @@ import { EVENT_STREAM } from '#http/reading/tail';
 import { type Audience, type FeedParts, StateFeed } from './feed';
 
 /**
- * The limit on event streams. It counts both the open consoles and the other nodes that read on behalf of
- * theirs.
+ * The limit on event streams. It counts the consoles that are open at this node, and the other nodes that
+ * read this node's state for their own consoles.
  */
 const STREAMS_MAX = 100;
 

@@ -20,8 +20,8 @@ export interface TracedRequest {
 }
 
 /**
- * The limit on remembered requests, which take about 2 MB. A master has far fewer between their append and
- * their batch.
+ * The limit on remembered requests, which take about 2 MB. Far fewer requests than that wait at a master for
+ * their entries to be sent in a batch.
  */
 const REQUESTS_MAX = 10_000;
 
