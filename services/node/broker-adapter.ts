@@ -109,7 +109,7 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
 
   /**
    * @param ownQueue the name of the exclusive queue, which a session may replace
-   * @param shape link options that replace or add to those of `options`
+   * @param overrides link options that replace or add to those of `options`
    * @param sizes the batch sizes of this adapter's anchor, which is the link whose broker it follows
    * (shared/amqp/link.ts). An adapter without an anchor omits them.
    */
@@ -117,14 +117,14 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
     protected readonly options: Options,
     protected readonly events: Events,
     protected ownQueue: string,
-    shape: Partial<Pick<LinkOptions, 'anchor' | 'connections' | 'purpose'>> = {},
+    overrides: Partial<Pick<LinkOptions, 'anchor' | 'connections' | 'purpose'>> = {},
     sizes?: BatchSizes,
   ) {
     const { brokers, caFile = null, heartbeatS, connections, node } = options;
     const isAnchored = sizes !== undefined;
     this.sizes = sizes ?? new BatchSizes(events);
     this.link = new AmqpLink<Ready>(
-      { brokers, caFile, heartbeatS, connections, node, ...shape },
+      { brokers, caFile, heartbeatS, connections, node, ...overrides },
       {
         setUp: (session) => {
           if (!isAnchored) this.sizes.attach(session);

@@ -126,7 +126,10 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       logger,
       sender: () => this.sender,
       send: (to, message) => this.sendSnapshot(to, message),
-      taken: (outline) => this.repairer.takeSnapshot(outline) || this.dispatch({ type: 'snapshotTaken', outline }),
+      taken: (outline) => {
+        const isHandled = this.repairer.takeSnapshot(outline);
+        if (!isHandled) this.dispatch({ type: 'snapshotTaken', outline });
+      },
     });
     this.repairer = new Repairer({
       ...parts,

@@ -116,7 +116,8 @@ export class Repairer {
     const [hole] = wantedHoles(facts);
     if (hole === undefined) return null;
     const last = facts.holes.at(-1)?.last ?? hole.last;
-    const trim = facts.holes.every(({ isIndexed }) => isIndexed) && { trimBefore: outline.seqAt(last) + 1 };
+    const areAllIndexed = facts.holes.every(({ isIndexed }) => isIndexed);
+    const trim = areAllIndexed && { trimBefore: outline.seqAt(last) + 1 };
     const loss = lossOf(node, outline, Math.max(hole.keptIndex, baseIndex));
     return { node, index: hole.next, seq: outline.seqAt(hole.next), ...loss, ...trim };
   }

@@ -18,7 +18,7 @@ export interface BodyParams {
   readonly expectedSeq?: number | undefined;
 }
 
-const TERM_FIELDS = {
+const PARAM_FIELDS = {
   w: z.union([z.int().min(1), z.literal(['majority', 'all'])]).optional(),
   timeoutMs: z.int().min(0).optional(),
   expectedSeq: z.int().min(0).optional(),
@@ -47,7 +47,7 @@ const PRINTABLE = z.string().min(1).max(ID_LENGTH_MAX);
 export const APPEND_BODY = z
   .strictObject({
     message: z.string(),
-    ...TERM_FIELDS,
+    ...PARAM_FIELDS,
     id: PRINTABLE.optional(),
     stream: z.string().regex(STREAM_NAME).optional().describe('The stream to append to. Its first entry creates it.'),
     type: PRINTABLE.optional().describe('The kind of event, in printable characters.'),
@@ -85,7 +85,7 @@ export const UNIT_LINE = z
       .array(z.union([APPEND_BODY, z.string(), CHECK_LINE]))
       .min(1)
       .max(UNIT_LINE_ENTRIES_MAX + 1),
-    ...TERM_FIELDS,
+    ...PARAM_FIELDS,
   })
   .meta({ id: 'BulkLine', description: 'With `atomic=lines`: a bulk append in one line. `entries` are its lines.' });
 

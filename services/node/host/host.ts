@@ -43,7 +43,7 @@ const LIMITS = {
  * sooner means that the disk is failing.
  */
 const STABLE_MS = 10 * 60_000;
-const SALVAGES_MAX = 5;
+const CORRUPTIONS_MAX = 5;
 
 type Reason = keyof typeof LIMITS;
 
@@ -74,7 +74,7 @@ export class NodeHost<T extends RoleInstance> {
   private reopeningApp: ServedApp | null = null;
   private httpUrl = '';
   /** The number of consecutive role instances that ended in corruption. */
-  private salvages = 0;
+  private corruptions = 0;
 
   constructor(
     private readonly settings: NodeSettings,
@@ -184,11 +184,11 @@ export class NodeHost<T extends RoleInstance> {
     await this.reopening?.done;
     if (ending.aborted || this.isStopping || this.current === null) return;
     const startedAt = performance.now();
-    if (startedAt - this.current.since >= STABLE_MS) this.salvages = 0;
+    if (startedAt - this.current.since >= STABLE_MS) this.corruptions = 0;
     // Snapshots and renewals are not counted, because each follows a peer's message and makes progress.
-    if (isDamage(cause)) this.salvages += 1;
-    if (this.salvages > SALVAGES_MAX) {
-      const what = `the store is corrupt again after ${SALVAGES_MAX} repairs: replace the disk`;
+    if (isDamage(cause)) this.corruptions += 1;
+    if (this.corruptions > CORRUPTIONS_MAX) {
+      const what = `the store is corrupt again after ${CORRUPTIONS_MAX} repairs: replace the disk`;
       return this.exit(new StorageError(what, { cause, code: 'damaged', fatal: true }));
     }
     const reason = cause instanceof Error ? cause.message : String(cause);

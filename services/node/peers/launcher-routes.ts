@@ -31,13 +31,13 @@ interface LauncherParts {
 
 export function addLauncherRoutes(router: Router, parts: LauncherParts): void {
   const readBody = createSmallBodyReader({ stalledMs: parts.stalledMs });
-  for (const to of NODE_ACTIONS)
-    router.post(`/nodes/:node/${to}`, (ctx) => performAction(ctx, to, { ...parts, readBody }));
+  for (const action of NODE_ACTIONS)
+    router.post(`/nodes/:node/${action}`, (ctx) => performAction(ctx, action, { ...parts, readBody }));
 }
 
 async function performAction(
   ctx: Context,
-  to: NodeAction,
+  action: NodeAction,
   { launcher, self, readBody }: LauncherParts & { readonly readBody: JsonBodyReader },
 ): Promise<void> {
   const body = await readBody(ctx);
@@ -46,11 +46,11 @@ async function performAction(
   if (!nothing.success) return sendProblem(ctx, invalidRequest(requestFaults(nothing.error, NOTHING)));
   const node: string = ctx.params.node;
   if (launcher === null) return sendProblem(ctx, NO_LAUNCHER);
-  if (node === self && (to === 'stop' || to === 'pause')) {
-    const message = `a node cannot ${to} itself: send the request to another node`;
+  if (node === self && (action === 'stop' || action === 'pause')) {
+    const message = `a node cannot ${action} itself: send the request to another node`;
     return sendProblem(ctx, invalidRequest([{ path: 'node', message }]));
   }
-  const answer = await launcher.perform(node, to);
+  const answer = await launcher.perform(node, action);
   if ('problem' in answer) return sendProblem(ctx, answer.problem);
   ctx.body = answer.node;
   return undefined;

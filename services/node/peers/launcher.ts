@@ -41,14 +41,14 @@ export class Launcher {
   /**
    * Has the launcher perform an action on a node. Resolves with the node's new state, or with the problem.
    */
-  async perform(node: string, to: NodeAction): Promise<LauncherAnswer> {
+  async perform(node: string, action: NodeAction): Promise<LauncherAnswer> {
     try {
-      const { status, body } = await this.ask(`/nodes/${encodeURIComponent(node)}/${to}`, 'POST');
+      const { status, body } = await this.ask(`/nodes/${encodeURIComponent(node)}/${action}`, 'POST');
       const { id, state, detail } = body as LaunchedNode & { readonly detail?: string };
       if (status === 200) return { node: { id, state } };
       if (status === 409) return { problem: invalidRequest([{ path: 'node', message: String(detail) }]) };
       const kind = status === 404 ? PROBLEM_KINDS.notFound : PROBLEM_KINDS.nodeUnreachable;
-      return { problem: { kind, detail: `the launcher did not ${to} ${node}: ${detail ?? status}` } };
+      return { problem: { kind, detail: `the launcher did not ${action} ${node}: ${detail ?? status}` } };
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
       const detail = `the launcher of this cluster does not answer, so ${node} may be unchanged: ${why}`;
