@@ -154,9 +154,9 @@ function adviceOnStrayWord(options: object, { npm_lifecycle_event: script }: Env
 }
 
 /**
- * Returns the environment without the variables that the command line overrides. If an option chooses the
- * nodes, a variable that chooses them in another way would be refused as a conflict. `--context` also
- * overrides RLOG_TOKEN, so that the context's own token is used.
+ * Returns the environment without the variables that the command line overrides. Otherwise `--url` together
+ * with RLOG_CONTEXT, for example, would be refused as a conflict. `--context` also overrides RLOG_TOKEN, so
+ * that the context's own token is used.
  */
 function variablesFor(args: readonly string[], environment: Environment): Environment {
   const has = (name: string) => args.some((arg) => arg === name || arg.startsWith(`${name}=`));
@@ -177,7 +177,9 @@ async function contextOf(
   return { ...local, urls, token, names, connect, retryMs, bulkRetryMs, log: connect(urls, retryMs) };
 }
 
-/** Returns the field of an optional whole number, whose value is null if the option is not given. */
+/**
+ * Returns the parser for an option that takes a whole number. The value is null if the option is not given.
+ */
 export const numberField = (min: number, unit?: BaseUnit) =>
   wholeNumberField<null>({ unit, min, max: Number.MAX_SAFE_INTEGER, fallback: null });
 

@@ -1,6 +1,9 @@
 /**
  * Defines the options that select entries or set an entry's fields. Their values are validated by the same
  * rules that the master applies.
+ *
+ * A name that ends in `Field`, such as `headersField`, is the parser of an option's text (`settingField`),
+ * and not a field of an entry.
  */
 import { VALUES_MAX } from '#client/read/filter';
 import { option, selector } from '#process/cli/program';
@@ -58,7 +61,7 @@ export const streamsField = settingField<readonly string[] | null>((text) => {
   return { value: names };
 }, null);
 
-/** Returns the field of a repeatable filter option. An entry has to match any one of the values. */
+/** Returns the parser of a repeatable filter option. An entry has to match any one of the values. */
 function alternativesField(faultOf: (text: string) => string | null): typeof streamsField {
   return settingField<readonly string[] | null>((text) => {
     const values = [...new Set(text.split(SEPARATOR))];
@@ -72,7 +75,7 @@ function alternativesField(faultOf: (text: string) => string | null): typeof str
 }
 
 /**
- * Returns a field that takes a number or the word `oldest`. The word exists because retention keeps moving
+ * Returns a parser that accepts a number or the word `oldest`. The word exists because retention keeps moving
  * the first retained entry.
  */
 export function numberOrOldest(min: number): ReturnType<typeof settingField<number | 'oldest' | null>> {

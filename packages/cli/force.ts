@@ -45,13 +45,13 @@ interface ForceOptions {
   /** Whether to bootstrap an empty log instead of continuing an existing log. */
   readonly isNew: boolean;
   /**
-   * The timeout of the wait for an accepted order, and again of the wait for the forced log. It restarts
-   * after a prompt, and whenever the master makes progress in fetching entries.
+   * The timeout of each of two waits: until the master accepts the order, and then until a master leads the
+   * forced log. The time restarts after a prompt, and whenever the master makes progress in fetching entries.
    */
   readonly timeoutMs: number;
   /**
-   * How long the command retries while all nodes are standbys or unreachable. It is raised to
-   * `SEARCH_MS_MIN`, and does not apply once the force is halfway.
+   * How long the command retries while all nodes are standbys or unreachable, but at least `SEARCH_MS_MIN`.
+   * Once the force is halfway, only `timeoutMs` ends the retries.
    */
   readonly retryMs?: number;
 }
@@ -182,8 +182,8 @@ class Force {
   }
 
   /**
-   * Moves on to the node that leads or campaigns, and returns its health. If no client reaches such a node
-   * directly, the current node is asked for the way to the master.
+   * Moves on to the node that leads or campaigns, and returns its health. If none of the given nodes does,
+   * the request follows the current node's redirect to the master.
    */
   private async health(): Promise<MasterHealth> {
     for (const last = this.turn + this.clients.length; this.turn < last; this.turn += 1) {
@@ -236,11 +236,14 @@ class Force {
   }
 
   /**
-   * Keeps a candidate listening for the other nodes until it has a plan.
+   * Makes a candidate keep the lock until it has a plan.
    *
-   * A candidate can release the lock before it has listened for long enough. An order whose id matches no
-   * plan makes it hold the lock, and forces nothing. Older releases reject the id as an invalid request. With
-   * `--yes` they are sent an unconditional order instead, and without `--yes` the result is null.
+   * A candidate has a plan only after it has listened long enough to hear from every running node, and it may
+   * release the lock before then. An order whose id matches no plan makes the candidate hold the lock, and
+   * forces nothing.
+   *
+   * Older releases reject the id as an invalid request. With `--yes` they are sent an unconditional order
+   * instead, and without `--yes` the result is null.
    */
   private async keepListening(log: string): Promise<Accepted | null> {
     try {

@@ -2,12 +2,12 @@
 import type { SeenNode } from './nodes';
 
 /**
- * Returns the advice to run `rlog upgrade` if every node answers, supports format 3, and holds either a log
- * of format 2 or no log. At least one node must hold a log. Otherwise the result is null.
+ * Returns the advice to run `rlog upgrade` if the log has format 2 and every node is ready for format 3, and
+ * null otherwise.
  */
 export function upgradeHint(nodes: readonly SeenNode[]): string | null {
-  // A node without a log, such as a standby, reports null and is ignored. The format of an older release or
-  // of a silent node is undefined, which suppresses the advice.
+  // A node without a log, such as a standby, reports null and is ignored. The format is undefined if a node
+  // is silent, or if its release is too old to support format 3. Such a node suppresses the advice.
   const formats = nodes.map(({ health }) => health?.format).filter((format) => format !== null);
   if (formats.length === 0 || formats.some((format) => format !== 2)) return null;
   return 'The log has format 2. "rlog upgrade" enables streams and crash-atomic bulk appends; it cannot be undone.';

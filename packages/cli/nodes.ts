@@ -18,8 +18,9 @@ import { masterNamedBy } from './report';
 const ANSWER_MS_MAX = 3_000;
 const NO_URL = '-';
 /**
- * The number of requests that are sent to a given URL: `detect` to see whether it is a load balancer, and
- * `enumerate` in all to meet the nodes behind a balancer.
+ * The most health requests that are sent to a given URL. If the first `detect` answers all come from the same
+ * node, the URL is taken to be that node's own. Otherwise it is a load balancer, and gets up to `enumerate`
+ * requests to find the nodes behind it.
  */
 const SAMPLES = { detect: 5, enumerate: 32 };
 
@@ -78,6 +79,7 @@ export async function findNodes(context: Context): Promise<readonly SeenNode[]> 
  */
 function withoutAliases(nodes: readonly SeenNode[], given: readonly SeenNode[]): readonly SeenNode[] {
   const dead = nodes.filter(({ health }) => health === null);
+  // An alias has its URL in place of a name, whereas a member has a real name.
   const members = dead.filter(({ name, url }) => name !== url);
   const memberOf = new Map<SeenNode, SeenNode>();
   const isFree = (member: SeenNode): boolean =>
@@ -183,8 +185,8 @@ async function mastersNamedBy(nodes: readonly SeenNode[], context: Context): Pro
 }
 
 /**
- * Returns whether this is the node with the name `id`, or may be that node because it is silent and has its
- * address.
+ * Returns whether a node that was already seen is the node `id`. A silent node cannot report its name, so it
+ * also matches if its URL is `httpUrl`.
  */
 function isAt({ name, url, health }: SeenNode, id: string, httpUrl: string | null): boolean {
   return name === id || (url === httpUrl && health === null);

@@ -1,12 +1,13 @@
 /**
  * Appends the input of `rlog append < FILE` and `rlog import` to the log, with many entries in flight.
  *
- * All entries go through one fail-stop writer of the client, which stores nothing after its first failure.
- * The log thus gets a prefix of the input, in order. The first failure stops the input, and is reported once,
- * with its line and the number of entries that were stored.
+ * All entries go through one fail-stop writer of the client, so the log gets a prefix of the input, in order.
+ * (`mayBeStored` describes an exception for older masters.) The first failure stops the input, and is
+ * reported once, with its line and the number of entries that were stored.
  *
- * A *unit* is one entry, or several entries that are appended atomically. A *run* is a series of separate
- * entries that are passed to the writer in one call (`appendEach`), which saves CPU time.
+ * In this file, a *run* is a series of separate entries that are passed to the writer in one call
+ * (`appendEach`), which saves CPU time. A *unit* is one entry, or several entries that are appended
+ * atomically.
  */
 import { setImmediate } from 'node:timers/promises';
 import type { BulkReceipt, Receipt } from '#client/answers';
@@ -123,8 +124,8 @@ class Producer {
   private lastSentLine = 0;
   private failure: Failure | null = null;
   /**
-   * The last line that may be in the log although it is at or after the failure, or 0 if there is no such
-   * line.
+   * The end of the range of lines that may or may not be in the log, which begins at the line of `failure`.
+   * It is 0 if no line is in doubt.
    */
   private doubtfulLine = 0;
 
@@ -158,7 +159,7 @@ class Producer {
     const { urls, connect, bulkRetryMs } = this.context;
     const writer = connect(urls, bulkRetryMs).writer({ importing: this.job.importing });
     const { check, onStored, options } = this.job;
-    // `appendEach` returns no receipt for each entry, and takes no timeout.
+    // `appendEach` returns only one receipt for the whole run, and takes no timeout.
     const takesRuns = onStored === undefined && options.timeoutMs === undefined;
     let run: InputEntry[] = [];
     let length = 0;

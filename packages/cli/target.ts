@@ -4,7 +4,7 @@
  *
  * 1. The URLs of `--url`, or the local cluster whose folder `--data` names.
  * 2. The saved context that `--context` names, or else the context in use.
- * 3. The local cluster in the default data folder.
+ * 3. The local cluster in the folder that RLOG_DATA names, or else in the default data folder.
  * 4. `URL_DEFAULT`.
  *
  * A context's token is used only together with that context's URLs.

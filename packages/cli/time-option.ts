@@ -13,14 +13,14 @@ const AGE = 'an age such as 90m, 2h or 7d (one whole number with a unit)';
 const TIME_RULE = `must be a time in ISO 8601 with a zone, such as ${TIME_EXAMPLE}, or ${AGE}`;
 const UNTIL_RULE = `must be a seq or a time with its zone, such as ${TIME_EXAMPLE}, or ${AGE}`;
 
-/** The field of `--from-time` and `--to-time`, which say at what time to begin reading. */
+/** The parser of `--from-time` and `--to-time`, which say at what time to begin reading. */
 export const timeField = settingField<Date | null>((text) => {
   const time = timeOf(text, TIME_RULE);
   return 'fault' in time ? wrong(inOneLine(text), time.fault) : { value: time.time };
 }, null);
 
 /**
- * The field of `--until`, which takes a seq or a time. A time is rounded down, so that a restore keeps
+ * The parser of `--until`, which takes a seq or a time. A time is rounded down, so that a restore keeps
  * nothing that is later.
  */
 export const untilField = settingField<Until | null>((text) => {

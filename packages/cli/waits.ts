@@ -52,8 +52,8 @@ export class Waits {
       if (master === null) return NO_MASTER;
       if (master.closed === null) return null;
       const { reason, detail } = master.closed;
-      // `closed` says why the master refuses appends. Only a master that lacks a quorum can have accepted the
-      // change.
+      // `closed` says why the master refuses appends. If the reason is a missing quorum, the master may have
+      // accepted the change already. For any other reason, it has not accepted the change.
       return reason === 'no-quorum' ? `${AT_MAJORITY}. ${detail}` : detail;
     });
   }

@@ -65,7 +65,7 @@ export class Load {
   constructor(private readonly options: LoadOptions) {
     const late = AbortSignal.timeout(options.durationMs + LATE_MS_MAX);
     this.abandonSignal = AbortSignal.any([late, options.signal]);
-    // Every pending append listens to this signal, which would exceed Node's limit for a warning about leaked
+    // Every pending append listens to this signal. With the default limit, Node would warn of leaked
     // listeners.
     setMaxListeners(0, this.abandonSignal);
   }

@@ -4,8 +4,9 @@
  * exported-entry.ts has already reset each position to 0. The master accepts a position only together with an
  * expected version, so this stage adds a version where the input has none.
  *
- * Release 0.3.0 imported these entries without a position. The entries that such an import has stored are
- * sent without a position again, because a retry with a position would be an id conflict.
+ * Release 0.3.0 imported these entries without a position, and the user may be repeating such an import. If
+ * the target log already holds an entry in that form, the entry is again sent without a position. With a
+ * position, it would be refused as an id conflict.
  */
 import type { RlogClient } from '#client/client';
 import { RefusedError } from '#client/errors';
@@ -18,8 +19,8 @@ interface ConsumerStream {
   /** The stream's last version in the input so far. */
   version: number;
   /**
-   * The target log holds the stream's versions up to and including this one without a position. It is 0 if
-   * there are none.
+   * The last version that the target log holds before the stream's first position, or 0 if there is none. The
+   * entries up to this version are sent without a position.
    */
   readonly plainUntil: number;
 }
@@ -44,9 +45,9 @@ export async function* withConditionalPositions(
     return { ...entry, expectedVersion, position: expectedVersion < stream.plainUntil ? undefined : entry.position };
   };
   /**
-   * The unit that ended a batch early, or null. It is the first unit of some consumer's stream, and the
-   * target must be asked about that stream first. A batch is synchronous, so the request is made between two
-   * batches.
+   * The unit that is held back because it has the first entry of a consumer's stream, or null. Such a unit
+   * needs `plainUntil`, which takes a request to the target log. A batch is synchronous, so the batch ends
+   * before the unit, and the next batch begins with it.
    */
   let held = null as InputUnit | null;
   function* untilUnseen(units: Iterator<InputUnit>): Generator<InputUnit> {

@@ -5,9 +5,9 @@
  * first line that does not, the input is split in the same way as an export (json-values.ts).
  *
  * A top-level array is either a *list*, whose elements are the events, or a *row* such as `["tag",1,{}]`,
- * which is one event. Arrays count as rows if an earlier line was an event, or if the input begins with
- * several arrays that hold values other than objects. The user gets a warning if the input could be meant
- * either way.
+ * which is one event. Arrays count as rows if an earlier line was an event. They also count as rows if the
+ * input has several top-level values, and begins with an array that holds a value other than an object. The
+ * user gets a warning if the input could be meant either way.
  */
 import type { Batches } from './batches';
 import { asUtf8, type Bytes } from './encoding';

@@ -9,14 +9,17 @@ import { duplicateIn, type Fields, isOrdinal, looseStampIn, unknownIn } from './
 import { likelyOptions } from './raw-event';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
-/** An entry to append, with its seq and its part in the log from which it was exported. */
+/**
+ * An entry to append. `seq` and `part` come from the exported log: `part` is `[number, count]`, the entry's
+ * place in its atomic append.
+ */
 export interface ExportedEntry {
   readonly entry: InputEntry;
   readonly seq: number | undefined;
   readonly part: Part;
   /**
-   * The names of the input's members that are not stored. A complete stamp (`seq`, `epoch` and `ts`) is not
-   * listed.
+   * The names of the input's members that are not stored. `seq`, `epoch` and `ts` are not listed if all three
+   * are present, as in any export.
    */
   readonly dropped: readonly string[];
 }

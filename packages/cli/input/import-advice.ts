@@ -40,8 +40,8 @@ export function importAdvice(error: RlogError, unit: InputUnit | undefined, run:
   if (isRefusal(error, 'ids-known'))
     return 'This log holds only some entries of that atomic append. To add the others separately, remove "part" from its lines.';
   if (isRefusal(error, 'ids-expired')) {
-    // The advice names the last line of this append. The range that the report calls doubtful also includes
-    // later appends, which may not be stored.
+    // The advice names the last line of this append. The error message has a longer range of lines that "may
+    // be in the log too", but that range includes later appends, which may not be stored.
     const end = unit === undefined ? '' : `, up to and including the entry on line ${unit.at(-1)?.line}`;
     return `If an earlier import stored that atomic append, remove its lines and all before them from the input${end}.`;
   }

@@ -18,8 +18,8 @@ const inStream: Rule = (_, { stream }) => stream !== undefined;
 const inReceipt: Rule = (_, { seq, acks }) => seq !== undefined && Array.isArray(acks);
 
 /**
- * The members that an export or a receipt may have, each with the condition under which it counts as such a
- * member.
+ * The members that an export or a receipt may have. A member that fails its rule is taken for another
+ * system's data, and counts as unknown.
  */
 const EXPECTED: ReadonlyMap<string, Rule> = new Map([
   ...NEW_ENTRY_FIELDS.map((name): [string, Rule] => [name, always]),

@@ -9,7 +9,10 @@ import { sizeOf } from '../output';
 import type { InputEntry, InputUnit } from '../produce';
 import { InputError } from './lines';
 
-/** The most entries that a master accepts in one unit, not counting one entry with a position. */
+/**
+ * The most entries that a master accepts in one unit. It accepts one more if an entry stores a consumer's
+ * position.
+ */
 const ENTRIES_MAX = 100_000;
 /**
  * The limit on the size of a unit's request. The request is one string, which V8 limits to 512 MiB, and
