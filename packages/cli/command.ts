@@ -99,14 +99,14 @@ export interface Command {
  */
 export function defineCommand<Values>(
   program: Program<Values>,
-  run: (given: Arguments<Values>, context: Context) => Promise<number>,
+  run: (parsed: Arguments<Values>, context: Context) => Promise<number>,
   words: readonly string[] = [],
 ): Command {
   type Whole = Values & NodeValues & { readonly '--retry': number | null };
   const whole = { ...program, options: { ...program.options, ...LOG_OPTIONS } } as unknown as Program<Whole>;
   return defineLocal(
     whole,
-    async (given, local, args) => run(given, await contextOf(given.values, { ...local, args })),
+    async (parsed, local, args) => run(parsed, await contextOf(parsed.values, { ...local, args })),
     words,
   );
 }
@@ -117,7 +117,7 @@ export function defineCommand<Values>(
  */
 export function defineLocal<Values>(
   program: Program<Values>,
-  run: (given: Arguments<Values>, local: Local, args: readonly string[]) => Promise<number>,
+  run: (parsed: Arguments<Values>, local: Local, args: readonly string[]) => Promise<number>,
   words: readonly string[] = [],
 ): Command {
   type Whole = Values & { readonly '--json': boolean };
@@ -125,13 +125,13 @@ export function defineLocal<Values>(
   const usage = usageOf(whole);
   const start = async (args: readonly string[], host: Host): Promise<number> => {
     const strayAdvice = adviceOnStrayWord(program.options, host.environment);
-    const given = readArguments({ ...whole, strayAdvice }, args, variablesFor(args, host.environment));
-    if (given === null) {
+    const parsed = readArguments({ ...whole, strayAdvice }, args, variablesFor(args, host.environment));
+    if (parsed === null) {
       await host.write(`${usage}\n`);
       return EXIT.done;
     }
     try {
-      return await run(given, { host, output: new Output(host, given.values['--json']) }, args);
+      return await run(parsed, { host, output: new Output(host, parsed.values['--json']) }, args);
     } catch (error) {
       if (!(error instanceof WrongUse)) throw error;
       throw new UsageError([{ variable: '', message: error.message }], EXIT.usage);

@@ -149,10 +149,10 @@ class Force {
     for (;;) {
       const ordered = await this.tryOrder().catch((error: unknown) => this.tolerate(error));
       if (ordered !== null) return this.untilLeading(ordered.accepted, ordered.before);
-      const state = this.keptSeq !== null ? HALFWAY : 'Nothing was forced.';
-      await this.wait(
-        new RlogError(`The master was not ready in that time. ${state}`, this.keptSeq !== null && 'unknown'),
-      );
+      const isHalfway = this.keptSeq !== null;
+      const state = isHalfway ? HALFWAY : 'Nothing was forced.';
+      const stored = isHalfway ? 'unknown' : false;
+      await this.wait(new RlogError(`The master was not ready in that time. ${state}`, stored));
     }
   }
 

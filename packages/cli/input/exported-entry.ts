@@ -52,9 +52,9 @@ const AS_EVENTS = 'To store each event whole, with the fields that --stream-fiel
 export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean): ExportedEntry {
   const { dropPositions, dropUnknown, renumber, streamOf } = changes;
   const { line, text } = value;
-  const asEvents = (lead = AS_EVENTS, json = text) =>
+  const suggestRaw = (lead = AS_EVENTS, json = text) =>
     isFirst ? rawRemedy(lead, likelyOptions(json), text) : undefined;
-  const fields = objectIn(value, asEvents);
+  const fields = objectIn(value, suggestRaw);
   // jq and data frames write null for an absent field.
   for (const name in fields) if (fields[name] === null) fields[name] = undefined;
   const unknown = unknownIn(fields);
@@ -66,11 +66,11 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   // options that repair a name do not help if the input is not an export at all.
   if (mapped !== undefined) fields.stream = 'valid';
   const faults = faultsOf(fields);
-  if (faults.length > 0) throw new InputError(line, `is not an exported entry: ${faults.join(', ')}`, asEvents());
+  if (faults.length > 0) throw new InputError(line, `is not an exported entry: ${faults.join(', ')}`, suggestRaw());
   const duplicate = duplicateIn(text, fields);
-  if (duplicate !== null) throw new InputError(line, `has ${quoted([duplicate])} twice`, asEvents());
+  if (duplicate !== null) throw new InputError(line, `has ${quoted([duplicate])} twice`, suggestRaw());
   if (unknown.length > 0 && !dropUnknown) {
-    const remedy = asEvents(`Add --drop-unknown to omit them. ${AS_EVENTS}`) ?? DROP_UNKNOWN;
+    const remedy = suggestRaw(`Add --drop-unknown to omit them. ${AS_EVENTS}`) ?? DROP_UNKNOWN;
     throw new InputError(line, `has members that an entry cannot keep: ${quoted(unknown)}`, remedy);
   }
   if (mapped === null)
@@ -102,7 +102,9 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
  * advice is then to unwrap it.
  */
 function rawRemedy(lead: string, options: string[], text: string): Remedy {
-  const list = lead === AS_EVENTS && options.length === 1 ? /"([\w-]{1,80})"\s*:\s*\[\s*\{/.exec(text)?.[1] : undefined;
+  // `options` holds only `--raw` if the object has none of the usual fields.
+  const mayBeWrapper = lead === AS_EVENTS && options.length === 1;
+  const list = mayBeWrapper ? /"([\w-]{1,80})"\s*:\s*\[\s*\{/.exec(text)?.[1] : undefined;
   if (list === undefined) return { lead, options };
   const unwrap = `If "${list}" holds the events, remove the text around that array and run the import again`;
   return { lead: `${unwrap}. To store each whole object as one entry`, options };
@@ -122,7 +124,7 @@ function isPart(value: unknown): boolean {
   return Array.isArray(value) && value.length === 2 && value.every(isOrdinal) && value[0] <= value[1];
 }
 
-function objectIn({ text, line }: Line, asEvents: (lead?: string, json?: string) => Remedy | undefined): Fields {
+function objectIn({ text, line }: Line, suggestRaw: (lead?: string, json?: string) => Remedy | undefined): Fields {
   let value: unknown;
   try {
     value = parseBoundedJson(text);
@@ -130,9 +132,9 @@ function objectIn({ text, line }: Line, asEvents: (lead?: string, json?: string)
     throw new InputError(
       line,
       `is ${jsonFault(error)}`,
-      error instanceof JsonLimitError ? asEvents(AS_EVENTS, '') : undefined,
+      error instanceof JsonLimitError ? suggestRaw(AS_EVENTS, '') : undefined,
     );
   }
   if (kindOf(value) === 'an object') return value as Fields;
-  throw new InputError(line, `is ${kindOf(value)}, not an object with "id" and "message"`, asEvents());
+  throw new InputError(line, `is ${kindOf(value)}, not an object with "id" and "message"`, suggestRaw());
 }
