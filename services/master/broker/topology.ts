@@ -101,6 +101,7 @@ export class MasterTopology {
   /** Unbinds and deletes the queue, with its messages. A missing binding or queue is no error. */
   async removeMember(session: AmqpSession, node: string): Promise<void> {
     const queue = this.names.entriesQueue(node);
+    this.refused.delete(queue);
     try {
       await session.onThrowAwayChannel('unbind', (channel) => channel.unbindQueue(queue, this.names.entriesExchange));
     } catch (error) {
@@ -149,7 +150,8 @@ export class MasterTopology {
   }
 
   /**
-   * Runs a step for a member's queue. A refusal is rethrown, and remains a warning until the queue is bound.
+   * Runs a step for a member's queue. A refusal is rethrown, and remains a warning until the queue is bound
+   * or its member is removed.
    */
   private async runStep(session: AmqpSession, node: string, step: () => Promise<void>): Promise<void> {
     try {

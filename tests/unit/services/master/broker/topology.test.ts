@@ -21,6 +21,7 @@ function sessionOf(answer: 'confirm' | 'nack' | 'blocked'): {
     declareQueue: async () => void asked.push('declare'),
     deleteQueue: async () => void asked.push('delete'),
     bindQueue: async () => void asked.push('bind'),
+    unbindQueue: async () => void asked.push('unbind'),
     close: async () => undefined,
   } as unknown as AmqpChannel;
   const session = {
@@ -42,4 +43,15 @@ test.each<[string, QueueType, 'confirm' | 'nack' | 'blocked', readonly string[]]
   const topology = new MasterTopology(topologyOf('rlog'), { queueType, queueMaxBytes: 1 }, () => undefined);
   await topology.declareMember(session, 's1');
   expect(asked).toEqual(expected);
+});
+
+test('the warning about a refused queue ends when its member is removed', async () => {
+  const { session } = sessionOf('confirm');
+  const refusal = new AmqpError('the queue is refused', { code: 'denied', blastRadius: 'channel' });
+  const refusing = { ...session, onThrowAwayChannel: () => Promise.reject(refusal) } as unknown as AmqpSession;
+  const topology = new MasterTopology(topologyOf('rlog'), { queueType: 'quorum', queueMaxBytes: 1 }, () => undefined);
+  await expect(topology.declareMember(refusing, 's1')).rejects.toBe(refusal);
+  expect(topology.warnings).toEqual(['the queue is refused']);
+  await topology.removeMember(session, 's1');
+  expect(topology.warnings).toEqual([]);
 });
