@@ -31,8 +31,8 @@ export class HardStateTracker {
     const { epoch, reign, votedFor, identity } = { ...this.current, identity: this.identity, ...change };
     const { durableCommitIndex: commit, trimPoint, outline } = this.log;
     const first = outline.firstSeqAt(commit);
-    // The committed trims of this node's own log are copied into the saved trim point, because the repair of
-    // a damaged store may lose their records.
+    // The repair of a damaged store may lose trim records. A committed trim is therefore saved in the hard
+    // state too, provided that the node's records belong to the identity that is being saved.
     if (outline.identity === identity) trimPoint.learn(identity, first, outline.lastInputBelow(first));
     this.current = { epoch, reign, votedFor, log: identity, identity, commit, ...trimPoint.toSave };
     out.push({ do: 'saveHardState', hardState: this.current });

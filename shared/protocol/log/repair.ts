@@ -30,7 +30,8 @@ import type { FetchEffect } from './replica-log';
 /** Consecutive committed records that a store cannot read. */
 export interface Hole {
   /**
-   * The index at which the last whole unit before the hole ends. Abandoning the hole truncates the log there.
+   * The last index that is kept if a force abandons the hole and truncates the log. It lies before the hole,
+   * and never inside an atomic append.
    */
   readonly keptIndex: number;
   /** The index of the hole's first record that has not been fetched yet. */
@@ -98,7 +99,10 @@ const LAST_CALL_MS = 5_000;
  * intact id and stream indexes.
  */
 interface Question {
-  /** The hole, or null for a question about the indexes. Its answer tells which base's snapshot to fetch. */
+  /**
+   * The hole, or null for a question about the indexes. That question fetches no records, but only finds a
+   * node with a snapshot and the base of that snapshot.
+   */
   readonly hole: Hole | null;
   readonly from: number;
 }
@@ -198,8 +202,9 @@ export class Repair {
     this.asked = null;
     if (!asked.isProbe) this.transfer = null;
     if (asked.hole === null) return takeIndexes(replyTo, message.baseIndex, facts);
-    // The store rebuilds the indexes after the new base from its own log, so no trimmed hole may lie above
-    // that base.
+    // The other node has dropped the wanted records, so its snapshot may replace the indexes instead. The
+    // store indexes the records above the snapshot's base by reading its own log. It cannot read a trimmed
+    // hole, so the base must cover all such holes.
     const trimmed = facts.holes.findLast(({ last }) => last <= trimmedIndexOf(facts));
     const baseIndex = Math.max(message.baseIndex, trimmed?.last ?? 0);
     return asked.hole.last <= baseIndex && !asked.hole.isIndexed ? takeIndexes(replyTo, baseIndex, facts) : [];

@@ -290,10 +290,7 @@ export const wireSchemas = {
     first,
     lastInput,
     canLead,
-    /**
-     * A vote carries this field too, because it may be all that a master hears of a node before it bootstraps
-     * a log.
-     */
+    /** A master may bootstrap a log when it has heard only votes, so votes carry this field too. */
     knowsStreams,
   }),
   /**

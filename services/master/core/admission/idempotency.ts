@@ -45,8 +45,9 @@ import { sliceEnd } from './slices';
  * Returns the seq of the entry with this id among all entries that were passed to the store. Returns null if
  * there is none, and `unreadable` if the store cannot tell.
  *
- * A generated id consists of a reign and a seq. If the entry at that seq was written in that reign, the seq
- * is returned without comparing the ids. So the entry may turn out to have a different id.
+ * An id in the generated form contains a reign and a seq. The lookup returns that seq if the entry there was
+ * written in that reign, and does not read the entry. The caller must therefore compare the ids: a client may
+ * have chosen a different id for that entry.
  */
 export type SeqOfId = (id: string) => number | null | 'unreadable';
 
@@ -212,7 +213,8 @@ function knownAt(location: IdLocation, asked: NewEntry, read: ReadonlyMap<number
  * match.
  */
 function compareRecord({ seq, id, stream, bytes }: LogRecord, asked: NewEntry): Entry | UnparsedEntry {
-  // A record that is too long to match is not parsed, because a short request can name gigabytes of records.
+  // A record that is too long to match is not parsed. Otherwise a small request with the ids of many large
+  // entries could make the master parse gigabytes.
   const bytesMax = CODE_UNIT_BYTES_MAX * asked.message.length + OTHER_BYTES_MAX;
   const entry = bytes.length > bytesMax ? null : entryWithoutHeadersOf(bytes);
   if (entry !== null && isSameEntry(entry, asked)) return entry;

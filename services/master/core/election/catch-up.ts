@@ -6,15 +6,15 @@
  *        ├──no usable answer in time──▶ stalled (campaign again)
  *        └──the source lacks records that are committed here──▶ contradicted (no truncation, no campaign)
  *
- * The source has adopted the candidate's epoch, so its log does not grow meanwhile. But a source that lost
- * records after it answered could make this node truncate committed ones. Each fetch therefore names the
- * source's store and the end of its log in `expects`. A node that no longer matches does not answer, and an
- * answer without records does not count as progress.
+ * The source has adopted the candidate's epoch, so its log does not grow meanwhile. But the source may lose
+ * records after its refusal, and could then make this node truncate committed ones. Each fetch therefore
+ * names the source's store and the end of its log in `expects`. A source that no longer matches them does not
+ * answer, so the catch-up stalls.
  *
  * An unanswered fetch is not simply repeated, because its records may still be on a slow link. The candidate
  * sends *probes* instead, which are fetches for no records. A probe's answer takes the same path as the
- * records. If it arrives first, the records count as lost and are fetched again (a secondary does the same in
- * secondary/core/entries/gap-repair.ts).
+ * records. If it arrives first, the records count as lost and are fetched again. A probe's answer does not
+ * restart the stall timeout.
  */
 
 import { BATCH_RECORDS_MAX } from '#protocol/limits';

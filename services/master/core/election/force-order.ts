@@ -2,14 +2,17 @@
  * Remembers an operator's order to force a branch or a new log until it has taken effect. While an operator
  * waits for this master, the master must not release the lock for lack of progress (lock-yield.ts).
  *
- *     none ──an operator requests a force, and its plan is not ready──▶ prepared (for `PREPARED_MS`)
- *     none, prepared ──an operator requests a force, and its plan is ready──▶ given
+ * A force is *ready* once the master has listened long enough to hear every node that is up, and has fetched
+ * the most up-to-date log among theirs (force.ts). Until then the operator repeats the request.
+ *
+ *     none ──an operator requests a force that is not ready──▶ prepared (for `PREPARED_MS`)
+ *     none, prepared ──an operator requests a force that is ready──▶ given
  *     given ──the leadership begins, or the order is revoked──▶ none
  *
- * force.ts decides when a plan is ready, and forced-recovery.ts makes the transitions.
+ * forced-recovery.ts makes the transitions.
  */
 
-/** The time for which `prepare` keeps the lock, so that the master can listen and fetch the best log. */
+/** The time for which `prepare` keeps the lock, so that the force can become ready. */
 const PREPARED_MS = 60_000;
 /** The time for which `hold` keeps the lock, so that the operator can ask again. */
 const HELD_MS = 3_000;
@@ -47,8 +50,9 @@ export class ForceOrder {
   }
 
   /**
-   * Keeps the lock briefly, so that listening can finish. Unlike `prepare`, this does not let the master
-   * adopt the log that a force would continue.
+   * Keeps the lock briefly without preparing the force. This is for a request whose outcome may differ from
+   * the one that the operator has approved. Unlike `prepare`, it does not let the master adopt the log that a
+   * force would continue.
    */
   hold(now: number): void {
     this.heldUntil = now + HELD_MS;

@@ -20,9 +20,9 @@ export interface HeardLog extends Voter {
   /** The log that the node belongs to, or null if the node is blank. */
   readonly log: Identity | null;
   /**
-   * The end of the node's records, which only votes and joins report. Until then `index` is 0 and `log` is
-   * null. `end.log` names an earlier branch than `log` if the node follows a branch of which it has no record
-   * yet.
+   * The end of the node's records. Only votes and joins report it, so `end.index` is 0 and `end.log` is null
+   * until the node has sent one of them. `end.log` names an earlier branch than `log` if the node follows a
+   * branch of which it has no record yet.
    */
   readonly end: LogEnd;
   /** The seq of the node's last entry, or 0 if it has none. */
@@ -123,9 +123,11 @@ export class HeardLogs {
   }
 
   /**
-   * Returns the identity that a force continues, or null if no node has a log. It is the newest branch of the
-   * best log that any node names. An older branch would not do: a node that has followed a branch follows no
-   * other, even if it has no record of that branch.
+   * Returns the identity that a force continues, or null if no node has a log.
+   *
+   * That is normally the identity of the log that `best` returns. But a node may have followed a later branch
+   * of that log without getting any of its records, and would refuse a force that bypasses that branch. The
+   * newest such branch is then returned, unless the reported branches are foreign to each other.
    */
   toForce(now: number, own: Identity | null): Identity | null {
     const held = this.best(now, own)?.end.log ?? own;
@@ -185,10 +187,6 @@ function identitiesOf(all: readonly HeardLog[], own: Identity | null): readonly 
  * Returns whether a majority of the log's voters follows `identity`. A node counts only if it still runs with
  * the store that the configuration names. This master counts too if it is a voter. The voters are those that
  * the most up-to-date follower reports.
- *
- * That follower may have no record of the branch, and then reports the voters of the former log, from which
- * the branch began. If a majority of those voters has not followed the branch, they can still continue the
- * former log. The result is then false, because adopting the branch could leave no node electable.
  */
 function hasMajority(all: readonly HeardLog[], identity: Identity, self: Voter): boolean {
   const holders = all.filter(({ log }) => log === identity);
@@ -196,6 +194,9 @@ function hasMajority(all: readonly HeardLog[], identity: Identity, self: Voter):
   if (first === undefined) return false;
   const { voters, end } = others.reduce((best, each) => (isAtLeastAsUpToDate(best.end, each.end) ? best : each), first);
   const hasFollowed = (voter: Voter) => holders.some((holder) => sameVoter(holder, voter));
+  // A follower that has no record of the branch yet reports the voters from before the force. If most of
+  // those voters have not followed the branch, they can still continue the former log. Adopting the branch
+  // could then leave no node that can be elected.
   const formerGoesOn = end.log !== identity && voters.length > 1 && isMajority(voters, (voter) => !hasFollowed(voter));
   return !formerGoesOn && isMajority(voters, (voter) => sameVoter(voter, self) || hasFollowed(voter));
 }

@@ -1,8 +1,11 @@
 /**
- * Collects what the other nodes report about their logs, and measures how long this master has listened under
- * the lock. A bootstrap, a force and a sole voter conclude from silence that a node is away. That is only
- * sound after UNHEALTHY_AFTER_MS, in which every node that is up sends at least one heartbeat. A broker that
- * blocks publishers silences those nodes too, so the time starts again after an alarm.
+ * Collects what the other nodes report about their logs, and measures how long this master has listened to
+ * them while holding the lock.
+ *
+ * Some decisions assume that a silent node is down. For example, a master bootstraps a log, forces a log, or
+ * leads as the only voter because it has heard of no better log. That assumption is only sound after
+ * UNHEALTHY_AFTER_MS, in which every node that is up sends at least one heartbeat. A broker that blocks
+ * publishers silences those nodes too, so the time starts again after an alarm.
  */
 import { ForeignNodes } from './foreign-nodes';
 import { HeardLogs } from './heard-logs';

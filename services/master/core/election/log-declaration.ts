@@ -6,8 +6,8 @@
  *     due ──the configuration is durable──▶ under way ──confirmed──▶ done
  *
  * A master declares the exchange once the first configuration of its leadership is durable. It announces and
- * publishes nothing before the broker has confirmed the declaration. Otherwise the loss of one disk could
- * remove every trace of acknowledged entries, and the log could be bootstrapped a second time.
+ * publishes nothing before the broker has confirmed the declaration. Otherwise a master could acknowledge
+ * entries, lose its disk, and restart to find the broker still fresh. It could then bootstrap a second log.
  */
 
 /** The declaration of one log at the broker. */

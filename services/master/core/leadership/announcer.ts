@@ -38,7 +38,8 @@ interface AnnouncerParts {
     readonly lacksSpace: boolean;
   };
   /**
-   * The watch for stalls, or null without pre-votes, where no node campaigns while this one holds the lock.
+   * Detects that this leader cannot commit, so that the members can elect another one. It is null if the
+   * nodes use no pre-votes, because no other node then campaigns while this one holds the lock.
    */
   readonly stalls: Pick<StallWatch, 'announcementFields' | 'needsAnswers'> | null;
   /** The HTTP adapter of this node. Its URL is '' until it listens. */

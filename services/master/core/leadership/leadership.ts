@@ -30,7 +30,7 @@ import type { PublishWindow } from './publish-window';
 import { ReadRounds } from './read-rounds';
 import { type Holders, WaitingClients } from './waiting-clients';
 
-/** The positions of the members: the indexes that their newest stores have acknowledged. */
+/** The indexes that the members have acknowledged. Only the acks of a member's current store count. */
 interface Positions extends Holders {
   /**
    * Returns the index up to which the voter holds the log, not counting an incomplete atomic append. Returns
@@ -72,7 +72,7 @@ interface LeadershipStart extends Opening {
  */
 export interface PendingTrim {
   readonly request: number;
-  /** The index of the trim record, or of a later record. */
+  /** The log's last index after the request was handled. The trim record is at or before this index. */
   readonly index: number;
   /** The seq of the first entry that is kept. */
   readonly first: number;
@@ -203,8 +203,9 @@ export class Leadership {
    * copy.
    */
   recordStored(records: readonly LogRecord[], out: MasterEffect[]): void {
+    // Without members, the records that wait to be published are dropped. If they were kept, a member that is
+    // added later would get them, followed by a gap.
     if (this.members.length > 0) this.parts.window.add(records);
-    // Without members the backlog is dropped. Otherwise a later member would receive a batch after a gap.
     else this.parts.window.clear();
     this.awaited.recordStored(this.parts.log.durableIndex);
     this.advance(out);

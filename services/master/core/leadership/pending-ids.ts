@@ -12,8 +12,8 @@ import type { LogRecord } from '#protocol/record';
 import type { StreamPosting } from '#protocol/stream';
 
 /**
- * `recordStored` copies the map of ids only if at most this many remain for each record that it was given.
- * That keeps the cost of copying linear in the number of records.
+ * `recordStored` replaces the map of ids with a copy, so that deleted records are freed sooner. It skips the
+ * copy if more than this many ids remain per stored record, which keeps the cost linear in those records.
  */
 const COPIED_PER_RECORD_MAX = 4;
 

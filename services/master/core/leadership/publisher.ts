@@ -34,8 +34,9 @@ const REPUBLISH: RetryPolicy = { delayMsMin: 50, delayMsMax: 2_000 };
 const WINDOW_RECORDS = 6;
 
 /**
- * A batch that has not reached a majority delays the next batch for at most this many ticks. One tick would
- * not be enough: it may come at once, and with many secondaries a round trip takes most of a tick.
+ * A batch that has not reached a majority delays the next batch for at most this many ticks. One would not be
+ * enough: the first tick may come right after the publish, and with many secondaries a round trip takes most
+ * of a tick.
  */
 const DELAY_TICKS = 2;
 
@@ -108,7 +109,10 @@ export class Publisher {
     this.previous = null;
   }
 
-  /** Records that the broker has confirmed or nacked the batch. In both cases it is not published again. */
+  /**
+   * Records that the broker has confirmed or nacked the batch. Even a nacked batch is not published again,
+   * because the member whose queue refused it fetches the records.
+   */
   recordConfirm(publish: number): void {
     if (this.window.recordConfirm(publish)) this.failures = 0;
   }

@@ -37,8 +37,8 @@ export class Membership {
   private readonly self: Voter;
   private wantedMembers: readonly string[] = [];
   /**
-   * The cached value of `configuration`, which every step reads, and the stored configuration that it came
-   * from.
+   * The cache of the `configuration` getter, which every step reads. It is valid while `stored` is the log's
+   * newest configuration.
    */
   private cached: { readonly stored: MembersControl; readonly configuration: MembersControl } | null = null;
 
@@ -88,8 +88,9 @@ export class Membership {
     // A promotable node may have no SECONDARIES, because the log names the other nodes.
     const usesSettings = !this.settings.promotable || this.settings.secondaries.length > 0;
     const secondaries = usesSettings ? this.settings.secondaries : members;
-    // SECONDARIES usually omits the node that bootstrapped the log, which is a member after a failover. A
-    // promotable node therefore tolerates unlisted members, unless it could bootstrap a log itself.
+    // SECONDARIES usually omits the node that bootstrapped the log, and that node becomes a member after a
+    // failover. Such an omission matters only to a node that may bootstrap a log, so a promotable node that
+    // never does ignores it.
     const mayOmit = this.settings.promotable === true && this.settings.bootstrap === 'never';
     const { everVoters } = this.outline;
     const named = [...new Set([...members, ...secondaries])].filter((node) => !removed.includes(node));
@@ -186,9 +187,7 @@ export class Membership {
     return now - (heard[majority(voters.length) - 1] ?? Number.POSITIVE_INFINITY);
   }
 
-  /**
-   * The names of the voters that are up with the store that has the vote, and whose logs agree with this one.
-   */
+  /** The names of the voters whose acks can count (`votersAlive`). */
   get votersUp(): readonly string[] {
     return this.votersAlive.map(({ node }) => node);
   }
@@ -339,8 +338,8 @@ export class Membership {
   }
 
   /**
-   * The voters whose acks can count: this node, and the live members that still have the store with the vote
-   * and an agreeing log.
+   * The voters whose acks can count: this node, and each live member that runs with the store that the
+   * configuration names and whose log agrees with this one.
    */
   private get votersAlive(): readonly Voter[] {
     const { table, self } = this;

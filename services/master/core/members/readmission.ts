@@ -9,16 +9,17 @@
  * process and never votes again. This assumes one process for each node id: a replaced process that was only
  * frozen can vote again (docs/guarantees.md#exceptions).
  *
- * The remaining hazard is that the former stores elected another master before they ended, and that no node
- * remembers it. Each of the two masters could then readmit one member and commit. Only the lock rules this
+ * One hazard remains. The members may have elected a standby, and then restarted and forgotten their votes.
+ * This master and the standby could each readmit one member, and both could commit. Only the lock rules this
  * out, because a master with a fixed role needs it to campaign. So this master must have held the lock on one
  * connection, from its own vote request until after it heard the new stores. The broker must confirm that,
  * between `propose` and `take`.
  *
- * A lock that was lost and taken again is trusted once a majority of the voters has answered a read round
- * that began under it. Those voters had elected no other master by then. An ordinary ack proves nothing,
- * because it may have been sent before a vote. A standby may have collected votes from a minority meanwhile,
- * but it does not carry them over to its next lock, under which it campaigns anew (phases/candidate.ts).
+ * If this master has lost the lock and taken it again, it needs proof that no standby was elected meanwhile.
+ * The proof is that a majority of the voters answers a read round that began under the new lock. An ordinary
+ * ack proves nothing, because the voter may have sent it before voting for a standby. A standby that got only
+ * a minority of the votes cannot complete that election later: it starts a new campaign whenever it takes the
+ * lock (phases/candidate.ts).
  */
 import type { MembersControl, Voter } from '#protocol/record';
 import { includesVoter } from '#protocol/voters';

@@ -64,7 +64,8 @@ export class ConfChanges {
   }
 
   /**
-   * Samples the catch-up target and updates the learners. It must be called on every tick.
+   * Updates the index that a member must hold to count as caught up (members/catch-up-target.ts), and then
+   * the learners. It must be called on every tick.
    * @returns true if a member's readiness has changed, which the leader has to announce
    */
   updateLearners(now: number): boolean {

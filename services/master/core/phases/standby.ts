@@ -49,8 +49,8 @@ export class Standby implements Phase {
       case 'preVote':
         return this.grantPreVote(event, step);
       case 'locked':
-        // The conflict may no longer apply: the node that was ahead may follow the master that has the lock
-        // now.
+        // Another master has the lock. The node with the conflicting store may follow that master now, so the
+        // conflict may no longer apply.
         this.conflicting = null;
         return;
       default:

@@ -3,11 +3,11 @@
  * whether a trim is allowed, when it takes effect and is answered, and whether a member still needs the
  * trimmed records.
  *
- * A trim normally appends a trim record, and takes effect when that record is committed. But full disks may
- * keep the record from reaching a majority, or keep this master from writing the snapshot that a member needs
- * first. The leader then moves the *trim point* ahead of the commit (shared/protocol/log/trim-point.ts). The
- * nodes delete the trimmed records, and so get space for the rest of the log. The request is still answered
- * only after the commit.
+ * A trim normally appends a trim record, and takes effect when that record is committed. Full disks can
+ * prevent that commit: the members may have no space for the record, or this master none for a snapshot that
+ * a lagging member needs. The leader then announces the new first seq, the *trim point*, without waiting for
+ * the commit (shared/protocol/log/trim-point.ts). The nodes delete the trimmed records, and so get space for
+ * the rest of the log. The request is still answered only after the commit.
  *
  * Retention mostly sends *unrecorded* trims, which only move the trim point and are answered at once.
  */
