@@ -139,7 +139,7 @@ export class Repair {
   /** The fetch whose records may be on their way, or `arrived` while they are being written, or null. */
   private transfer: (Asked & { readonly at: number }) | 'arrived' | null = null;
   /** No hole is abandoned before this time, because a copy may still arrive. */
-  private transferEndsAt = 0;
+  private copyExpectedUntil = 0;
   /** The highest index up to which the repair has requested a drop. */
   private droppedTo = 0;
   /**
@@ -154,7 +154,7 @@ export class Repair {
     if (this.transfer === 'arrived') this.transfer = null;
     if (this.asked !== null && now < this.askedAt + this.waitMs) return [];
     if (this.asked !== null) this.tried.add(this.asked.node);
-    if (this.asked?.isProbe === false) this.expectCopy(now);
+    if (this.awaitsRecords) this.expectCopy(now);
     this.asked = null;
     if (holes.length === 0 && !lacksIndex) {
       this.abandoned = null;
@@ -180,7 +180,7 @@ export class Repair {
 
   /** Postpones abandoning a hole for `ms`, because a copy may still arrive or could not be written yet. */
   expectCopy(now: number, ms = TRANSFER_MS): void {
-    this.transferEndsAt = Math.max(this.transferEndsAt, now + ms);
+    this.copyExpectedUntil = Math.max(this.copyExpectedUntil, now + ms);
   }
 
   /** Handles a message that may belong to a repair. Returns null if the message is for the core instead. */
@@ -192,7 +192,7 @@ export class Repair {
     if (message.type === 'abandon' && this.abandoned === null) {
       if (peersOf(facts).length > 0) this.expectCopy(now, LAST_CALL_MS);
       this.abandoned = message.index;
-      this.asked = asked?.isProbe === false ? asked : null;
+      if (!this.awaitsRecords) this.asked = null;
       return this.beginRound(this.roundMs);
     }
     // A `diverged` or `trimmed` that answers a question must not reach the core, which would take it for an
@@ -205,24 +205,24 @@ export class Repair {
     // The other node has dropped the wanted records, so its snapshot may replace the indexes instead. The
     // store indexes the records above the snapshot's base by reading its own log. It cannot read a trimmed
     // hole, so the base must cover all such holes.
-    const trimmed = facts.holes.findLast(({ last }) => last <= trimmedIndexOf(facts));
-    const baseIndex = Math.max(message.baseIndex, trimmed?.last ?? 0);
+    const lastTrimmedHole = facts.holes.findLast(({ last }) => last <= trimmedIndexOf(facts));
+    const baseIndex = Math.max(message.baseIndex, lastTrimmedHole?.last ?? 0);
     return asked.hole.last <= baseIndex && !asked.hole.isIndexed ? takeIndexes(replyTo, baseIndex, facts) : [];
   }
 
   private receiveRecords(
     now: number,
-    { prevIndex, prevChecksum, records, probed }: MessageOf<'entries'>,
+    { prevIndex, prevChecksum, records, probed: probedNode }: MessageOf<'entries'>,
     replyTo: string | null,
     facts: RepairFacts,
   ): RepairEffect[] | null {
     const asked = this.asked?.from === prevIndex + 1 ? this.asked : null;
     // An answer to a question that has timed out is just as useful.
     const question = asked ?? questionsOf(facts).find(({ from }) => from === prevIndex + 1);
-    if (question === undefined) return probed === undefined ? null : [];
-    if (probed !== undefined && question.hole !== null) {
-      if (this.asked?.isProbe === false || this.tried.has(`${question.from} ${probed} fetch`)) return [];
-      return this.fetch(now, { ...question, node: probed, isProbe: false }, facts);
+    if (question === undefined) return probedNode === undefined ? null : [];
+    if (probedNode !== undefined && question.hole !== null) {
+      if (this.awaitsRecords || this.tried.has(`${question.from} ${probedNode} fetch`)) return [];
+      return this.fetch(now, { ...question, node: probedNode, isProbe: false }, facts);
     }
     // A node whose log differs from the master's also fetches checksums, to find the first difference. Those
     // answers are for the core.
@@ -253,6 +253,11 @@ export class Repair {
     return [];
   }
 
+  /** Whether the question that awaits an answer is a real fetch, and not a probe. */
+  private get awaitsRecords(): boolean {
+    return this.asked?.isProbe === false;
+  }
+
   private get waitMs(): number {
     return Math.min(this.roundMs, WAIT_MS_MAX);
   }
@@ -272,7 +277,7 @@ export class Repair {
   private endRound(now: number, facts: RepairFacts): RepairEffect[] {
     const { abandoned } = this;
     if (facts.isTakingSnapshot) return [];
-    if (abandoned !== null && now >= this.transferEndsAt) {
+    if (abandoned !== null && now >= this.copyExpectedUntil) {
       this.abandoned = null;
       const hole = wantedHoles(facts).find(({ keptIndex, last }) => keptIndex < abandoned && abandoned <= last);
       if (hole !== undefined) return [{ do: 'setAside', keptIndex: hole.keptIndex }];

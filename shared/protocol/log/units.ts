@@ -18,5 +18,8 @@ import type { LogRecord } from '../record';
  * own index, or the index before its unit if more parts have to follow.
  */
 export function wholeIndexAt({ index, part }: Pick<LogRecord, 'index' | 'part'>): number {
-  return part === undefined || part[0] === part[1] ? index : index - part[0];
+  if (part === undefined) return index;
+  const partNumber = part[0];
+  const partCount = part[1];
+  return partNumber === partCount ? index : index - partNumber;
 }

@@ -14,7 +14,7 @@ import { REMOVED_MAX } from '../record';
 import { NAME_PATTERN } from '../topology';
 
 /** Any whole number of 0 or more: an index, a seq, an epoch, a size or a checksum. */
-const position = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
+const uint = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 const node = z.string().regex(NAME_PATTERN);
 const store = z.string().min(1).max(64);
 const httpUrl = z.string().max(2048);
@@ -43,13 +43,13 @@ const PIECE_LENGTH_MAX = 4 * 1024 * 1024;
 
 const reign = z.string().max(64);
 const log = z.string().min(1).max(IDENTITY_LENGTH_MAX).nullable();
-const sender = { epoch: position, reign, log };
+const sender = { epoch: uint, reign, log };
 
 /**
  * The end of the sender's log. `lastLog` is the identity according to the sender's records. It can be an
  * earlier branch than `log`, if the sender has learned of a force but does not have the force's record yet.
  */
-const end = { lastIndex: position, lastEpoch: position, lastReign: reign, lastLog: log, lastSeq: position };
+const end = { lastIndex: uint, lastEpoch: uint, lastReign: reign, lastLog: log, lastSeq: uint };
 
 /** `memory` if the sender's log is lost when its process exits, and otherwise `disk` (store-kind.ts). */
 const storeKind = z.enum(['disk', 'memory']);
@@ -64,12 +64,12 @@ const knowsTrims = z.literal(true).optional();
 /** Present if the sender can follow a log of format 3. Older releases omit the field. */
 const knowsStreams = z.literal(true).optional();
 /** The seq of the first entry that the sender retains. It is absent if that is 1, and in older releases. */
-const first = position.optional();
+const first = uint.optional();
 /**
  * The entries between this seq and `first` were bookkeeping (bookkeeping.ts). It is absent if none are known
  * to be.
  */
-const lastInput = position.optional();
+const lastInput = uint.optional();
 /**
  * The effects that a force would have besides the loss of entries, such as an undone trim
  * (log/repair-truncation.ts). Releases up to 0.6.0 omit the field.
@@ -90,10 +90,10 @@ export const wireSchemas = {
     ...sender,
     node,
     store,
-    index: position,
-    applied: position,
+    index: uint,
+    applied: uint,
     /** The `round` of the announcement that this ack answers. It is absent if the ack answers none. */
-    round: position.optional(),
+    round: uint.optional(),
   }),
   /**
    * secondary → replies, at every heartbeat interval. A heartbeat also serves as an ack. Its `index` is 0
@@ -103,33 +103,33 @@ export const wireSchemas = {
     ...sender,
     node,
     store,
-    index: position,
-    applied: position,
+    index: uint,
+    applied: uint,
     /**
      * No receiver uses this field. It is sent as 0, because a master of an older release drops a heartbeat
      * without it.
      */
-    buffered: position.optional(),
+    buffered: uint.optional(),
     httpUrl,
     /** Running CRC-32 of the records' bytes up to `index`, where it is known. */
-    checksum: position.optional(),
+    checksum: uint.optional(),
     /**
      * The seq of the sender's first entry that differs from the master's, if the sender has found one. The
      * sender has then stopped replicating.
      */
-    differsAt: position.optional(),
+    differsAt: uint.optional(),
     /** The sender's disk has no space for further entries. */
     full: z.literal(true).optional(),
     /**
      * The sender's commit index, sent only while disks are full. A new master may not know the commit index,
      * and needs it to trim.
      */
-    commit: position.optional(),
+    commit: uint.optional(),
     /**
      * No entry below this seq is left in the sender's folder. It is absent if that seq is 1, and in older
      * releases.
      */
-    purged: position.optional(),
+    purged: uint.optional(),
     /** A node with a memory store repeats the `storeKind` of its join here, because the join may be lost. */
     storeKind: storeKind.optional(),
     canLead,
@@ -150,10 +150,10 @@ export const wireSchemas = {
   fetch: z.object({
     ...sender,
     node,
-    from: position.min(1),
-    lastEpoch: position,
+    from: uint.min(1),
+    lastEpoch: uint,
     lastReign: reign,
-    limit: position.min(1),
+    limit: uint.min(1),
     /**
      * If present, a node answers only if it has this very store, and its log still reaches this end.
      * Otherwise a node that has lost records could make the sender truncate committed ones.
@@ -164,7 +164,7 @@ export const wireSchemas = {
      * epoch (log/repair-source.ts). The sender's entries end at `lastSeq`, and a force would keep those up to
      * `keptSeq`. Releases up to 0.5.0 ignore the field, and go by `expects`.
      */
-    repair: z.object({ node, keptSeq: position, lastSeq: position, cut }).optional(),
+    repair: z.object({ node, keptSeq: uint, lastSeq: uint, cut }).optional(),
     /** The answer is to carry `prevChecksum`. */
     withChecksum: z.literal(true).optional(),
     /**
@@ -182,27 +182,27 @@ export const wireSchemas = {
    * The answer to a fetch if the two logs differ. In the sender's log, the last epoch that they may share is
    * `endEpoch`, and it ends at `endIndex` (KIP-595: diverging epoch).
    */
-  diverged: z.object({ ...sender, endEpoch: position, endReign: reign, endIndex: position }),
+  diverged: z.object({ ...sender, endEpoch: uint, endReign: reign, endIndex: uint }),
   /**
    * Answer to a fetch of records that the sender has dropped: its log begins after `baseIndex`. The
    * node that asked needs a snapshot.
    */
-  trimmed: z.object({ ...sender, baseIndex: position }),
+  trimmed: z.object({ ...sender, baseIndex: uint }),
   /**
    * a node that needs a snapshot → a node that has it. Asks for the chunk at `offset` of this base's
    * snapshot.
    */
-  copy: z.object({ ...sender, baseIndex: position, offset: position }),
+  copy: z.object({ ...sender, baseIndex: uint, offset: uint }),
   /**
    * The answer to `copy`. `bytes` is the chunk in base64, `crc` is the chunk's CRC-32, and `size` is the size
    * of the whole snapshot.
    */
   copied: z.object({
     ...sender,
-    baseIndex: position,
-    offset: position,
-    size: position,
-    crc: position,
+    baseIndex: uint,
+    offset: uint,
+    size: uint,
+    crc: uint,
     bytes: z.base64().max(PIECE_LENGTH_MAX),
   }),
   /**
@@ -212,15 +212,15 @@ export const wireSchemas = {
   announce: z.object({
     ...sender,
     node,
-    headIndex: position,
-    head: position,
-    commit: position,
+    headIndex: uint,
+    head: uint,
+    commit: uint,
     first,
     lastInput,
     /**
      * The entries below this seq are to be purged (log/drops.ts). It is absent if nothing is to be purged.
      */
-    purge: position.optional(),
+    purge: uint.optional(),
     /**
      * Too few voters have free space, so the master accepts no appends. A member with a full disk may use its
      * reserve (DISK_FREE_MIN) to store the entries that the master has already accepted.
@@ -230,7 +230,7 @@ export const wireSchemas = {
     removed: z.array(node).max(REMOVED_MAX),
     httpUrl,
     /** Running CRC-32 of the records' bytes up to `headIndex`, where it is known. */
-    checksum: position.optional(),
+    checksum: uint.optional(),
     /**
      * The members that may report ready although they have no vote. If the field is absent, all members may:
      * the master is of an older release, or runs with QUORUM_APPEND=false.
@@ -246,7 +246,7 @@ export const wireSchemas = {
      * Present while a linearizable read waits. Each node that follows this epoch answers at once, with an ack
      * that repeats this number. Nodes of a release without the field do not answer.
      */
-    round: position.optional(),
+    round: uint.optional(),
     /**
      * The master cannot commit, because it hears no majority or its disk finishes no write. This announcement
      * restarts no election timer, with one exception for a slow disk (`storing`).
@@ -256,7 +256,7 @@ export const wireSchemas = {
      * Present if the master is stalled only by its disk, which has completed no sync for `ms`. The pending
      * sync has at most `bytes`. A node whose own disk is not much faster still restarts its election timer.
      */
-    storing: z.object({ ms: position, bytes: position.max(SLICE_BYTES_MAX) }).optional(),
+    storing: z.object({ ms: uint, bytes: uint.max(SLICE_BYTES_MAX) }).optional(),
     /**
      * The master is handling a large request and may pause, so the receiver raises a short election timeout
      * to the default.
@@ -267,12 +267,12 @@ export const wireSchemas = {
    * promotable secondary → control. Asks whether the voters would take part in an election (Raft thesis
    * §9.6). `round` is random, and the answers repeat it. Releases up to 0.4.0 omit `end`.
    */
-  prevote: z.object({ ...sender, node, round: position, end: z.object(end).optional() }),
+  prevote: z.object({ ...sender, node, round: uint, end: z.object(end).optional() }),
   /**
    * The answer to `prevote`. It is granted if the voter has not heard a master lately either, and would not
    * be a better successor itself.
    */
-  prevoted: z.object({ ...sender, node, store, round: position, granted: z.boolean() }),
+  prevoted: z.object({ ...sender, node, store, round: uint, granted: z.boolean() }),
   /** master → control: Raft's RequestVote. */
   claim: z.object({ ...sender, ...end, node, store }),
   /** secondary → the vote request's reply_to: Raft's RequestVote reply. */
@@ -282,7 +282,7 @@ export const wireSchemas = {
     store,
     granted: z.boolean(),
     /** The epoch of the vote request. */
-    claimed: position,
+    claimed: uint,
     ...end,
     storeKind,
     /** The voters of the newest configuration in the sender's log. */
@@ -302,7 +302,7 @@ export const wireSchemas = {
    * master → control, during a force. A node that finds no copy of its damaged record at `index` sets aside
    * its log from that record's unit on.
    */
-  abandon: z.object({ ...sender, index: position }),
+  abandon: z.object({ ...sender, index: uint }),
 } as const;
 
 type Schemas = typeof wireSchemas;

@@ -200,6 +200,10 @@ function locationOf(id: string, content: EntryContent, ids: KnownIds): IdLocatio
  */
 type Known = Entry | UnparsedEntry | 'new' | 'reserved';
 
+function isUnparsed(entry: Entry | UnparsedEntry): entry is UnparsedEntry {
+  return 'isSame' in entry;
+}
+
 function knownAt(location: IdLocation, asked: NewEntry, read: ReadonlyMap<number, LogRecord>): Known {
   if (location.at === 'trimmed') return location.entry;
   if (location.at === 'pending') return compareRecord(location.record, asked);
@@ -245,7 +249,7 @@ export class Findings {
   /** The number of conflicting lines that may be retries of erased entries. */
   private erasedCount = 0;
   /** The oldest and the newest entry that the append repeats or may repeat, or null if there is none. */
-  private ends: { first: KnownEntry; last: KnownEntry } | null = null;
+  private repeated: { first: KnownEntry; last: KnownEntry } | null = null;
   /** False if a trimmed entry had no hash to compare the content with. */
   private isCompared = true;
   /**
@@ -256,14 +260,14 @@ export class Findings {
 
   /** Whether all entries so far are new. */
   get areNew(): boolean {
-    return this.ends === null && this.clashLines.length === 0;
+    return this.repeated === null && this.clashLines.length === 0;
   }
 
   add(asked: NewEntry, known: Known): void {
     this.count += 1;
     if (known === 'new') return;
-    // The line is a repeat if the log's entry matches, or if it was trimmed and cannot be compared.
-    if (known !== 'reserved' && (!('isSame' in known) || known.isSame !== false)) return this.addRepeat(known, asked);
+    // A parsed entry matches the request. A trimmed entry that cannot be compared counts as a repeat too.
+    if (known !== 'reserved' && (!isUnparsed(known) || known.isSame !== false)) return this.addRepeat(known, asked);
     this.clashLines.push(this.count);
     // A generated id can name the seq of an entry that has a different id. Such an id counts as reserved.
     if (known === 'reserved' || known.id !== asked.id) return;
@@ -271,7 +275,7 @@ export class Findings {
     this.hasRemoved ||= known.isRemoved;
     if (known.mayBeSame !== true) return;
     this.erasedCount += 1;
-    this.extendEnds(known);
+    this.extendRepeated(known);
   }
 
   /**
@@ -279,19 +283,19 @@ export class Findings {
    * trimmed.
    */
   verdict(firstSeq: number): Verdict {
-    const { ends, clashLines, sameLines, conflictSeq } = this;
+    const { repeated, clashLines, sameLines, conflictSeq } = this;
     if (conflictSeq !== null) {
-      const isRetry = ends !== null && sameLines.length + this.erasedCount === this.count;
-      const erased = isRetry && { erased: { first: ends.first.seq, last: ends.last.seq } };
-      const removed = this.hasRemoved && { removed: this.hasRemoved };
+      const isRetry = repeated !== null && sameLines.length + this.erasedCount === this.count;
+      const erased = isRetry && { erased: { first: repeated.first.seq, last: repeated.last.seq } };
+      const removed = this.hasRemoved && { removed: true as const };
       return { is: 'id-conflict', lines: clashLines, seq: conflictSeq, ...removed, ...erased };
     }
     if (clashLines.length > 0) return { is: 'id-reserved', lines: clashLines };
-    if (ends === null) return { is: 'new' };
-    if (sameLines.length < this.count) return { is: 'ids-known', lines: sameLines, seq: ends.last.seq };
+    if (repeated === null) return { is: 'new' };
+    if (sameLines.length < this.count) return { is: 'ids-known', lines: sameLines, seq: repeated.last.seq };
     // Entries that have not been trimmed may not be committed yet, so the client has to wait for them.
-    if (ends.last.seq >= firstSeq) return { is: 'repeat', ...ends, ...this.knownVersions };
-    return { is: 'trimmed', ...ends, compared: this.isCompared };
+    if (repeated.last.seq >= firstSeq) return { is: 'repeat', ...repeated, ...this.knownVersions };
+    return { is: 'trimmed', ...repeated, compared: this.isCompared };
   }
 
   /**
@@ -305,18 +309,18 @@ export class Findings {
 
   private addRepeat(entry: Entry | UnparsedEntry, { stream }: NewEntry): void {
     if (stream !== undefined) {
-      const version = 'isSame' in entry ? 0 : (entry.version ?? 0);
+      const version = isUnparsed(entry) ? 0 : (entry.version ?? 0);
       this.versions ??= new Map();
       this.versions.set(stream, Math.max(version, this.versions.get(stream) ?? 0));
     }
     this.sameLines.push(this.count);
-    if ('isSame' in entry && entry.isSame === null) this.isCompared = false;
-    this.extendEnds(entry);
+    if (isUnparsed(entry) && entry.isSame === null) this.isCompared = false;
+    this.extendRepeated(entry);
   }
 
-  private extendEnds(entry: KnownEntry): void {
-    this.ends ??= { first: entry, last: entry };
-    if (entry.seq < this.ends.first.seq) this.ends.first = entry;
-    if (entry.seq > this.ends.last.seq) this.ends.last = entry;
+  private extendRepeated(entry: KnownEntry): void {
+    this.repeated ??= { first: entry, last: entry };
+    if (entry.seq < this.repeated.first.seq) this.repeated.first = entry;
+    if (entry.seq > this.repeated.last.seq) this.repeated.last = entry;
   }
 }

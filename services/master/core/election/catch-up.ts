@@ -86,7 +86,11 @@ export class CatchUp {
     const { log } = this;
     const [first] = batch.records;
     if (!log.isIdle || !log.isFollowedBy(batch)) return;
-    if (first === undefined) return this.awaits === 'probe' ? this.fetchAtOnce(now, out) : undefined;
+    if (first === undefined) {
+      // A probe's answer has arrived before the records, so they are lost.
+      if (this.awaits === 'probe') this.fetchAtOnce(now, out);
+      return;
+    }
     if (!log.outline.isFollowedBy(first)) return;
     this.heardAt = now;
     this.steps += 1;
@@ -104,8 +108,8 @@ export class CatchUp {
    * Truncates the tail that conflicts with the source's log, and fetches from there. If that would remove
    * committed records, it sets `isContradicted` instead.
    */
-  diverged(now: number, ends: MessageOf<'diverged'>, out: MasterEffect[]): void {
-    const truncation = this.log.truncateFor(ends, { source: this.source.node }, out);
+  diverged(now: number, message: MessageOf<'diverged'>, out: MasterEffect[]): void {
+    const truncation = this.log.truncateFor(message, { source: this.source.node }, out);
     if (truncation === null) return;
     if (truncation.isRefused) {
       this.isContradicted = true;

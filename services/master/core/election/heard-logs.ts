@@ -82,9 +82,9 @@ export class HeardLogs {
    * higher epoch of the same log supersedes it, and so does any epoch of a later branch.
    */
   epochAfter(now: number, own: Pick<Sender, 'epoch' | 'log'>): number | null {
-    const later = this.recent(now).filter(
-      ({ epoch, log: { log } }) => extendsLog(log, own.log) || (log === own.log && epoch > own.epoch),
-    );
+    const supersedes = ({ epoch, log: { log: identity } }: Heard): boolean =>
+      extendsLog(identity, own.log) || (identity === own.log && epoch > own.epoch);
+    const later = this.recent(now).filter(supersedes);
     return later.length === 0 ? null : Math.max(...later.map(({ epoch }) => epoch));
   }
 
@@ -197,8 +197,9 @@ function hasMajority(all: readonly HeardLog[], identity: Identity, self: Voter):
   // A follower that has no record of the branch yet reports the voters from before the force. If most of
   // those voters have not followed the branch, they can still continue the former log. Adopting the branch
   // could then leave no node that can be elected.
-  const formerGoesOn = end.log !== identity && voters.length > 1 && isMajority(voters, (voter) => !hasFollowed(voter));
-  return !formerGoesOn && isMajority(voters, (voter) => sameVoter(voter, self) || hasFollowed(voter));
+  const formerLogCanContinue =
+    end.log !== identity && voters.length > 1 && isMajority(voters, (voter) => !hasFollowed(voter));
+  return !formerLogCanContinue && isMajority(voters, (voter) => sameVoter(voter, self) || hasFollowed(voter));
 }
 
 /** Returns the identity of which all others are prefixes, or null if there is none. */

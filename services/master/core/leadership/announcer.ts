@@ -70,11 +70,11 @@ export class Announcer {
   /** Sends the announcement that is due, if any. */
   tick(now: number, leadership: Leadership, out: MasterEffect[]): void {
     const { commitIndex, durableIndex } = this.parts.log;
-    const [older, newer] = this.durableAtTicks;
-    this.durableAtTicks = [newer, durableIndex];
+    const [durableTwoTicksAgo, durableOneTickAgo] = this.durableAtTicks;
+    this.durableAtTicks = [durableOneTickAgo, durableIndex];
     if (now >= this.nextBroadcastAt) return this.announceToAll(now, leadership, out);
     const isAllCommitted = commitIndex === durableIndex && commitIndex > this.last.commit;
-    const isQueueLate = durableIndex > this.last.headIndex && leadership.replicatedIndex < older;
+    const isQueueLate = durableIndex > this.last.headIndex && leadership.replicatedIndex < durableTwoTicksAgo;
     const isRepeatDue = this.parts.stalls !== null && now >= this.last.at + announceMs(this.timers);
     if (isAllCommitted || isQueueLate || isRepeatDue) this.announceToMembers(now, leadership, out);
   }
@@ -124,7 +124,8 @@ export class Announcer {
     const reserve = members.lacksSpace ? ({ useReserve: true } as const) : {};
     const { httpUrl } = adapter;
     const removed = [...members.removed];
-    const equal = log.outline.newestConfiguration().members?.nodes === undefined ? {} : ({ equal: true } as const);
+    const areAllPromotable = log.outline.newestConfiguration().members?.nodes !== undefined;
+    const equal = areAllPromotable ? ({ equal: true } as const) : {};
     const nodes = { removed, ...equal, ...(members.learners && { learners: [...members.learners] }) };
     const successor = this.successor === null ? {} : { successor: this.successor };
     const message = {

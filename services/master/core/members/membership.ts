@@ -91,12 +91,12 @@ export class Membership {
     // SECONDARIES usually omits the node that bootstrapped the log, and that node becomes a member after a
     // failover. Such an omission matters only to a node that may bootstrap a log, so a promotable node that
     // never does ignores it.
-    const mayOmit = this.settings.promotable === true && this.settings.bootstrap === 'never';
+    const ignoresOmissions = this.settings.promotable === true && this.settings.bootstrap === 'never';
     const { everVoters } = this.outline;
     const named = [...new Set([...members, ...secondaries])].filter((node) => !removed.includes(node));
-    return named.filter(
-      (node) => !everVoters.has(node) || !members.includes(node) || !(mayOmit || secondaries.includes(node)),
-    );
+    const isEstablished = (node: string): boolean =>
+      everVoters.has(node) && members.includes(node) && (ignoresOmissions || secondaries.includes(node));
+    return named.filter((node) => !isEstablished(node));
   }
 
   /**

@@ -84,9 +84,9 @@ export class Readmission {
     if (!('storeKind' in message) || message.storeKind !== 'memory' || includesVoter(this.inMemory, message)) return;
     const { node, store } = message;
     const { configuration, members } = this.membership;
-    const isNeeded = (each: Voter): boolean =>
-      includesVoter(configuration.voters, each) || (each.node !== node && members.includes(each.node));
-    this.inMemory = [...this.inMemory.filter(isNeeded), { node, store }];
+    const isOfOtherMember = (each: Voter): boolean => each.node !== node && members.includes(each.node);
+    const kept = this.inMemory.filter((each) => includesVoter(configuration.voters, each) || isOfOtherMember(each));
+    this.inMemory = [...kept, { node, store }];
   }
 
   /**
@@ -95,10 +95,10 @@ export class Readmission {
   get obstacle(): string | null {
     const { settings, broker, membership } = this;
     const { voters } = membership.configuration;
-    const present = voters.map(({ node }) => ({ node, store: membership.table.tracker.storeOf(node) }));
-    const known = [settings, ...this.inMemory];
-    const stores = [...voters, ...present.filter(({ store }) => store !== '')];
-    if (!settings.inMemory || !stores.every((each) => includesVoter(known, each)))
+    const currentStores = voters.map(({ node }) => ({ node, store: membership.table.tracker.storeOf(node) }));
+    const knownInMemory = [settings, ...this.inMemory];
+    const stores = [...voters, ...currentStores.filter(({ store }) => store !== '')];
+    if (!settings.inMemory || !stores.every((each) => includesVoter(knownInMemory, each)))
       return 'not every voter is known to have LOG_STORE=memory';
     if (settings.promotable === true || this.hasHeardPromotable) return 'a promotable node may have been elected';
     if (this.voteRequest.isOutbid) return 'a node has reported a higher epoch';

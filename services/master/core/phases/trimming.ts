@@ -46,7 +46,7 @@ export class Trimming {
       if (purge) log.drops.learnPurge(before);
       return answer({ outcome: 'done', first: Math.max(before, log.firstSeq) });
     }
-    this.record(event, step);
+    this.appendRecord(event, step);
     this.leadership.trims.add({
       request,
       index: log.outline.lastIndex,
@@ -109,6 +109,7 @@ export class Trimming {
     const { outline } = log;
     const isUrgent = outline.format === 3 && (purge || this.state.fullNodes.length > 0);
     const toleratesSilent = isUnrecorded || isUrgent || outline.firstSeqAt(outline.lastIndex) > 1;
+    // `withoutTrims` is `unableToTrim` plus the members that have not said yet whether they can follow.
     const unable = toleratesSilent ? membership.table.unableToTrim : membership.table.withoutTrims;
     return settings.inMemory ? [self.node, ...unable] : unable;
   }
@@ -117,7 +118,7 @@ export class Trimming {
    * Appends a trim record, unless the log has one that covers the request. The bounds of a trim never move
    * backwards.
    */
-  private record(event: TrimLog, { out }: Step): void {
+  private appendRecord(event: TrimLog, { out }: Step): void {
     const { before, purge: isPurge = false } = event;
     const { outline, commitSeq } = this.state.log;
     const { lastIndex } = outline;
@@ -130,8 +131,8 @@ export class Trimming {
     const idsFrom = Math.max(retainedIdsFrom, outline.idsFromAt(lastIndex));
     // `lastInput` is the last trimmed entry that a consumer may need. The trimmed entries after it are
     // consumers' positions and fences.
-    const found = lastInputIn({ first: before, lastInput: event.lastInput }, first);
-    const lastInput = Math.min(found, this.state.log.lastInputBelow(first));
+    const requestedLastInput = lastInputIn({ first: before, lastInput: event.lastInput }, first);
+    const lastInput = Math.min(requestedLastInput, this.state.log.lastInputBelow(first));
     this.leadership.trim({ first, idsFrom, purge: isPurge ? before : purged, lastInput }, out);
   }
 
