@@ -46,12 +46,13 @@ interface Parts {
   readonly logger: Logger;
 }
 
-interface Common extends HostedInstance {
+interface InstanceWithStore extends HostedInstance {
   readonly store: LogStore;
 }
 
 /** The node in one role. */
-type RoleInstance = Common & ({ role: 'master'; node: MasterNode } | { role: 'secondary'; node: SecondaryNode });
+type RoleInstance = InstanceWithStore &
+  ({ role: 'master'; node: MasterNode } | { role: 'secondary'; node: SecondaryNode });
 
 export class PromotableNode {
   private readonly succession: Succession;
@@ -105,23 +106,22 @@ export class PromotableNode {
 
   private tick(): void {
     const { instance } = this.host;
-    if (instance?.role === 'master') this.lead(instance);
-    if (instance?.role === 'secondary') this.follow(instance.node);
+    if (instance?.role === 'master') this.tickAsMaster(instance);
+    if (instance?.role === 'secondary') this.tickAsSecondary(instance.node);
   }
 
-  private lead({ node, store: { shortage } }: Extract<RoleInstance, { role: 'master' }>): void {
-    const decision = this.succession.lead(
-      performance.now(),
-      node.leaderStatus(),
-      shortage !== null && node.hasSuccessor(),
-    );
+  private tickAsMaster({ node, store: { shortage } }: Extract<RoleInstance, { role: 'master' }>): void {
+    const now = performance.now();
+    const status = node.leaderStatus();
+    const canLeaveFullDisk = shortage !== null && node.hasSuccessor();
+    const decision = this.succession.lead(now, status, canLeaveFullDisk);
     if (decision === 'follow') this.become('secondary');
     if (decision !== 'transfer') return;
     logEvent(this.parts.logger, 'warn', 'leader.resigning', { ...shortage });
     void this.transfer(node, null);
   }
 
-  private follow(node: SecondaryNode): void {
+  private tickAsSecondary(node: SecondaryNode): void {
     for (const move of this.succession.follow(performance.now(), node.eligibility())) {
       if (move === 'lead') this.become('master');
       else if (move === 'ask') node.askForPreVotes(() => setImmediate(() => this.tick()));

@@ -199,7 +199,7 @@ export function presenceOfForeign(
 ): Presence {
   if (!outline.formerLogs.includes(logIdOf(log))) return 'lost';
   // Every master has all restored entries, so an entry beyond the master's head will not arrive.
-  if (seq > head) return seq > (logHead ?? seq) ? 'lost' : 'pending';
+  if (seq > head) return logHead !== null && seq > logHead ? 'lost' : 'pending';
   return seq === 0 || reignRunAt(outline, seq)?.reign === reign ? 'held' : 'lost';
 }
 

@@ -6,6 +6,7 @@
  * A plan is not ready until the master has listened for the other nodes and has fetched the best log.
  * Meanwhile the force is only *prepared* (election/force-order.ts), and the operator has to ask again.
  */
+import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
 import { includesVoter } from '#protocol/voters';
 import { type ForcePlan, ifApproved, isAhead, planForce, planNew } from './election/force';
@@ -49,11 +50,16 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
   const configuration = log.outline.newestConfiguration().members;
   const isLeader = raft.phase.name === 'leader';
   const awaitsLogReport = raft.phase.name === 'candidate' && raft.phase.awaitsLogReport(now);
-  const all = heard.all(now);
+  const heardNodes = heard.all(now);
   const best = heard.best(now, identity);
   const isFetching = !isLeader && best !== null && isAhead(best.end, log.outline.last);
   const voters = isFetching ? best.voters : (configuration?.voters ?? []);
-  const stores = [self, ...all];
+  const stores = [self, ...heardNodes];
+  // A voter that has just left is still in `stores`, so a leader also checks that the voter is up.
+  const isMissing = (voter: Voter): boolean =>
+    !includesVoter(stores, voter) || (isLeader && !membership.votersUp.includes(voter.node));
+  const hasNewStore = ({ node, store }: Voter): boolean =>
+    stores.some((each) => each.node === node && each.store !== store);
   const facts = {
     self: self.node,
     isStuck: raft.phase.canForce,
@@ -68,16 +74,13 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
     ownFirst: log.firstSeq,
     ownSeq: log.wholeSeq,
     hasConfiguration: configuration !== null,
-    heard: all,
+    heard: heardNodes,
     best,
     isAmbiguous: heard.isAmbiguous(now, identity),
     foreign: foreigners.all(now),
     missing: voters
-      // A voter that has just left is still in `stores`, so a leader also checks that the voter is up.
-      .filter((voter) => !includesVoter(stores, voter) || (isLeader && !membership.votersUp.includes(voter.node)))
-      .map(({ node, store }) =>
-        stores.some((each) => each.node === node && each.store !== store) ? `${node}'s former store` : node,
-      ),
+      .filter(isMissing)
+      .map((voter) => (hasNewStore(voter) ? `${voter.node}'s former store` : voter.node)),
   };
   return begin === 'new' ? planNew(facts) : planForce(facts);
 }

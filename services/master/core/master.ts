@@ -291,16 +291,17 @@ export class MasterMachine {
    */
   private dropTrimmed({ now, out }: Step): void {
     const { isLockedOut, leader } = this.raft;
-    const isHeld = (index: number): boolean => isLockedOut || leader?.trimming.isHeldByFollowers(now, index) === true;
-    this.state.log.drop({ now, hasSpace: this.state.hasSpace, isHeld }, out);
+    const mayDrop = (index: number): boolean => isLockedOut || leader?.trimming.isHeldByFollowers(now, index) === true;
+    this.state.log.drop({ now, hasSpace: this.state.hasSpace, isHeld: mayDrop }, out);
   }
 
   /** Logs whenever a leader gains or loses the quorum that it needs to accept appends. */
   private traceReadOnly(step: Step): void {
     if (this.view.phaseName !== 'leader') return;
     const { required, alive, ok } = this.view.commitQuorum;
-    if (this.readOnly === !ok) return;
-    this.readOnly = !ok;
+    const isReadOnly = !ok;
+    if (this.readOnly === isReadOnly) return;
+    this.readOnly = isReadOnly;
     const facts = { required, alive, voters: this.view.voters };
     step.out.push(trace(ok ? 'info' : 'warn', ok ? 'appends.accepted' : 'appends.refused', facts));
   }

@@ -114,7 +114,8 @@ export class MasterState {
   isOutnumbered(now: number): boolean {
     const { table, members } = this.membership;
     if (this.listening.foreigners.isEmpty || this.foreignMembers(now).length === 0) return false;
-    return table.followers.length < majority(nodeCount(members.length)) - 1;
+    const followersAndSelf = table.followers.length + 1;
+    return followersAndSelf < majority(nodeCount(members.length));
   }
 
   foreignMembers(now: number): readonly ForeignNode[] {

@@ -48,7 +48,8 @@ export class Replication {
   entries(now: number, batch: MessageOf<'entries'>, source: Source, out: SecondaryEffect[]): void {
     const { ballot, deliveries, log } = this.parts;
     if (ballot.follows(batch)) {
-      const appended = this.place(now, batch, source.tag === null, out);
+      const isFetched = source.tag === null;
+      const appended = this.place(now, batch, isFetched, out);
       if (appended) deliveries.recordAppended(source, log.outline.lastIndex);
       log.flush(out);
       if (appended) return;
@@ -63,8 +64,8 @@ export class Replication {
     const { log, deliveries } = this.parts;
     if (log.recordStored(generation, checksum).length === 0) return;
     out.push({ do: 'visible' });
-    const failed = deliveries.settleStored(log.durableIndex, random, out);
-    if (!failed) this.ack(out);
+    const hasInjectedError = deliveries.settleStored(log.durableIndex, random, out);
+    if (!hasInjectedError) this.ack(out);
     this.becomeReady(out);
     log.flush(out);
   }
@@ -83,7 +84,8 @@ export class Replication {
       return;
     }
     log.dropUnstored();
-    gap.postpone(now + deliveries.requeueAll(event.random, out));
+    const backoffMs = deliveries.requeueAll(event.random, out);
+    gap.postpone(now + backoffMs);
   }
 
   /**
@@ -91,15 +93,15 @@ export class Replication {
    * fetches again from there (KIP-595). A truncation below the commit index is refused, and this node then
    * stops appending.
    */
-  diverged(now: number, ends: MessageOf<'diverged'>, out: SecondaryEffect[]): void {
+  diverged(now: number, message: MessageOf<'diverged'>, out: SecondaryEffect[]): void {
     const { ballot, integrity, log, gap } = this.parts;
-    if (!ballot.isDurable || !ballot.follows(ends)) return;
-    if (!integrity.agrees) return integrity.recordDiverged(now, ends, out);
+    if (!ballot.isDurable || !ballot.follows(message)) return;
+    if (!integrity.agrees) return integrity.recordDiverged(now, message, out);
     if (this.view.matchesMaster) return;
-    const truncation = log.truncateFor(ends, { epoch: ends.epoch }, out);
+    const truncation = log.truncateFor(message, { epoch: message.epoch }, out);
     if (truncation === null) return;
     if (truncation.isRefused) {
-      const refused = { ...truncation.facts, commit: log.commitSeq, masterLog: ends.log };
+      const refused = { ...truncation.facts, commit: log.commitSeq, masterLog: message.log };
       out.push(trace('error', 'log.master-lacks-committed', refused));
       return this.becomeDiffering(now, log.outline.lastIndex, out);
     }

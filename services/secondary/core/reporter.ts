@@ -39,12 +39,12 @@ export class Reporter {
     private readonly intervalMs: number,
   ) {}
 
-  /** The capabilities that a vote reports. Joins and heartbeats report these and more (`abilities`). */
+  /** The capabilities that a vote reports. Joins and heartbeats report these and more (`allAbilities`). */
   get ability(): Pick<MessageOf<'vote'>, 'canLead' | 'knowsStreams'> {
     return this.parts.promotable && this.hasSpace ? { canLead: true, knowsStreams: true } : { knowsStreams: true };
   }
 
-  private get abilities(): Pick<MessageOf<'heartbeat'>, 'canLead' | 'knowsStreams' | 'knowsTrims' | 'storeKind'> {
+  private get allAbilities(): Pick<MessageOf<'heartbeat'>, 'canLead' | 'knowsStreams' | 'knowsTrims' | 'storeKind'> {
     return { ...(this.parts.inMemory ? { storeKind: 'memory' } : { knowsTrims: true }), ...this.ability };
   }
 
@@ -93,7 +93,7 @@ export class Reporter {
     out.push({
       do: 'send',
       to,
-      message: { type: 'join', ...following.sender, ...self, ...end, httpUrl, ...this.abilities, storeKind },
+      message: { type: 'join', ...following.sender, ...self, ...end, httpUrl, ...this.allAbilities, storeKind },
     });
   }
 
@@ -126,7 +126,7 @@ export class Reporter {
     // While disks are full, the master may need this node's commit index to trim the log.
     const commit = isFull || this.parts.master.needsReserve ? { commit: log.advertisedCommit } : {};
     const disk = { ...(isFull && { full: true as const }), ...commit, ...(purged > 1 && { purged }) };
-    const facts = { buffered: 0, httpUrl: this.httpUrl, ...comparison, ...disk, ...this.abilities };
+    const facts = { buffered: 0, httpUrl: this.httpUrl, ...comparison, ...disk, ...this.allAbilities };
     out.push({ do: 'send', to, message: { type: 'heartbeat', ...this.position(index), ...facts } });
   }
 

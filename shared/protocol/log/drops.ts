@@ -92,9 +92,10 @@ export class Drops {
     const { first, savedCommit } = droppable;
     if (first === 1) return null;
     const index = this.indexBefore(first, savedCommit);
-    if (!params.hasSpace) return first > this.urgentSeq ? this.askExactly(index, true) : null;
+    if (!params.hasSpace) return first > this.urgentSeq ? this.askExactly(index, { isUrgent: true }) : null;
     const purge = this.nextPurge(droppable, params);
-    if (purge !== null || index <= this.askedIndex || !params.isHeld(index)) return purge;
+    if (purge !== null) return purge;
+    if (index <= this.askedIndex || !params.isHeld(index)) return null;
     this.askedIndex = index;
     return { do: 'drop', index };
   }
@@ -106,15 +107,17 @@ export class Drops {
   private nextPurge(droppable: Droppable, { now, isHeld }: DropParams): DropEffect | null {
     const { first, savedCommit } = droppable;
     const recordedSeq = Math.min(this.outline.purgeAt(savedCommit), first);
-    if (recordedSeq > this.urgentSeq) return this.askExactly(this.indexBefore(recordedSeq, savedCommit), true);
+    if (recordedSeq > this.urgentSeq)
+      return this.askExactly(this.indexBefore(recordedSeq, savedCommit), { isUrgent: true });
     const seq = this.purgeSeq(droppable);
     if (seq <= this.exactSeq) return null;
     const index = this.indexBefore(seq, savedCommit);
     this.waitingSince ??= now;
-    return isHeld(index) || now - this.waitingSince >= PURGE_WAIT_MS ? this.askExactly(index, false) : null;
+    const isDue = isHeld(index) || now - this.waitingSince >= PURGE_WAIT_MS;
+    return isDue ? this.askExactly(index, { isUrgent: false }) : null;
   }
 
-  private askExactly(index: number, isUrgent: boolean): DropEffect {
+  private askExactly(index: number, { isUrgent }: { readonly isUrgent: boolean }): DropEffect {
     const seq = this.outline.seqAt(index) + 1;
     this.askedIndex = Math.max(this.askedIndex, index);
     this.exactSeq = Math.max(this.exactSeq, seq);

@@ -72,7 +72,7 @@ const ANSWER_INTERVALS = 2;
  * The number of heartbeat intervals for which a bootstrap waits for the answers of connected nodes. Answers
  * take milliseconds, so half an interval is ample.
  */
-const SETTLING_INTERVALS = 0.5;
+const BOOTSTRAP_ANSWER_INTERVALS = 0.5;
 
 /** One campaign, in one epoch. Times are in milliseconds. */
 export class Campaign {
@@ -218,7 +218,7 @@ export class Campaign {
     const mayRequestEarly = isNominated && this.waitsForDisks;
     if (!this.isOwnVoteDurable && !mayRequestEarly) return;
     const isRecent = mayRequestEarly || now - this.ownVoteDurableAt < electionTimeoutMs(this.options);
-    this.nextRequestAt = now + Math.min(intervalMs, isRecent ? repeatMs(this.options) : intervalMs);
+    this.nextRequestAt = now + (isRecent ? Math.min(intervalMs, repeatMs(this.options)) : intervalMs);
     out.push({ do: 'broadcast', message: this.message() });
   }
 
@@ -231,12 +231,13 @@ export class Campaign {
    * Records a grant or a refusal. Starts a catch-up if a node is ahead and the votes have not decided yet.
    */
   recordVote(now: number, vote: MessageOf<'vote'>, replyTo: string | null, out: MasterEffect[]): void {
-    if (isSameEpoch(vote, this.epochId)) this.pace.recordVote(now);
+    const isForThisCampaign = isSameEpoch(vote, this.epochId);
+    if (isForThisCampaign) this.pace.recordVote(now);
     this.election.recordVote(vote, replyTo);
     const ahead = this.election.mostUpToDate;
     if (!this.isOwnVoteDurable || this.catchUp !== null) return;
     if (this.election.won && this.holdsRequestedLog) return;
-    if (ahead === null || ahead.replyTo === null || !isSameEpoch(vote, this.epochId)) return;
+    if (ahead === null || ahead.replyTo === null || !isForThisCampaign) return;
     const asker = { ...this.epochId, node: this.options.self.node };
     this.catchUp = new CatchUp(this.log, { ...ahead, replyTo: ahead.replyTo }, asker, now, this.options.stalls);
     const { node, last } = ahead;
@@ -318,7 +319,7 @@ export class Campaign {
     // A node that belongs to a log without holding it must not bootstrap one. Neither must a node that has
     // fetched only the first records of a log.
     const hasNoLog = !this.hasConfiguration && (this.epochId.log === null || this.isTornBootstrap);
-    const hasSettled = now >= this.ownVoteDurableAt + SETTLING_INTERVALS * this.options.heartbeatIntervalMs;
+    const hasSettled = now >= this.ownVoteDurableAt + BOOTSTRAP_ANSWER_INTERVALS * this.options.heartbeatIntervalMs;
     return { ...bootstrap, hasNoLog, secondaries, needsVotes, answered: this.election.answered, hasSettled };
   }
 

@@ -48,7 +48,8 @@ export class BatchLinger {
    */
   recordAnswered(waiters: readonly { readonly client?: ClientKey; readonly needed: number }[]): void {
     if (this.until !== null || waiters.length < CLIENTS_MIN) return;
-    const { size: clientCount } = new Set(waiters.filter(({ needed }) => needed > 1).map(({ client }) => client));
+    const replicated = waiters.filter(({ needed: nodesNeeded }) => nodesNeeded > 1);
+    const { size: clientCount } = new Set(replicated.map(({ client }) => client));
     if (clientCount < CLIENTS_MIN) return;
     this.awaited = this.arrived + Math.ceil(clientCount * AWAITED_SHARE);
     this.waitMs = Math.min(Math.round(clientCount * WAIT_MS_PER_CLIENT), WAIT_MS_MAX);
@@ -65,7 +66,8 @@ export class BatchLinger {
    * the clients were answered starts the wait.
    */
   shouldWait(now: number, durableIndex: number, out: MasterEffect[]): boolean {
-    if (this.arrived >= this.awaited && this.lastAwaitedIndex <= durableIndex) return false;
+    const hasAwaitedAppends = this.arrived >= this.awaited && this.lastAwaitedIndex <= durableIndex;
+    if (hasAwaitedAppends) return false;
     if (this.until === null) {
       this.until = now + this.waitMs;
       out.push({ do: 'wake', afterMs: this.waitMs });

@@ -146,13 +146,13 @@ export class PublishWindow {
     return `unconfirmed ${this.records.length} in ${this.sent.length} batches`;
   }
 
-  private forget(batches: number, records: number): void {
-    for (const { bytes } of this.sent.splice(0, batches)) {
+  private forget(batchCount: number, recordCount: number): void {
+    for (const { bytes } of this.sent.splice(0, batchCount)) {
       this.sentBytes -= bytes;
       this.retainedBytes -= bytes;
     }
-    this.records = this.records.slice(records);
-    this.sentCount -= records;
+    this.records = this.records.slice(recordCount);
+    this.sentCount -= recordCount;
   }
 }
 

@@ -29,9 +29,8 @@ export function hasUnreadyMember(members: readonly MemberProgress[], learners: r
  * up with the configuration that promoted it, so that its readiness does not flap.
  */
 export function nextLearners(members: readonly MemberProgress[], learners: readonly Voter[]): readonly Voter[] {
-  const kept = members.filter(
-    (each) => includesVoter(learners, each) && each.isUp && !(each.isVoter && each.isCaughtUp),
-  );
+  const isFullyPromoted = (each: MemberProgress): boolean => each.isVoter && each.isCaughtUp;
+  const kept = members.filter((each) => includesVoter(learners, each) && each.isUp && !isFullyPromoted(each));
   // If no member is unready, a learner that lags waits for no other member. Only its own lag delays its
   // promotion, so it is dropped.
   const next = hasUnreadyMember(members, kept) ? kept : kept.filter((each) => each.isVoter || each.isCaughtUp);

@@ -37,9 +37,9 @@ export class MemberTable {
   /** Whether a member could become the master, which needs PROMOTABLE and free space. */
   private readonly promotable = new Map<string, boolean>();
   /** Whether a member can follow a trimmed log. */
-  private readonly trimmable = new Map<string, boolean>();
+  private readonly supportsTrims = new Map<string, boolean>();
   /** Whether a member can follow a log of format 3. */
-  private readonly upgradable = new Map<string, boolean>();
+  private readonly supportsStreams = new Map<string, boolean>();
   /** The state of each member's disk, from its last heartbeat. */
   private readonly disks = new Map<string, { readonly isFull: boolean; readonly purgedSeq: number }>();
   /** The members whose release is too old for the format of this log. */
@@ -71,8 +71,8 @@ export class MemberTable {
     for (const node of [...this.differing.keys()]) if (!members.includes(node)) this.differing.delete(node);
     for (const node of [...this.httpUrls.keys()]) if (!members.includes(node)) this.httpUrls.delete(node);
     for (const node of [...this.following]) if (!members.includes(node)) this.following.delete(node);
-    for (const node of [...this.trimmable.keys()]) if (!members.includes(node)) this.trimmable.delete(node);
-    for (const node of [...this.upgradable.keys()]) if (!members.includes(node)) this.upgradable.delete(node);
+    for (const node of [...this.supportsTrims.keys()]) if (!members.includes(node)) this.supportsTrims.delete(node);
+    for (const node of [...this.supportsStreams.keys()]) if (!members.includes(node)) this.supportsStreams.delete(node);
     for (const node of [...this.disks.keys()]) if (!members.includes(node)) this.disks.delete(node);
     for (const node of [...this.outdated]) if (!members.includes(node)) this.outdated.delete(node);
     for (const node of [...this.promotable.keys()]) if (!members.includes(node)) this.promotable.delete(node);
@@ -102,9 +102,9 @@ export class MemberTable {
     // A vote from an earlier build never has `canLead`, so the absence of that field in a vote means nothing.
     const reportsCanLead = type === 'heartbeat' || type === 'join' || (type === 'vote' && message.canLead === true);
     if (reportsCanLead) this.promotable.set(node, message.canLead === true);
-    if (type === 'heartbeat' || type === 'join') this.trimmable.set(node, message.knowsTrims === true);
+    if (type === 'heartbeat' || type === 'join') this.supportsTrims.set(node, message.knowsTrims === true);
     const knowsStreams = senderKnowsStreams(message);
-    if (knowsStreams !== null) this.upgradable.set(node, knowsStreams);
+    if (knowsStreams !== null) this.supportsStreams.set(node, knowsStreams);
   }
 
   private recordDisk(message: WireMessage & { readonly node: string }, out: MasterEffect[]): void {
@@ -138,7 +138,7 @@ export class MemberTable {
    * at the format record but keeps sending heartbeats, so it would otherwise look Healthy.
    */
   private checkFormat(node: string, out: MasterEffect[]): boolean {
-    if (this.outline.formatIndex === null || this.upgradable.get(node) !== false) {
+    if (this.outline.formatIndex === null || this.supportsStreams.get(node) !== false) {
       this.outdated.delete(node);
       return true;
     }
@@ -229,7 +229,8 @@ export class MemberTable {
     const hasOtherChecksum = expected !== null && checksum !== undefined && index > 0 && expected !== checksum;
     const differs = differsAt !== undefined || hasOtherChecksum;
     const known = this.differing.get(node);
-    if (!differs || (known !== undefined && (differsAt ?? 0) <= known)) return;
+    const isAlreadyKnown = known !== undefined && (differsAt ?? 0) <= known;
+    if (!differs || isAlreadyKnown) return;
     this.differing.set(node, differsAt ?? 0);
     this.tracker.forget(node);
     out.push(trace('error', 'member.differs', { peer: node, index, seq: differsAt ?? null }));
@@ -259,17 +260,17 @@ export class MemberTable {
 
   /** The members that cannot follow a trimmed log, and those that have not said yet whether they can. */
   get withoutTrims(): readonly string[] {
-    return this.tracker.members.filter((node) => this.trimmable.get(node) !== true);
+    return this.tracker.members.filter((node) => this.supportsTrims.get(node) !== true);
   }
 
   /** The members that are known to be unable to follow a trimmed log. */
   get unableToTrim(): readonly string[] {
-    return this.tracker.members.filter((node) => this.trimmable.get(node) === false);
+    return this.tracker.members.filter((node) => this.supportsTrims.get(node) === false);
   }
 
   /** Returns whether the member can follow a log of format 3, or null if it has not said so yet. */
   knowsStreams(node: string): boolean | null {
-    return this.upgradable.get(node) ?? null;
+    return this.supportsStreams.get(node) ?? null;
   }
 
   /**

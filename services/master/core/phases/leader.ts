@@ -38,7 +38,7 @@ export class Leader implements Phase {
   private readonly announcer: Announcer;
   private readonly state: MasterState;
   /** The value of `BrokerLink.locksTaken` at the election, or when a follower was last heard. */
-  private ledUnder: number;
+  private locksTakenWhenLastLed: number;
 
   constructor(
     private readonly raft: RaftNode,
@@ -48,7 +48,7 @@ export class Leader implements Phase {
     const { state } = raft;
     const { self, log, membership: members, inboxes, settings } = state;
     this.state = state;
-    this.ledUnder = state.broker.locksTaken;
+    this.locksTakenWhenLastLed = state.broker.locksTaken;
     this.publisher = new Publisher(state.broker, state.sizeLimit, state.counters, settings);
     this.leadership = this.createLeadership(epochId, now);
     this.stalls = state.hasPreVotes ? new StallWatch({ log, members }, settings) : null;
@@ -176,7 +176,7 @@ export class Leader implements Phase {
    * the rival has already had its chance.
    */
   get hasLedUnderLock(): boolean {
-    return this.state.broker.hasLock && this.state.broker.locksTaken === this.ledUnder;
+    return this.state.broker.hasLock && this.state.broker.locksTaken === this.locksTakenWhenLastLed;
   }
 
   get canForce(): boolean {
@@ -267,7 +267,8 @@ export class Leader implements Phase {
     const { state } = this;
     const { now } = step;
     if (!state.listening.isComplete(now)) return;
-    if (state.membership.hasEnoughVoters && !(state.isOutnumbered(now) && state.isBehind(now))) return;
+    const mayBeReplaced = !state.membership.hasEnoughVoters || (state.isOutnumbered(now) && state.isBehind(now));
+    if (!mayBeReplaced) return;
     const epoch = state.listening.heard.epochAfter(now, this.leadership.sender);
     if (epoch === null) return;
     // Only votes say which log the nodes hold and who its voters are, so the node listens again as a
@@ -300,7 +301,7 @@ export class Leader implements Phase {
   }
 
   private handleFollower({ message, replyTo }: Addressed<MemberMessage>, step: Step): void {
-    this.ledUnder = this.state.broker.locksTaken;
+    this.locksTakenWhenLastLed = this.state.broker.locksTaken;
     if (message.type === 'ack' || message.type === 'heartbeat') this.recordProgress(message, step);
     else if (message.type === 'fetch') this.answerFetch(message, replyTo, step);
     else if (message.type === 'join') this.announceTo(replyTo, step);

@@ -80,17 +80,17 @@ export class ElectionTimer {
    */
   hear(now: number, message: MessageOf<'claim' | 'announce'>, isExcused = false): void {
     const { successor = null, stalled = false, storing, busy } = message.type === 'announce' ? message : {};
-    const from = busy && successor === null ? now + busyGraceMs(this.timeoutMs) : now;
+    const silenceStart = busy && successor === null ? now + busyGraceMs(this.timeoutMs) : now;
     this.successor = successor;
     if (!stalled || successor !== null || isExcused) {
-      this.quietSince = from;
+      this.quietSince = silenceStart;
       this.hasHeard = true;
       this.wasHealthy = !stalled;
     } else if (this.wasHealthy && storing !== undefined) {
       // The master sent its last healthy announcements before it knew that its write was stuck, so the
       // silence is backdated to the start of that write. The limit is half the timeout: a master with a
       // longer timeout reports the stall later, and this node still needs time to compare its own disk.
-      this.quietSince = Math.min(this.quietSince, from - Math.min(storing.ms, this.timeoutMs / 2));
+      this.quietSince = Math.min(this.quietSince, silenceStart - Math.min(storing.ms, this.timeoutMs / 2));
       this.wasHealthy = false;
     }
   }
