@@ -130,7 +130,10 @@ export class PromotableNode {
     }
   }
 
-  /** Asks the broker whether the late master's reply queue still exists, and tells the election timer. */
+  /**
+   * Asks the broker whether the reply queue of a silent master still exists, and tells the election timer. If
+   * the queue is gone, the master has lost its connection, and the election can start sooner.
+   */
   private async probeMaster(node: SecondaryNode): Promise<void> {
     const probe = node.eligibility()?.probe ?? null;
     if (probe === null || this.probing.has(probe.queue)) return;

@@ -23,11 +23,13 @@
  *     The entry is gone, but L may lack committed entries.   wait: L may be the log that gets truncated
  *     The entry is gone.                                     reset to N (`cut`)
  *
- * The entry is *gone* if another entry has its seq, or if L has moved on to a later epoch below that seq.
- * Epochs only rise along a log, so in the second case L cannot get the entry unless L is truncated first. A
- * reader therefore need not wait until the new history is as long as the old one. In a later branch, every
- * entry that L lacks is gone: L has the force's record, and so has every record that the force kept. Epochs
- * are not compared there, because a restored log reuses them.
+ * The entry is *gone* if another entry has its seq, or if a later epoch than the entry's begins in L before
+ * that seq. Epochs only rise along a log, so in the second case L cannot get the entry unless L is truncated
+ * first. A reader therefore need not wait until the new history is as long as the old one.
+ *
+ * If L is of a later branch, every entry that it lacks is gone. L holds the force's record, and therefore
+ * also every record that the force kept. Epochs are not compared across branches, because a restored log
+ * reuses them.
  *
  * N is chosen so that L and P are equal below it:
  *

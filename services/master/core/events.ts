@@ -36,6 +36,7 @@ export interface Append {
    * (leadership/batch-linger.ts).
    */
   readonly requestId?: string | undefined;
+  /** The request's place among the requests of its producer, if the client wants them kept in order. */
   readonly order?: RequestOrder | undefined;
   /** Resume tokens whose entries must all be in the log. */
   readonly holds?: readonly ResumeToken[] | undefined;
@@ -47,8 +48,9 @@ export interface Append {
    */
   readonly deferFlush?: boolean;
   /**
-   * If true, each entry is an append of its own. The core takes the longest prefix of entries that share an
-   * outcome, and at least one entry. If entries remain, it emits `took`, and the driver submits them again.
+   * If true, each entry is an append of its own. The core takes the leading entries that are new and meet
+   * their conditions, and gives them one answer. If the first entry does not qualify, it is decided alone. If
+   * entries remain, the core emits `took`, and the driver submits them again.
    */
   readonly separate?: boolean;
 }
@@ -77,7 +79,8 @@ export interface BeginRead {
 /** The options of a trim. */
 export interface TrimOptions {
   /**
-   * If true, the entries' bytes are deleted from the disks too. The reply to a recorded trim waits for that.
+   * If true, the entries' bytes are deleted from the disks too. The reply waits for that, unless
+   * `isUnrecorded` is set.
    */
   readonly purge?: boolean | undefined;
   /** If true, only the trim point moves, and no trim record is appended. The request is answered at once. */
@@ -354,7 +357,8 @@ export type MasterEffect =
    */
   | { readonly do: 'yield'; readonly isOutnumbered: boolean }
   /**
-   * Ask the broker whether this process still has the lock. If so, send `lockConfirmed` with this `round`.
+   * Ask the broker whether this process still has the lock. If so, send `lockConfirmed`. That event repeats
+   * `round`, which tells a leader which of its questions was answered.
    */
   | { readonly do: 'confirmLock'; readonly round?: number }
   | { readonly do: 'answer'; readonly request: number; readonly answer: AppendAnswer }

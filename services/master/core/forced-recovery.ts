@@ -22,9 +22,9 @@ export function takeForce(raft: Raft, event: EventOf<'force'>, step: Step): void
   raft.step(event, step);
   const plan = ifApproved(forcePlanOf(raft, step.now, begin), approved);
   step.out.push({ do: 'reply', to: 'force', request, reply: plan });
-  // If the plan differs from the approved one, or cannot be compared with it yet, the force is not prepared.
-  // `hold` only keeps the lock for a short time, so that the master can go on listening until the operator
-  // asks again.
+  // The force must not be prepared if the plan differs from the approved one, or cannot be compared with it
+  // yet. In these two cases the master calls `hold` instead, which keeps the lock for a short time. It can
+  // then go on listening until the operator asks again.
   if (plan.state === 'refused') return plan.problem === 'plan-changed' ? force.hold(step.now) : undefined;
   if (plan.state === 'listening' && approved !== undefined) return force.hold(step.now);
   force.prepare(step.now);

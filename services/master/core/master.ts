@@ -210,8 +210,8 @@ export class MasterMachine {
   }
 
   /**
-   * Handles a hard state that has become durable. A trim takes effect only here, once the hard state covers
-   * it.
+   * Handles a hard state that has become durable. A trim takes effect only here, once its trim point or its
+   * commit has been saved.
    */
   private hardStateSaved(event: EventOf<'hardStateSaved'>, step: Step): void {
     const { log } = this.state;

@@ -35,6 +35,7 @@ export class MasterState {
    * The members' queues. They are kept here because a candidate learns them from the votes, before it leads.
    */
   readonly inboxes: Inboxes;
+  /** Gives restarted in-memory members their votes back. */
   readonly readmission: Readmission;
   readonly sizeLimit = new SizeLimit();
   readonly counters = noCounts();

@@ -1,6 +1,7 @@
 /**
  * Handles the records of a secondary: it appends the batches that continue the log, acks what is durable, and
- * fetches what is missing. secondary.ts calls it, and explains when a log is *synced*.
+ * fetches what is missing. secondary.ts calls it. The log is *synced* (`matchesMaster`) once it is known to
+ * be a prefix of the current master's log.
  *
  * An *ack* is this node's report to the master. To *settle* a delivery is to acknowledge it to the broker. A
  * delivery is settled as soon as its records are durable, buffered or known to be duplicates. If buffered
@@ -18,7 +19,10 @@ type Event<Type extends SecondaryEvent['type']> = Extract<SecondaryEvent, { read
 
 /** The methods add their effects to `out`. `now` is in milliseconds of the monotonic clock. */
 export class Replication {
-  /** The number of batches that fault injection was holding back at the last tick. They are not missing. */
+  /**
+   * The number of batches that fault injection was holding back at the last tick. While there are any, the
+   * node does not fetch just because the master's head is ahead.
+   */
   inHand = 0;
   /** The node has caught up, but has not logged `node.ready` yet. */
   private isReadyDue = false;
@@ -105,6 +109,7 @@ export class Replication {
       out.push(trace('error', 'log.master-lacks-committed', refused));
       return this.becomeDiffering(now, log.outline.lastIndex, out);
     }
+    // The truncation counts as progress made by a fetch, so the next fetch is due at once.
     gap.recordProgress(now, true);
   }
 

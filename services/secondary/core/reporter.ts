@@ -14,9 +14,12 @@ interface ReporterParts {
   /** The store is in memory, and ends with the process. */
   readonly inMemory: boolean;
   readonly log: ReplicaLog;
-  /** The ballot. Its `sender` is the current epoch, reign and log, which every message names. */
+  /** The current epoch, reign and log, which every message names. */
   readonly following: { readonly sender: Sender };
-  /** The master's queue (null for the lock's queue), and whether it asks full disks to use their reserve. */
+  /**
+   * `queue` is the master's queue, or null for the queue that serves as the lock. `needsReserve` is true if
+   * the master needs this node to store entries although its disk is full.
+   */
   readonly master: { readonly queue: string | null; readonly needsReserve?: boolean };
   /** This node may become the master. */
   readonly promotable: boolean;
@@ -126,6 +129,7 @@ export class Reporter {
     // While disks are full, the master may need this node's commit index to trim the log.
     const commit = isFull || this.parts.master.needsReserve ? { commit: log.advertisedCommit } : {};
     const disk = { ...(isFull && { full: true as const }), ...commit, ...(purged > 1 && { purged }) };
+    // No master reads `buffered`, but one of an older release drops a heartbeat without it.
     const facts = { buffered: 0, httpUrl: this.httpUrl, ...comparison, ...disk, ...this.allAbilities };
     out.push({ do: 'send', to, message: { type: 'heartbeat', ...this.position(index), ...facts } });
   }

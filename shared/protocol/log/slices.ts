@@ -2,8 +2,8 @@
 import { BATCH_BYTES_MAX } from '../limits';
 
 /**
- * The largest slice. It exceeds `BATCH_BYTES_MAX`, because a full batch is a little larger than that limit
- * and must not cost a second sync.
+ * The largest slice. It exceeds `BATCH_BYTES_MAX`, because the last record of a full group can cross that
+ * limit, and such a group should not cost a second sync.
  */
 export const SLICE_BYTES_MAX = 1.5 * BATCH_BYTES_MAX;
 

@@ -48,7 +48,9 @@ interface CampaignOptions extends Timers {
   readonly secondaries: readonly string[];
   /** False with QUORUM_APPEND=false, where a master leads without votes. */
   readonly needsVotes: boolean;
-  /** An operator has forced the log to continue without a majority, from the best log that was heard. */
+  /**
+   * An operator has forced the log to continue without a majority, from the most up-to-date reachable copy.
+   */
   readonly forced: boolean;
   /** This node may request votes without the lock. The default is false. */
   readonly isNominated?: boolean;
@@ -149,8 +151,8 @@ export class Campaign {
 
   /**
    * Whether a node with an in-memory store has answered, with a grant or a refusal. Such an answer may be
-   * outdated once this node has lost the lock: the store may have ended, and another master may have admitted
-   * its replacement (members/readmission.ts).
+   * outdated once this node has lost the lock. The other node may have restarted with an empty store, and
+   * another master may have made that store a voter (members/readmission.ts).
    */
   get hasAnswerFromInMemoryStore(): boolean {
     return [...this.election.answered.values()].some(({ inMemory }) => inMemory);

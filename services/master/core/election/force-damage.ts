@@ -4,9 +4,9 @@
  * services/master/requests/damaged-force.ts calls these functions with the *ordinary* plan, which ignores
  * holes.
  *
- * The adjusted plan truncates the log before the hole. Other nodes may truncate their logs at other
- * positions. The force then continues the longest of the remaining logs, so it loses no more than the plan
- * says.
+ * The adjusted plan truncates the log before the hole. Another node's copy may be damaged at a different
+ * position, and so be left longer or shorter. The force continues the longest of the remaining logs, so it
+ * loses no more than the plan says.
  */
 import type { Unrepaired } from '#protocol/log/repair-truncation';
 import type { ForcePlan } from './force';

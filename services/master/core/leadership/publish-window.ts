@@ -42,6 +42,9 @@ export class PublishWindow {
   private sentBytes = 0;
   private sent: SentBatch[] = [];
 
+  /**
+   * @param ids the counter for batch ids. Leaderships share it, because a confirm can outlast a leadership.
+   */
   constructor(private readonly ids: { next: number } = { next: 1 }) {}
 
   /** The bytes of the records that have not been sent yet. */

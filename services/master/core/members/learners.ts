@@ -2,10 +2,13 @@
  * Decides which members are *learners*: members that may report ready although they have no vote yet.
  *
  * A node is normally ready only as a voter of a committed configuration, so that a log whose nodes are all
- * ready survives the loss of one node. But a promotion may have to wait for another member, because the
- * voters do not stay at an even number (configuration-change.ts). A member that has caught up then becomes a
- * learner, but only if some other member remains unready. The last member to catch up therefore has to wait
- * for its vote. So the nodes do not all look ready too early, in whatever order they are probed.
+ * ready survives the loss of one node. But the master avoids an even number of voters while more members are
+ * to come (configuration-change.ts). In a log of three nodes, the second node may thus get no vote until the
+ * third has caught up.
+ *
+ * A member that has caught up and waits like this becomes a learner, but only if some other member remains
+ * unready. The last member to catch up therefore has to wait for its vote. So the nodes do not all look ready
+ * too early, in whatever order they are probed.
  */
 import type { Voter } from '#protocol/record';
 import { includesVoter } from '#protocol/voters';
@@ -31,8 +34,8 @@ export function hasUnreadyMember(members: readonly MemberProgress[], learners: r
 export function nextLearners(members: readonly MemberProgress[], learners: readonly Voter[]): readonly Voter[] {
   const isFullyPromoted = (each: MemberProgress): boolean => each.isVoter && each.isCaughtUp;
   const kept = members.filter((each) => includesVoter(learners, each) && each.isUp && !isFullyPromoted(each));
-  // If no member is unready, a learner that lags waits for no other member. Only its own lag delays its
-  // promotion, so it is dropped.
+  // If no member is unready, only a learner's own lag can delay its promotion. A lagging learner is then
+  // taken off the list.
   const next = hasUnreadyMember(members, kept) ? kept : kept.filter((each) => each.isVoter || each.isCaughtUp);
   for (const member of members) {
     const isWaiting = member.isUp && member.isCaughtUp && !member.isVoter && !next.includes(member);

@@ -192,7 +192,7 @@ export class MemberTable {
 
   /**
    * Makes the sender's store the member's newest store. A join may be lost, so this is also done for other
-   * messages. The member's control queue is exclusive, so no message from its former process arrives later.
+   * messages. The member's inbox is an exclusive queue, so no message from its former process arrives later.
    * @returns true if the store replaces a different one that was known before
    */
   recordStore(voter: Voter): boolean {

@@ -28,8 +28,8 @@ export class Leader implements Phase {
   readonly leadership: Leadership;
   readonly publisher: Publisher;
   /**
-   * The watch that detects when this leader cannot commit. It is null without pre-votes, because no other
-   * node can then be elected while this leader holds the lock.
+   * The watch that detects when this leader cannot commit. It is null if the log's nodes use no pre-votes,
+   * because no other node can then be elected while this leader holds the lock.
    */
   readonly stalls: StallWatch | null;
   readonly transfer: LeaderTransfer;
@@ -121,8 +121,8 @@ export class Leader implements Phase {
       case 'declared':
         return this.broadcast(step);
       case 'up':
-        // After a break of the lock, a readmission needs a read round under the new lock
-        // (members/readmission.ts).
+        // Another master may have been elected while this one was without the lock. A read round must rule
+        // that out before restarted in-memory members get their votes back (members/readmission.ts).
         return state.settings.inMemory && state.settings.promotable !== true ? leadership.reads.beginLock() : undefined;
       case 'lockConfirmed':
         return event.round === undefined ? undefined : this.confChanges.readmit(event.round, step);
@@ -188,6 +188,10 @@ export class Leader implements Phase {
     return this.state.settings.inMemory && this.leadership.open && this.state.readmission.obstacle === null;
   }
 
+  /**
+   * Returns the commit index as the measure of progress: if it stays the same for long, the master releases
+   * the lock. Returns null if the leader is to keep the lock anyway.
+   */
   progress(): number | null {
     const { open, commitIndex, durableIndex } = this.leadership;
     // The leader keeps the lock if it waits for no acks, or if enough voters are up and their acks are only

@@ -33,6 +33,8 @@ export function answerReads(state: MasterState, { reads }: Leadership, step: Ste
   const hasAnswered = (voter: Voter, round: number): boolean =>
     sameVoter(voter, state.self) || (table.agrees(voter.node) && reads.hasAnswered(voter, round));
   const isConfirmed = (round: number): boolean => isMajority(configuration.voters, (each) => hasAnswered(each, round));
+  // After the lock was lost and taken again, a round also shows that no other master was elected meanwhile.
+  // Restarted in-memory members can then get their votes back (members/readmission.ts).
   if (reads.takeLockConfirmation(isConfirmed)) state.readmission.trustLock();
   reads.release(isConfirmed, step.out);
   reads.refuseBefore(step.now - state.settings.unhealthyAfterMs, () => unconfirmed(state, step), step.out);

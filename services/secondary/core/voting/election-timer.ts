@@ -76,7 +76,8 @@ export class ElectionTimer {
    * Records a vote request or an announcement of the current epoch, or of a later one. That normally ends the
    * silence. But a master that cannot commit announces itself as `stalled`, and then ends the silence only if
    * it names a successor or is excused.
-   * @param isExcused whether the master is stalled only by a disk that is not much slower than this node's
+   * @param isExcused whether the master waits for a slow write, but this node's disk is about as slow.
+   * Electing this node would then not help.
    */
   hear(now: number, message: MessageOf<'claim' | 'announce'>, isExcused = false): void {
     const { successor = null, stalled = false, storing, busy } = message.type === 'announce' ? message : {};
@@ -88,8 +89,9 @@ export class ElectionTimer {
       this.wasHealthy = !stalled;
     } else if (this.wasHealthy && storing !== undefined) {
       // The master sent its last healthy announcements before it knew that its write was stuck, so the
-      // silence is backdated to the start of that write. The limit is half the timeout: a master with a
-      // longer timeout reports the stall later, and this node still needs time to compare its own disk.
+      // silence is backdated to the start of that write. A master with a longer timeout than this node's
+      // reports the stall late. The silence is therefore backdated by at most half the timeout, which leaves
+      // this node time to measure its own disk before the timer expires.
       this.quietSince = Math.min(this.quietSince, silenceStart - Math.min(storing.ms, this.timeoutMs / 2));
       this.wasHealthy = false;
     }
