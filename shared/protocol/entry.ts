@@ -191,8 +191,8 @@ const GENERATED_ID = new RegExp(`^([0-9a-f]{${REIGN_LENGTH}})-([1-9][0-9]{0,15})
 /** Returns the id for an entry that was appended without one. */
 export function generatedId(reign: string, seq: number): string {
   if (seq < 1_000) return `${reign}-${seq}`;
-  // V8 caches the text of each converted number in its old generation, so the text of every seq would end up
-  // there. Converting only the thousands avoids that.
+  // V8 caches the text of each converted number in its old generation, which only a full garbage collection
+  // frees. Converting only the thousands avoids leaving one string there for every entry.
   return `${reign}-${Math.floor(seq / 1_000)}${THREE_DIGITS[seq % 1_000]}`;
 }
 

@@ -36,8 +36,8 @@ export interface EpochControl {
   readonly node: string;
   readonly store: string;
   /**
-   * An operator forced this epoch, so it begins a branch. The configuration that follows is marked too. That
-   * mark alone would not suffice, because a crash may tear the write between the two records.
+   * An operator forced this epoch, so it begins a branch. The configuration that follows has `forced` too.
+   * The epoch record needs its own flag, because a crash may tear the write between the two records.
    */
   readonly forced?: true;
   /**

@@ -13,8 +13,8 @@ export const HEADERS_MAX = 32;
 /** The most bytes that an entry's headers may have as JSON. */
 export const HEADERS_BYTES_MAX = 8 * 1024;
 /**
- * The most streams that one atomic append may write to. Each costs an index lookup within one step of the
- * core.
+ * The most streams that one atomic append may write to or check. Each costs an index lookup within one step
+ * of the core.
  */
 export const UNIT_STREAMS_MAX = 1_000;
 /**

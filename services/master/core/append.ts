@@ -29,8 +29,8 @@ export interface AppendParams {
   readonly requestId?: string;
   readonly order?: RequestOrder | undefined;
   /**
-   * Resume tokens whose entries must all be in the log. Otherwise the append is refused
-   * (admission/history.ts).
+   * Resume tokens of entries that the client has based this append on. The append is refused if the log lacks
+   * one of those entries, as it may after a failover or a restore (admission/history.ts).
    */
   readonly holds?: readonly ResumeToken[] | undefined;
   /** The checks of an atomic bulk append, in the order of their lines. */
@@ -67,7 +67,7 @@ export interface RequestOrder {
   readonly isContinued?: true;
   /** Set if the adapter has rejected a line of this request. The core never sees that line. */
   readonly hasInvalidLine?: true;
-  /** An entry that must still be in the log, or null if the producer names none. */
+  /** The producer's previous entry, which must still be in the log, or null if the producer names none. */
   readonly follows: { readonly seq: number; readonly epoch: number } | null;
 }
 
@@ -201,7 +201,7 @@ export type Outcome =
   /** These lines have ids that look like generated ids, but this log has not generated them. */
   | { readonly outcome: 'id-reserved'; readonly lines: readonly number[] }
   /**
-   * The ids of these lines are in the log, but the ids of the other lines are unknown. `idsFrom` is set if
+   * The ids of these lines are in the log, but the ids of the other lines were not found. `idsFrom` is set if
    * some of those other lines may have been appended too, and their ids have expired. It is the seq of the
    * oldest entry whose id is still remembered.
    */
@@ -212,8 +212,8 @@ export type Outcome =
   | { readonly outcome: 'too-many-streams' };
 
 /**
- * The ids of these lines already belong to entries with other content. `seq` is the entry that has the id of
- * the first line.
+ * The ids of these lines already belong to entries with other content, or are reserved. `seq` is the log's
+ * entry for the first line whose id belongs to other content.
  */
 export interface IdConflict {
   readonly lines: readonly number[];
@@ -223,7 +223,10 @@ export interface IdConflict {
    * message back.
    */
   readonly removed?: true;
-  /** Set if the append repeats the entries in this range of seqs, apart from content that was erased. */
+  /**
+   * Set if the append looks like a retry of the entries in this range of seqs. Each line either matches its
+   * entry, or has the id, stream and type of an erased entry, whose message cannot be compared.
+   */
   readonly erased?: { readonly first: number; readonly last: number };
 }
 

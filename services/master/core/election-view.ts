@@ -28,9 +28,13 @@ export interface LeaderStatus {
   /** This node leads, and may accept appends unless admission/availability.ts refuses them. */
   readonly isLeading: boolean;
   /**
-   * A number that changes whenever a nominated candidate makes progress in catching up. Each change restarts
-   * the candidate's timeout. It is null if that timeout does not apply: this node is not nominated (winning
-   * ends the nomination), or it both needs and holds the lock.
+   * A number that changes whenever a nominated candidate makes progress in catching up. If the number stays
+   * the same for too long, the candidate times out and becomes a secondary again.
+   *
+   * It is null if that timeout does not apply, which is so in two cases:
+   *
+   * - The node is not nominated. Winning the election ends the nomination.
+   * - The node needs the lock, and holds it.
    */
   readonly progress: number | null;
   /**

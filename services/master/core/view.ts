@@ -54,9 +54,9 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /**
-   * The nodes that show that the log is still being set up, or *young*: members that have never been voters,
-   * and nodes on which SECONDARIES and the configuration disagree. Such nodes may never have held the log
-   * (election/bootstrap.ts). With open membership, nodes that have not joined yet are not included.
+   * The nodes that may never have held the log, because it is still being set up (it is *young*). They are
+   * the members that have never been voters, and the nodes on which SECONDARIES and the configuration
+   * disagree. With open membership, nodes that have not joined yet are not included.
    */
   get young(): readonly string[] {
     return this.outline.newestConfiguration().members === null ? [] : this.state.membership.young;
@@ -255,7 +255,8 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /**
-   * Whether this leader has heard no majority for an election timeout. Only a log with pre-votes checks that.
+   * Whether this leader has heard no majority for an election timeout. It is always false unless the nodes
+   * elect by pre-vote, which takes PROMOTABLE=true and QUORUM_APPEND=true.
    */
   get isUnheard(): boolean {
     return this.raft.leader?.stalls?.isUnheard === true;

@@ -1,6 +1,6 @@
 /**
- * Exposes the state of a secondary's machine, read-only, to `/health`, readers, drivers and tests. Positions
- * are seqs unless their name ends in `Index`, and 0 means "nothing yet".
+ * Exposes the state of a secondary's core, read-only, to `/health`, readers, drivers and tests. Positions are
+ * seqs unless their name ends in `Index`, and 0 means "nothing yet".
  */
 import type { Identity } from '#protocol/identity';
 import type { OutlineView } from '#protocol/log/outline';
@@ -37,7 +37,7 @@ export class SecondaryView {
     return this.parts.counters;
   }
 
-  /** The number of entries that this machine has discarded as duplicates. */
+  /** The number of entries that this core has discarded as duplicates. */
   get duplicateEntries(): number {
     return this.parts.placement.duplicateEntries;
   }
@@ -53,8 +53,8 @@ export class SecondaryView {
   }
 
   /**
-   * The index that this node may ack. It is 0 while the log is unchecked or differs, or the epoch is being
-   * saved.
+   * The index that this node may ack. It is 0 unless the log is known to match the master's and the epoch is
+   * durable.
    */
   get ackedIndex(): number {
     return this.matchesMaster && this.parts.ballot.isDurable && this.parts.integrity.agrees ? this.durableIndex : 0;
@@ -71,7 +71,7 @@ export class SecondaryView {
   }
 
   /**
-   * The entries that were last truncated to follow another node's log, or null if this machine truncated
+   * The entries that were last truncated to follow another node's log, or null if this core has truncated
    * none.
    */
   get lastTruncation(): SeqRange | null {

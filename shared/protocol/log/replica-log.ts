@@ -8,10 +8,10 @@
  *                               ├─ dropUnstored: a write failed; durable records stay
  *                               └─ truncateFor: the log is truncated to follow another node's log
  *
- * The class owns the outline (epochs and control records), the group commit, the checksum trail and the
- * commit index. Positions are record indexes unless their name says `Seq`, and 0 means "nothing yet". The
- * *visible head* is the last durable record that is not part of an incomplete unit (units.ts). These
- * invariants hold:
+ * The class owns the outline (epochs and control records), the group commit, the running checksums at recent
+ * indexes, and the commit index. Positions are record indexes unless their name says `Seq`, and 0 means
+ * "nothing yet". The *visible head* is the last durable record that is not part of an incomplete unit
+ * (units.ts). These invariants hold:
  *
  * - `durableIndex` ≤ `outline.lastIndex`, and they are equal exactly when `isIdle`.
  * - `commitIndex` can rise up to `outline.lastIndex`, so it may be above `durableIndex`. It falls only after
@@ -20,8 +20,9 @@
  * - The visible head and `commitIndex` lie between units. The exception is the base, which may lie inside a
  *   unit because a trim may split one.
  * - Checksums are known at durable indexes only.
- * - `firstSeq` never falls, and within a branch `firstVisibleSeq` survives restarts. To that end, a trim
- *   takes effect only when the saved hard state has its trim point, or a commit index that covers its record.
+ * - `firstSeq` never falls, and within a branch `firstVisibleSeq` survives restarts. A trim therefore takes
+ *   effect only once the saved hard state proves it. The hard state must hold either the trim point, or a
+ *   commit index at or above the trim record.
  *
  * Sources: Raft §5.3 (log matching, commitIndex); KIP-595 (`diverged`, and the truncation that answers it).
  */
@@ -131,7 +132,10 @@ export class ReplicaLog {
   private wholeIndex: number;
   /** The visible head: the last durable index that is not part of an incomplete unit. */
   private visibleIndex: number;
-  /** The base at the node's start if it may lie inside a unit, and otherwise 0. Only format 3 has units. */
+  /**
+   * The base that the log had when the node started, if that base may lie inside a unit. It is 0 in a log of
+   * format 2, which has no units.
+   */
   private readonly unalignedBase: number;
   private truncationCount = 0;
   /** The value of `lastTruncation`. */
@@ -406,7 +410,8 @@ export class ReplicaLog {
 
   /**
    * Gives up the committed entries below the saved trim point. Call it only if this log is known to be a
-   * prefix of the log that set the point. Any other log may hold the only copy of its entries.
+   * prefix of the log that set the point. Otherwise this node may hold different entries at those seqs, and
+   * would delete their only copy.
    */
   followTrimPoint(out: LogEffects): void {
     const point = this.trimPoint.firstSeqOf(this.shape.identity);

@@ -11,8 +11,8 @@
  * silent. Then it fetches the best log that it has heard of, and only then begins.
  *
  * A plan has an id that names its outcome: the log that is kept and the voters that are abandoned. The id is
- * the same before and after the fetch, and on every node that hears the same nodes. An order that carries an
- * id is refused if the outcome has changed since the operator approved it.
+ * the same before and after the fetch, and on every node that hears the same nodes. An operator can send the
+ * id of the approved plan with the request. The force is then refused if the outcome has changed since.
  *
  * `planNew` handles `rlog force --new`, which bootstraps a log where there is none and the ordinary bootstrap
  * is stuck. It is refused while a node that was heard holds a log.
@@ -34,7 +34,7 @@ export interface ForceFacts {
   readonly self: string;
   /**
    * This master cannot go on without help: it is a candidate, a leader without a majority of the voters, or a
-   * standby whose catch-up was contradicted.
+   * standby that has given up its campaign because of the node `contradictedBy`.
    */
   readonly isStuck: boolean;
   /** The node whose log is ahead but lacks entries that are committed here, or null if there is none. */

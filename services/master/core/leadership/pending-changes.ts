@@ -6,6 +6,7 @@ import type { ChangeMember, MasterEffect } from '../events';
 import { PendingReplies } from './pending-replies';
 
 export class PendingChanges {
+  /** The waiting requests. `isNew` is false if the newest configuration already had the requested change. */
   private readonly changes = new PendingReplies<'memberChange', ChangeMember & { readonly isNew: boolean }>(
     'memberChange',
     'This master stepped down before the change was committed. Ask the next master for its members.',

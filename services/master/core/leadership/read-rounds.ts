@@ -33,7 +33,11 @@ export class ReadRounds {
   private announced = 0;
   /** The waiting reads, oldest first, which is also the order of their rounds. */
   private waiting: WaitingRead[] = [];
-  /** The requests of the reads that do not time out before their clients do (`Read.isOrdered`). */
+  /**
+   * The request numbers of the *ordered* reads, which answer a producer's ordered appends. Such a read does
+   * not time out before its client does, because the retry could be appended behind the producer's later
+   * appends.
+   */
   private readonly ordered = new Set<number>();
   /**
    * After the master has taken the lock again, the first round that can show that no other master was elected

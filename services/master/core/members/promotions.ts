@@ -28,8 +28,9 @@ export class Promotions {
   }
 
   /**
-   * Returns the member's store if the member is up and has caught up, and null otherwise. The member must
-   * hold the catch-up target and the newest configuration, as far as they are committed.
+   * Returns the member's store if the member is up and has caught up, and null otherwise. A member has caught
+   * up if its log reaches both a recent commit index (`target`) and the newest configuration. It never has to
+   * hold records above `commitIndex`.
    */
   caughtUpStore(node: string, commitIndex: number): string | null {
     const { table, outline } = this.parts;

@@ -98,6 +98,7 @@ function keptWithoutMaster(left: readonly Copy[], { voters, commit }: Copies): n
   // At most `voters - required` voters lack a committed entry. If more voters are left, one of them holds it.
   const committed = held.length > voters - required ? commit : 0;
   if (held.length < required) return Math.max(committed, ...left.map((copy) => copy.held));
+  // In the worst case, the `required` voters with the shortest logs elect the one with the longest of those.
   return Math.max(committed, held.sort((a, b) => a - b)[required - 1] ?? 0);
 }
 

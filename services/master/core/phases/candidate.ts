@@ -68,6 +68,7 @@ export class Candidate implements Phase {
     }
   }
 
+  /** Returns the campaign's progress, or null while an operator's force keeps the lock in any case. */
   progress(now: number): number | null {
     return this.raft.state.force.keepsLock(now) ? null : this.campaign.progress;
   }
@@ -181,6 +182,8 @@ export class Candidate implements Phase {
     state.stalledCatchUps = verdict === 'retry' && campaign.progress === 0 ? state.stalledCatchUps + 1 : 0;
     if (verdict === 'retry') return raft.becomeStandby(step);
     if (verdict === 'contradicted') {
+      // The log that is ahead lacks records that are committed here. An operator has to choose between the
+      // two.
       raft.becomeStandby(step, campaign.source);
       return raft.revokeForce(step);
     }
@@ -191,8 +194,8 @@ export class Candidate implements Phase {
   }
 
   /**
-   * Asks the driver for a new store id. A sole voter whose log is behind another node's must have been rolled
-   * back.
+   * Asks the driver for a new store id, because this store has lost records. A sole voter has written every
+   * record itself, so another node can be ahead only if this store was rolled back to an older state.
    */
   private renewStore({ now, out }: Step): void {
     const { state } = this.raft;

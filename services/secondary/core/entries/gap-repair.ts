@@ -1,7 +1,8 @@
 /**
- * Decides when a secondary fetches missing records. replication.ts reports a *gap* if a batch is buffered, or
- * if the master has announced a longer log. A gap may fill by itself, so the node first waits for
- * `gapTimeoutMs` without progress. Fetches then repeat, with backoff, for as long as the gap is open.
+ * Decides when a secondary fetches missing records. replication.ts reports a *gap* if a batch has arrived out
+ * of order, if the master has announced a longer log, or if the two logs are not known to match yet. Missing
+ * records may still arrive, so the node first waits for `gapTimeoutMs` without progress. Fetches then repeat,
+ * with backoff, for as long as the gap is open.
  *
  *     whole    ──gap──▶ waiting
  *     waiting  ──gapTimeoutMs without progress──▶ probing
@@ -34,8 +35,8 @@ export class GapRepair {
   /** The number of fetches and unanswered probes since the last progress, which sets the backoff. */
   private attempts = 0;
   /**
-   * In this gap, records were fetched or a fetch was postponed. Progress from the queue then no longer moves
-   * `dueAt`.
+   * Whether progress from the queue no longer delays `dueAt`. That is so for the rest of a gap, once the node
+   * has asked for records or postponed a fetch.
    */
   private asked = false;
   /** No records are on their way, so the next fetch asks for records and is not a probe. */
@@ -89,6 +90,7 @@ export class GapRepair {
     this.hasWaitedAgain ||= waitsAgain;
     this.isPathClear = !waitsAgain;
     this.dueAt = waitsAgain ? now + this.gapTimeoutMs : now;
+    // An answered probe does not count towards the backoff.
     this.attempts = Math.max(0, this.attempts - 1);
     this.probedAt = null;
   }

@@ -113,9 +113,11 @@ export class Ballot {
   }
 
   /**
-   * Returns whether to adopt the epoch of an announcement. A blank node adopts it even if it has taken a
-   * higher epoch from a candidate. A blank node's vote does not count, so the master was elected without this
-   * node and would not learn of the higher epoch.
+   * Returns whether to adopt the epoch of an announcement.
+   *
+   * A blank node adopts even a lower epoch than its own, which it may have taken from a candidate that then
+   * lost. The master needs no vote from a blank node, so it would go on in its epoch and not learn of the
+   * higher one.
    */
   isToFollow(sender: Sender): boolean {
     return this.isSupersededBy(sender) || (this.identity === null && !this.follows(sender));
@@ -131,6 +133,7 @@ export class Ballot {
     const { epoch, reign } = message;
     // A candidate without a log is treated as one that looks for this node's log.
     const log = message.log ?? this.identity;
+    // A blank node stays blank, because the candidate may lose.
     const identity = this.identity === null ? null : log;
     const votedFor = this.isUpToDate(message, identity) ? voterKey(message) : null;
     this.save({ epoch, reign, votedFor, log, identity }, out);

@@ -34,10 +34,16 @@ export class MasterWatch {
   private last: Announcement | null = null;
   /** The seq to be reached, or null until the first announcement of this connection and epoch. */
   private target: number | null = null;
-  /** The index to be reached as well after a readmission, because configurations have no seq. Otherwise 0. */
+  /**
+   * The index that must be reached too after `reachAgain`, and otherwise 0. A seq would not do, because
+   * configurations have none.
+   */
   private targetIndex = 0;
   private removed: readonly string[] = [];
-  /** The members that may report ready without being voters, as last announced. Null means that all may. */
+  /**
+   * The members that may report ready without being voters, as last announced. Null means that all may,
+   * because the master is of an older release or runs with QUORUM_APPEND=false.
+   */
   private learners: readonly Voter[] | null = [];
   private leader = '';
   private addressedAt = 0;
@@ -121,8 +127,8 @@ export class MasterWatch {
   }
 
   /**
-   * Makes a removed node catch up again after its readmission. Its log may still name it as a voter, so it
-   * would otherwise be ready at once.
+   * Makes the node catch up again when an operator has admitted it after a removal. Its log may still name it
+   * as a voter, so it would otherwise be ready at once.
    */
   reachAgain(): void {
     this.isReached = false;
