@@ -149,6 +149,7 @@ export class ElectionView {
     const { phase, leader, isLockedOut, canSend, needsLock } = this.raft;
     const { broker, force, isNominated, isDiskStalled } = this.state;
     const { progress = 0, waitsForDisks = false } = this.candidate?.campaign ?? {};
+    const isHeldUpByDisks = canSend && waitsForDisks;
     return {
       isSuperseded: phase.name === 'standby' && phase.isSuperseded,
       isLockedOut,
@@ -158,7 +159,7 @@ export class ElectionView {
       progress: isNominated && !(needsLock && broker.hasLock) ? progress : null,
       // The timeout keeps running for a node that is cut off. Otherwise the node would stay nominated, and
       // would request votes without a new pre-vote when it reconnects.
-      canAct: !canSend || !waitsForDisks,
+      canAct: !isHeldUpByDisks,
       forceUntil: broker.hasLock ? force.keepsLockUntil : 0,
       isDiskStalled,
     };

@@ -268,8 +268,8 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
    * is dead.
    */
   get isAuthoritative(): boolean {
-    const isBacked = this.state.settings.promotable !== true || (this.quorum.ok && !this.isUnheard);
-    return this.phaseName === 'leader' && this.raft.canSend && isBacked;
+    const mayBeReplaced = this.state.settings.promotable === true && (!this.quorum.ok || this.isUnheard);
+    return this.phaseName === 'leader' && this.raft.canSend && !mayBeReplaced;
   }
 
   /**
@@ -289,7 +289,8 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
 
   /** Whether some node is up that could take over the leadership. */
   get hasSuccessor(): boolean {
-    return !('detail' in this.state.membership.successor(null));
+    const successorOrRefusal = this.state.membership.successor(null);
+    return !('detail' in successorOrRefusal);
   }
 
   get inFlightBytesMax(): number {

@@ -124,7 +124,7 @@ export class ReplicaLog {
   readonly trimPoint: TrimPoint;
   readonly drops: Drops;
   /** The outline, which the getter `outline` hands out read-only. */
-  private readonly shape: LogOutline;
+  private readonly mutableOutline: LogOutline;
   private readonly groups: GroupCommit;
   private readonly trail: ChecksumTrail;
   private committed: number;
@@ -138,18 +138,16 @@ export class ReplicaLog {
    */
   private readonly unalignedBase: number;
   private truncationCount = 0;
-  /** The value of `lastTruncation`. */
-  private removed: SeqRange | null = null;
+  private lastTruncatedSeqs: SeqRange | null = null;
   private first: number;
   private base: number;
   /** Commit index of the last hard state that is durable. */
   private savedCommit: number;
   private readonly dropsRecords: boolean;
-  /** Whether this node has logged that it needs a snapshot and cannot install one. */
-  private isStuck = false;
+  private hasLoggedImpossibleSnapshot = false;
 
   constructor({ outline, checksum, lastPart, commit, trimmed, baseIndex = 0, isInMemory = false }: ReplicaLogStart) {
-    this.shape = outline;
+    this.mutableOutline = outline;
     this.trimPoint = new TrimPoint(trimmed);
     this.groups = new GroupCommit(outline.lastIndex);
     this.trail = new ChecksumTrail({ index: outline.lastIndex, checksum });
@@ -166,7 +164,7 @@ export class ReplicaLog {
 
   /** Outline of the whole log, including records that are not durable. */
   get outline(): OutlineView {
-    return this.shape;
+    return this.mutableOutline;
   }
 
   /** Every record up to here is durable in this node's store. */
@@ -175,13 +173,18 @@ export class ReplicaLog {
   }
 
   get durableEnd(): LogEnd {
-    const { shape, durableIndex: index } = this;
-    return { index, epoch: shape.epochAt(index) ?? 0, reign: shape.reignAt(index), log: shape.identity };
+    const { mutableOutline, durableIndex: index } = this;
+    return {
+      index,
+      epoch: mutableOutline.epochAt(index) ?? 0,
+      reign: mutableOutline.reignAt(index),
+      log: mutableOutline.identity,
+    };
   }
 
   /** The seq of the visible head, up to which readers see the log. */
   get durableSeq(): number {
-    return this.shape.seqAt(this.visibleIndex);
+    return this.mutableOutline.seqAt(this.visibleIndex);
   }
 
   /**
@@ -189,7 +192,7 @@ export class ReplicaLog {
    * truncates an incomplete unit.
    */
   get wholeSeq(): number {
-    return this.shape.seqAt(this.wholeIndex);
+    return this.mutableOutline.seqAt(this.wholeIndex);
   }
 
   /** The index of the last record that is known to be committed (Raft: commitIndex), or 0 if none is. */
@@ -216,12 +219,12 @@ export class ReplicaLog {
 
   /** Seq of the last entry that readers see as committed. */
   get commitSeq(): number {
-    return this.shape.seqAt(this.durableCommitIndex);
+    return this.mutableOutline.seqAt(this.durableCommitIndex);
   }
 
   /** The number of epochs that have committed a record, not counting the first epoch. */
   get masterChanges(): number {
-    return Math.max(0, this.shape.epochCountAt(this.durableCommitIndex) - 1);
+    return Math.max(0, this.mutableOutline.epochCountAt(this.durableCommitIndex) - 1);
   }
 
   /**
@@ -230,7 +233,10 @@ export class ReplicaLog {
    * or a trim record gives them up.
    */
   get firstVisibleSeq(): number {
-    return Math.max(this.firstSeq, Math.min(this.trimPoint.firstSeqOf(this.shape.identity), this.durableSeq + 1));
+    return Math.max(
+      this.firstSeq,
+      Math.min(this.trimPoint.firstSeqOf(this.mutableOutline.identity), this.durableSeq + 1),
+    );
   }
 
   /**
@@ -245,7 +251,7 @@ export class ReplicaLog {
    * The fields `first` and `lastInput` for announcements and votes. Both are absent if nothing is trimmed.
    */
   get trimFields(): { readonly first?: number; readonly lastInput?: number } {
-    const first = Math.max(this.first, this.shape.firstSeqAt(this.durableCommitIndex));
+    const first = Math.max(this.first, this.mutableOutline.firstSeqAt(this.durableCommitIndex));
     return first > 1 ? trimmedRange({ first, lastInput: this.lastInputBelow(first) }) : {};
   }
 
@@ -254,17 +260,20 @@ export class ReplicaLog {
    * to the trim records and the trim point.
    */
   lastInputBelow(seq: number): number {
-    return Math.min(this.shape.lastInputBelow(seq), this.trimPoint.lastInputBelow(seq, this.shape.identity));
+    return Math.min(
+      this.mutableOutline.lastInputBelow(seq),
+      this.trimPoint.lastInputBelow(seq, this.mutableOutline.identity),
+    );
   }
 
   /** The seq of the first entry that is kept by the trim records up to the saved commit index. */
   get recordedFirstSeq(): number {
-    return this.shape.firstSeqAt(this.savedCommit);
+    return this.mutableOutline.firstSeqAt(this.savedCommit);
   }
 
   /** The seq below which the trim records up to the saved commit index purge the entries. */
   get recordedPurgeSeq(): number {
-    return this.shape.purgeAt(this.savedCommit);
+    return this.mutableOutline.purgeAt(this.savedCommit);
   }
 
   /**
@@ -295,7 +304,7 @@ export class ReplicaLog {
    * has not happened since the start.
    */
   get lastTruncation(): SeqRange | null {
-    return this.removed;
+    return this.lastTruncatedSeqs;
   }
 
   /** Bytes of the records that are not durable yet. */
@@ -320,7 +329,7 @@ export class ReplicaLog {
    * log's last one.
    */
   isFollowedBy({ prevIndex, prevEpoch, prevReign }: Omit<BatchHeader, keyof Sender>): boolean {
-    const { index, epoch, reign } = this.shape.last;
+    const { index, epoch, reign } = this.mutableOutline.last;
     return prevIndex === index && prevEpoch === epoch && prevReign === reign;
   }
 
@@ -329,7 +338,7 @@ export class ReplicaLog {
    * unit, but its `applied` omits an incomplete unit, so the difference in seqs is subtracted.
    */
   wholeIndexOf({ index, applied }: Pick<MessageOf<'ack'>, 'index' | 'applied'>): number {
-    return index - Math.max(this.shape.seqAt(index) - applied, 0);
+    return index - Math.max(this.mutableOutline.seqAt(index) - applied, 0);
   }
 
   /** Appends a record. Throws when it does not follow the last one in index, epoch and seq. */
@@ -365,7 +374,7 @@ export class ReplicaLog {
     if (last === undefined) return records;
     this.visibleIndex = Math.max(this.visibleIndex, wholeIndexAt(last));
     const { durableIndex } = this;
-    const { lastIndex } = this.shape;
+    const { lastIndex } = this.mutableOutline;
     if (durableIndex > lastIndex) throw new Error(`durable up to ${durableIndex}, and the log ends at ${lastIndex}`);
     this.trail.record(durableIndex, checksum);
     return records;
@@ -414,8 +423,8 @@ export class ReplicaLog {
    * would delete their only copy.
    */
   followTrimPoint(out: LogEffects): void {
-    const point = this.trimPoint.firstSeqOf(this.shape.identity);
-    this.advanceFirstSeq(Math.min(point, this.shape.seqAt(this.savedCommit) + 1), out);
+    const point = this.trimPoint.firstSeqOf(this.mutableOutline.identity);
+    this.advanceFirstSeq(Math.min(point, this.mutableOutline.seqAt(this.savedCommit) + 1), out);
   }
 
   /** Asks the store to drop trimmed records, if a drop is due (drops.ts). */
@@ -438,10 +447,10 @@ export class ReplicaLog {
    * @param from the queue of the node that has the snapshot, or null for the master
    */
   takeSnapshot({ baseIndex }: MessageOf<'trimmed'>, from: string | null, out: LogEffects): void {
-    if (!this.isIdle || this.shape.lastIndex >= baseIndex) return;
+    if (!this.isIdle || this.mutableOutline.lastIndex >= baseIndex) return;
     if (this.dropsRecords) out.push({ do: 'takeSnapshot', to: from, baseIndex });
-    else if (!this.isStuck) out.push(trace('error', 'snapshot.impossible', { baseIndex }));
-    this.isStuck = !this.dropsRecords;
+    else if (!this.hasLoggedImpossibleSnapshot) out.push(trace('error', 'snapshot.impossible', { baseIndex }));
+    this.hasLoggedImpossibleSnapshot = !this.dropsRecords;
   }
 
   /**
@@ -449,7 +458,7 @@ export class ReplicaLog {
    * record must be in the snapshot's outline. Everything that the node gives up has then been trimmed.
    */
   isWithin(snapshot: OutlineView): boolean {
-    const { last } = this.shape;
+    const { last } = this.mutableOutline;
     return this.isIdle && last.index < snapshot.lastIndex && snapshot.has(last);
   }
 
@@ -461,15 +470,15 @@ export class ReplicaLog {
    * @returns null when there is nothing to truncate, or a write is under way
    */
   truncateFor(ends: MessageOf<'diverged'>, about: Trace['facts'], out: LogEffects): Truncation | null {
-    const { lastIndex, lastSeq, identity } = this.shape;
-    const index = this.shape.truncationIndexFor(ends);
+    const { lastIndex, lastSeq, identity } = this.mutableOutline;
+    const index = this.mutableOutline.truncationIndexFor(ends);
     if (!this.isIdle || index >= lastIndex) return null;
-    const afterSeq = this.shape.seqAt(index);
+    const afterSeq = this.mutableOutline.seqAt(index);
     const facts = { afterSeq, lastSeq, ...about };
     if (index < this.committed) return { isRefused: true, facts };
     const event = ends.log === identity ? 'log.truncated' : 'log.truncated-to-branch';
     this.truncateAfter(index);
-    if (afterSeq < lastSeq) this.removed = { from: afterSeq + 1, to: lastSeq };
+    if (afterSeq < lastSeq) this.lastTruncatedSeqs = { from: afterSeq + 1, to: lastSeq };
     out.push(trace('warn', event, facts), { do: 'truncate', index }, { do: 'visible' });
     return { isRefused: false, facts };
   }
@@ -480,18 +489,18 @@ export class ReplicaLog {
    */
   truncateIncompleteUnit(out: LogEffects): void {
     const { wholeIndex: index, durableSeq: afterSeq } = this;
-    const { lastIndex, lastSeq } = this.shape;
+    const { lastIndex, lastSeq } = this.mutableOutline;
     if (index === lastIndex) return;
     if (!this.isIdle) throw new Error(`the unit after record ${index} is to be truncated during a write`);
     this.truncateAfter(index);
-    this.removed = { from: afterSeq + 1, to: lastSeq };
+    this.lastTruncatedSeqs = { from: afterSeq + 1, to: lastSeq };
     out.push(trace('warn', 'log.unit-truncated', { afterSeq, lastSeq }), { do: 'truncate', index });
   }
 
   /** Returns the header of a batch that follows `prevIndex` and is sent by `sender`. */
   header(prevIndex: number, sender: Sender): BatchHeader {
-    const prevEpoch = this.shape.epochAt(prevIndex) ?? 0;
-    const prevReign = this.shape.reignAt(prevIndex);
+    const prevEpoch = this.mutableOutline.epochAt(prevIndex) ?? 0;
+    const prevReign = this.mutableOutline.reignAt(prevIndex);
     return { type: 'entries', ...sender, prevIndex, prevEpoch, prevReign, commit: this.advertisedCommit };
   }
 
@@ -507,10 +516,10 @@ export class ReplicaLog {
     asked: { readonly to: string; readonly sender: Sender; readonly store: string },
   ): FetchEffect | null {
     const { to, sender, store } = asked;
-    if (fetch.expects !== undefined && !this.meets(fetch.expects, store)) return null;
+    if (fetch.expects !== undefined && !this.meetsExpectation(fetch.expects, store)) return null;
     const { node, from, lastEpoch: epoch, lastReign: reign, limit, withChecksum = false } = fetch;
     const prevIndex = from - 1;
-    const parting = this.shape.partingPoint({ index: prevIndex, epoch, reign });
+    const parting = this.mutableOutline.partingPoint({ index: prevIndex, epoch, reign });
     if (parting !== null) return { do: 'send', to, message: { type: 'diverged', ...sender, ...parting } };
     if (prevIndex < this.base) return { do: 'send', to, message: { type: 'trimmed', ...sender, baseIndex: this.base } };
     const lastIndex = fetch.probe ? prevIndex : this.durableIndex;
@@ -519,14 +528,14 @@ export class ReplicaLog {
   }
 
   toString(): string {
-    return `${this.shape} commit ${this.committed} ${this.groups}`;
+    return `${this.mutableOutline} commit ${this.committed} ${this.groups}`;
   }
 
   /**
    * Whether this node has the store that a candidate expects, and its durable log reaches at least the
    * expected end.
    */
-  private meets(expected: NonNullable<MessageOf<'fetch'>['expects']>, store: string): boolean {
+  private meetsExpectation(expected: NonNullable<MessageOf<'fetch'>['expects']>, store: string): boolean {
     return store === expected.store && isAtLeastAsUpToDate(this.durableEnd, endOf(expected));
   }
 
@@ -537,7 +546,7 @@ export class ReplicaLog {
   }
 
   private extend(record: LogRecord): void {
-    this.shape.append(record);
+    this.mutableOutline.append(record);
     this.wholeIndex = Math.max(this.wholeIndex, wholeIndexAt(record));
   }
 
@@ -551,7 +560,7 @@ export class ReplicaLog {
     this.truncationCount += 1;
     this.visibleIndex = Math.min(this.visibleIndex, index);
     this.wholeIndex = this.visibleIndex;
-    this.shape.truncateAfter(index);
+    this.mutableOutline.truncateAfter(index);
     this.groups.dropAfter(index);
     this.trail.truncateAfter(index);
   }

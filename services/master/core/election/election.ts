@@ -39,7 +39,7 @@ export class Election {
   /** The store that each node has answered with. */
   private readonly stores = new Map<string, string>();
   /** The voters named in the latest answer that named any. */
-  private reported: readonly Voter[] = [];
+  private reportedVoters: readonly Voter[] = [];
   private ahead: Refuser | null = null;
 
   /**
@@ -61,7 +61,7 @@ export class Election {
     const voter = { node: vote.node, store: vote.store };
     const last = endOf(vote);
     this.stores.set(vote.node, vote.store);
-    if (vote.voters.length > 0) this.reported = vote.voters;
+    if (vote.voters.length > 0) this.reportedVoters = vote.voters;
     if (isSameEpoch(vote, this.epochId))
       this.answers.set(vote.node, { holdsLog: vote.log !== null, inMemory: vote.storeKind === 'memory' });
     if (vote.granted) {
@@ -94,7 +94,7 @@ export class Election {
    * The voters of the candidate's log or, if it has no configuration, those that another node has reported.
    */
   get knownVoters(): readonly Voter[] {
-    return this.voters.length > 0 ? this.voters : this.reported;
+    return this.voters.length > 0 ? this.voters : this.reportedVoters;
   }
 
   /** The voters whose node now runs with another store. The candidate's own node may be among them. */
@@ -108,10 +108,10 @@ export class Election {
    * is named as its node's "former store".
    */
   get missing(): { readonly votes: number; readonly from: readonly string[] } {
-    const open = this.voters.filter((voter) => !includesVoter(this.granted, voter));
+    const notGranted = this.voters.filter((voter) => !includesVoter(this.granted, voter));
     return {
-      votes: Math.max(0, majority(this.voters.length) - (this.voters.length - open.length)),
-      from: open
+      votes: Math.max(0, majority(this.voters.length) - (this.voters.length - notGranted.length)),
+      from: notGranted
         .filter((voter) => !sameVoter(voter, this.self))
         .map((voter) => (this.lost.includes(voter) ? `${voter.node}'s former store` : voter.node)),
     };

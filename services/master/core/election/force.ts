@@ -100,7 +100,7 @@ export type ForcePlan =
 export function planForce(facts: ForceFacts): ForcePlan {
   const { isStuck, isLockedOut, isLeader, hasListened, own, ownSeq, heard, best, isAmbiguous } = facts;
   if (isLockedOut) return lockedOut(facts);
-  if (!isStuck && !isLeader) return NOT_A_CANDIDATE;
+  if (!isStuck && !isLeader) return ELECTION_NOT_STARTED;
   if (!isStuck)
     return refuse(
       'not-recovering',
@@ -129,7 +129,8 @@ export function planForce(facts: ForceFacts): ForcePlan {
 export function planNew(facts: ForceFacts): ForcePlan {
   const { self, isStuck, isLockedOut, hasListened, hasConfiguration, identity, own, heard, foreign } = facts;
   const holders = heard.filter(({ log }) => log !== null && log !== identity);
-  if (hasConfiguration || (identity !== null && identity !== own.log))
+  const belongsToUnfetchedLog = identity !== null && identity !== own.log;
+  if (hasConfiguration || belongsToUnfetchedLog)
     return refuse('log-exists', `This master already belongs to a log (${idOf(identity)}).`);
   if (holders.length + foreign.length > 0)
     return refuse(
@@ -137,7 +138,7 @@ export function planNew(facts: ForceFacts): ForcePlan {
       `There is a log on ${describe([...holders, ...foreign.map(asHeard)])}. To keep it, force from it. To bootstrap a new one, back it up and wipe it first.`,
     );
   if (isLockedOut) return lockedOut(facts);
-  if (!isStuck && !facts.isLeader) return NOT_A_CANDIDATE;
+  if (!isStuck && !facts.isLeader) return ELECTION_NOT_STARTED;
   if (!isStuck) return refuse('not-recovering', 'This master is not waiting for a log.');
   if (!hasListened) return listening('a log', facts);
   return {
@@ -163,7 +164,7 @@ export function isAhead(end: LogEnd, own: LogEnd): boolean {
 }
 
 /** Before its election starts, a node cannot tell whether a majority is missing. */
-const NOT_A_CANDIDATE: ForcePlan = {
+const ELECTION_NOT_STARTED: ForcePlan = {
   state: 'listening',
   from: null,
   detail: 'This node has not started an election yet. It needs a broker connection and the lock of the log.',

@@ -46,21 +46,21 @@ export class ControlWriter {
    */
   writeOpening(members: readonly string[]): boolean {
     if (this.openingIndex !== 0 && this.openingIndex <= this.log.outline.lastIndex) return false;
-    const former = this.log.outline.newestConfiguration().members;
+    const previous = this.log.outline.newestConfiguration().members;
+    const isBootstrap = previous === null;
     const { node, store } = this.start.self;
     const { forced, lost = [], restoredAt = null } = this.start;
     const epochRecord = { control: 'epoch', reign: this.start.id.reign, node, store } as const;
-    const facts = { ...(lost.length > 0 && { lost }), ...(restoredAt !== null && { restoredAt }) };
-    const forceMark = { forced: true, ...facts } as const;
-    this.openingIndex = this.write(forced && former !== null ? { ...epochRecord, ...forceMark } : epochRecord);
+    const branchOrigin = { ...(lost.length > 0 && { lost }), ...(restoredAt !== null && { restoredAt }) };
+    const forceMark = { forced: true, ...branchOrigin } as const;
+    this.openingIndex = this.write(forced && !isBootstrap ? { ...epochRecord, ...forceMark } : epochRecord);
     const voters = [this.start.self];
     // The format record precedes the configuration. A write that is torn between the two leaves no
     // configuration, so the bootstrap is repeated.
-    if (former === null && this.start.format === 3) this.writeFormat();
-    if (former === null)
-      this.firstConfigurationIndex = this.writeConfiguration({ control: 'members', voters, members });
+    if (isBootstrap && this.start.format === 3) this.writeFormat();
+    if (isBootstrap) this.firstConfigurationIndex = this.writeConfiguration({ control: 'members', voters, members });
     else if (forced)
-      this.firstConfigurationIndex = this.writeConfiguration({ ...former, voters, members, forced: true });
+      this.firstConfigurationIndex = this.writeConfiguration({ ...previous, voters, members, forced: true });
     return true;
   }
 
@@ -69,8 +69,8 @@ export class ControlWriter {
    * or if the previous configuration named them.
    */
   writeConfiguration(configuration: MembersControl): number {
-    const former = this.log.outline.newestConfiguration().members;
-    const namesAllNodes = this.start.namesNodes === true || former?.nodes !== undefined;
+    const previous = this.log.outline.newestConfiguration().members;
+    const namesAllNodes = this.start.namesNodes === true || previous?.nodes !== undefined;
     return this.write(namesAllNodes ? withNodes(configuration, this.start.self.node) : configuration);
   }
 

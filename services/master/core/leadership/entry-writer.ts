@@ -55,8 +55,9 @@ export class EntryWriter {
     if (encoded !== undefined) pending.addAll(encoded.byId);
     // A control record that was appended since `encode` shifts the indexes. The records need not be encoded
     // again, because their bytes do not contain the index.
-    const first = log.outline.lastIndex + 1;
-    const records = encoded?.records.map((record, at) => movedTo(first + at, record)).concat(rest) ?? rest;
+    const firstIndex = log.outline.lastIndex + 1;
+    const earlier = encoded?.records.map((record, at) => movedTo(firstIndex + at, record));
+    const records = earlier === undefined ? rest : earlier.concat(rest);
     for (const record of records) pending.addHead(record);
     log.appendUnit(records);
     return records;

@@ -135,7 +135,8 @@ export class ReadRounds {
 
   /** Refuses the reads that began before `time`, except ordered ones. */
   refuseBefore(time: number, refusal: () => Refused, out: MasterEffect[]): void {
-    if ((this.waiting[0]?.since ?? time) >= time) return;
+    const oldest = this.waiting[0];
+    if (oldest === undefined || oldest.since >= time) return;
     const isLate = ({ since, result }: Read): boolean => since < time && !this.ordered.has(result.request);
     const late = this.waiting.filter(isLate);
     this.waiting = this.waiting.filter((read) => !isLate(read));

@@ -160,7 +160,7 @@ class IndexHeap {
     let at = from;
     while (at > 0) {
       const parent = (at - 1) >>> 1;
-      if (!this.swapIfBelow(at, parent)) return;
+      if (!this.swapIfSmaller(at, parent)) return;
       at = parent;
     }
   }
@@ -171,7 +171,7 @@ class IndexHeap {
       const left = 2 * at + 1;
       const right = left + 1;
       const smaller = this.indexAt(right) < this.indexAt(left) ? right : left;
-      if (!this.swapIfBelow(smaller, at)) return;
+      if (!this.swapIfSmaller(smaller, at)) return;
       at = smaller;
     }
   }
@@ -180,12 +180,12 @@ class IndexHeap {
     return this.items[at]?.index ?? Number.POSITIVE_INFINITY;
   }
 
-  private swapIfBelow(lower: number, upper: number): boolean {
-    const a = this.items[lower];
-    const b = this.items[upper];
+  private swapIfSmaller(child: number, parent: number): boolean {
+    const a = this.items[child];
+    const b = this.items[parent];
     if (a === undefined || b === undefined || a.index >= b.index) return false;
-    this.items[lower] = b;
-    this.items[upper] = a;
+    this.items[child] = b;
+    this.items[parent] = a;
     return true;
   }
 }

@@ -82,10 +82,10 @@ export function whatIf(lost: readonly string[], log: Copies): WhatIf {
   const hasLiveLeader = leaders.some(({ isUp }) => isUp);
   const canElect = voters.length >= required && leaders.length > 0;
   const canCommit = voters.filter(({ isUp }) => isUp).length >= required && hasLiveLeader;
-  const passesQuorumCheck = log.needsQuorum ? left.filter(({ isUp }) => isUp).length >= majority(log.nodes) : hasMaster;
+  const hasQuorum = left.filter(({ isUp }) => isUp).length >= majority(log.nodes);
   const kept = hasMaster ? log.head : Math.min(log.head, keptWithoutMaster(left, log));
   const atRisk = kept < log.head ? { from: kept + 1, to: log.head, count: log.head - kept } : null;
-  const writable = passesQuorumCheck && (canCommit || !log.needsQuorum);
+  const writable = log.needsQuorum ? hasQuorum && canCommit : hasMaster;
   const found = { canElect, canCommit, writable, atRisk };
   const successors = hasMaster ? null : leaders.map(({ node }) => node);
   return { ...found, why: reasons(found, { left, successors, log }) };

@@ -46,7 +46,9 @@ export class Candidate implements Phase {
         return this.poll(step);
       case 'lockConfirmed':
         // A confirmation with a round belongs to a leader's readmission, not to this campaign.
-        return event.round === undefined && raft.state.broker.hasLock ? this.poll(step, true) : undefined;
+        return event.round === undefined && raft.state.broker.hasLock
+          ? this.poll(step, { isLockConfirmed: true })
+          : undefined;
       case 'connected':
         return campaign.sendVoteRequest(now, out);
       case 'fromStaleMember':
@@ -122,9 +124,10 @@ export class Candidate implements Phase {
   awaitsLogReport(now: number): boolean {
     const { listening, settings } = this.raft.state;
     if (now >= this.campaign.ownVoteDurableAt + settings.unhealthyAfterMs) return false;
-    return listening.heard
-      .all(now)
-      .some(({ node, log, voters }) => log !== null && voters.length === 0 && !this.campaign.hasHeard(node));
+    return listening.heard.all(now).some(({ node, log, voters }) => {
+      const hasUndescribedLog = log !== null && voters.length === 0;
+      return hasUndescribedLog && !this.campaign.hasHeard(node);
+    });
   }
 
   /**
@@ -174,7 +177,7 @@ export class Candidate implements Phase {
   /**
    * Ends the campaign if it is decided. `isLockConfirmed` is true if the broker has just confirmed the lock.
    */
-  private poll(step: Step, isLockConfirmed = false): void {
+  private poll(step: Step, { isLockConfirmed = false } = {}): void {
     const { raft, campaign } = this;
     const { state } = raft;
     const verdict = campaign.verdict(step.now, this.bootstrapFacts(step.now));
@@ -210,8 +213,8 @@ export class Candidate implements Phase {
     const { force, self, listening, hardState } = this.raft.state;
     const { identity } = hardState;
     if (this.campaign.isCatchingUp) return;
-    const prepared = force.isPrepared(step.now) ? listening.heard.toForce(step.now, identity) : null;
-    const log = listening.heard.adoptable(step.now, identity, self) ?? prepared;
+    const logToForce = force.isPrepared(step.now) ? listening.heard.toForce(step.now, identity) : null;
+    const log = listening.heard.adoptable(step.now, identity, self) ?? logToForce;
     if (log === null || !extendsLog(log, identity)) return;
     this.raft.adoptLog(log, step);
     this.raft.becomeStandby(step);

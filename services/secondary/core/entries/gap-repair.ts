@@ -38,7 +38,7 @@ export class GapRepair {
    * Whether progress from the queue no longer delays `dueAt`. That is so for the rest of a gap, once the node
    * has asked for records or postponed a fetch.
    */
-  private asked = false;
+  private keepsDueTime = false;
   /** No records are on their way, so the next fetch asks for records and is not a probe. */
   private isPathClear = false;
   /** The time at which the oldest unanswered probe was sent, or null if there is none. */
@@ -78,15 +78,16 @@ export class GapRepair {
     this.isPathClear = fetched;
     if (this.dueAt === null) return;
     if (fetched) this.dueAt = now;
-    else if (!this.asked) this.dueAt = now + this.gapTimeoutMs;
+    else if (!this.keepsDueTime) this.dueAt = now + this.gapTimeoutMs;
   }
 
   /** Records the answer to a probe: a batch without records that fits the present end of the log. */
   recordProbed(now: number): void {
     if (this.probedAt === null) return;
+    const isSlow = now - this.probedAt > this.gapTimeoutMs / 2;
     // A slow answer suggests that the probe has waited behind a batch, and it can still overtake that batch
     // inside the broker. So the node waits once more before it fetches.
-    const waitsAgain = now - this.probedAt > this.gapTimeoutMs / 2 && !this.isQueueLate && !this.hasWaitedAgain;
+    const waitsAgain = isSlow && !this.isQueueLate && !this.hasWaitedAgain;
     this.hasWaitedAgain ||= waitsAgain;
     this.isPathClear = !waitsAgain;
     this.dueAt = waitsAgain ? now + this.gapTimeoutMs : now;
@@ -109,7 +110,7 @@ export class GapRepair {
   /** Puts the next fetch off until `at`, because a write has failed. */
   postpone(at: number): void {
     this.dueAt = at;
-    this.asked = true;
+    this.keepsDueTime = true;
   }
 
   /** Whether a fetch is to be sent now. */
@@ -126,14 +127,14 @@ export class GapRepair {
     this.isPathClear = false;
     this.probedAt = isPathClear ? null : (this.probedAt ?? now);
     this.attempts += 1;
-    this.asked ||= isPathClear;
+    this.keepsDueTime ||= isPathClear;
     this.dueAt = now + retryDelayMs(FETCH_RETRY, this.attempts, random);
     return isPathClear ? 'fetch' : 'probe';
   }
 
   private close(): void {
     this.dueAt = null;
-    this.asked = false;
+    this.keepsDueTime = false;
     this.forgetAttempts();
   }
 

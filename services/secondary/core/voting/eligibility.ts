@@ -58,10 +58,10 @@ export interface Eligibility {
  */
 export function eligibilityOf(parts: SecondaryParts): Eligibility | null {
   const { self, session, integrity, foreign, master, log, timer, preVote, reporter } = parts;
-  const isConnected = session.connected && !session.lockedOut && !session.paused && !timer.isBlocked;
+  const canTakePart = session.connected && !session.lockedOut && !session.paused && !timer.isBlocked;
   const { members } = log.outline.newestConfiguration();
   const isRemoved = master.hasRemoved(self.node) || members?.removed?.includes(self.node) === true;
-  if (!isConnected || !integrity.agrees || isRemoved) return null;
+  if (!canTakePart || !integrity.agrees || isRemoved) return null;
   const nodes = members?.nodes ?? [];
   const contenders = nodes.filter((node) => node !== master.lastLeader && !preVote.hasAsked(node));
   return {

@@ -104,15 +104,16 @@ export class PreVote {
     const timeoutMs = electionTimeoutMs(this.timers);
     const asker = this.askers.get(node) ?? { askedAt: now, triesUntil: null };
     if (this.askers.size < ASKERS_MAX) this.askers.set(node, asker);
-    const [first = asker] = this.askers.values();
-    if (isBetter && now < first.askedAt + REFUSAL_TIMEOUTS * timeoutMs) return false;
+    const [firstAsker = asker] = this.askers.values();
+    if (isBetter && now < firstAsker.askedAt + REFUSAL_TIMEOUTS * timeoutMs) return false;
     // If two nodes ask at once, the one whose name sorts later gives up its own round.
     if (asker.triesUntil === null && node < this.self.node) this.round = null;
     const tryMs = Math.max(timeoutMs / 2, TRY_MS_MIN);
     asker.triesUntil ??= now + tryMs;
     // An asker that still asks long after the grant has not won, and may be unable to receive. This node then
     // stops waiting for it.
-    if (now >= asker.triesUntil - tryMs / 2) asker.triesUntil = Math.min(asker.triesUntil, now);
+    const isHalfOfTrySpent = now >= asker.triesUntil - tryMs / 2;
+    if (isHalfOfTrySpent) asker.triesUntil = Math.min(asker.triesUntil, now);
     return true;
   }
 
