@@ -197,8 +197,8 @@ export class Candidate implements Phase {
   }
 
   /**
-   * Asks the driver for a new store id, because this store has lost records. A sole voter has written every
-   * record itself, so another node can be ahead only if this store was rolled back to an older state.
+   * Asks the driver for a new store id, because this store has lost records. No other node can be elected in
+   * place of a sole voter, so a longer log elsewhere shows that this store was rolled back to an older state.
    */
   private renewStore({ now, out }: Step): void {
     const { state } = this.raft;
