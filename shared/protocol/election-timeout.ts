@@ -43,8 +43,9 @@ export function announceMs(timers: Timers): number {
 
 /**
  * Returns the shortened election timeout, which applies once the master's connection is known to have ended.
- * A master still survives a connection break of a quarter of the normal timeout. The time that is added to
- * that quarter covers the announcement interval before the break, and the reconnection after it.
+ *
+ * The first term is the longest connection break that a master is meant to survive. The second term covers
+ * the announcement interval before the break, and the reconnection after it.
  */
 export function disconnectTimeoutMs(timers: Timers): number {
   const timeoutMs = electionTimeoutMs(timers);

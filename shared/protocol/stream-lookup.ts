@@ -161,10 +161,7 @@ export class StreamLookup {
     return { kind: 'range', from, to, count: limit, next: to + 1 };
   }
 
-  /**
-   * Returns null if the page would include a trimmed entry. Below the window, the index knows only whether
-   * the stream had entries.
-   */
+  /** Returns null if the page would include a trimmed entry. */
   private descending(stream: string, { from: asked, limit }: PageRequest, window: ReadWindow): Page | null {
     const { first, end } = window;
     const head = this.headAt(stream, Math.min(Math.max(asked ?? end, first - 1), end));

@@ -29,6 +29,7 @@ export class BrokerLink {
    * leadership that published the batch has ended.
    */
   readonly batchIds = { next: 1 };
+  /** The session is open, either with the lock or locked out. */
   private isUp = false;
   private isControlUp = false;
   private isLockedOut = false;
@@ -42,7 +43,10 @@ export class BrokerLink {
     return this.isUp || this.isControlUp;
   }
 
-  /** Whether the control connection is up, unless this node has released the lock and not taken it again. */
+  /**
+   * Whether the control connection is up. It is false from a release of the lock until this node takes the
+   * lock again.
+   */
   get hasControl(): boolean {
     return this.isControlUp && !this.released;
   }

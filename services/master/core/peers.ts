@@ -3,11 +3,13 @@
  * higher epoch makes the node step down here, before the phase sees the message. The acks, votes and reports
  * of a secondary with a foreign log are filtered out here too.
  *
- * A *rival* is another node that leads or campaigns. If the lock decides who may campaign, a master listens
- * to rivals only while it is locked out. With pre-votes, a majority can elect a master without the lock, so
- * rivals can meet at any time. A node does not vote while it is in the master's role, so two candidates could
- * wait for each other forever. The one with the lower epoch therefore becomes a secondary. If the epochs are
- * equal, the one whose name sorts last does.
+ * A *rival* is another node that leads or campaigns. Without pre-votes, only the holder of the lock may
+ * campaign, so a master listens to rivals only while another process has the lock. Promotable nodes that use
+ * pre-votes can elect a master without the lock, so rivals can meet at any time.
+ *
+ * A node does not vote while it is in the master's role, so two candidates could wait for each other forever.
+ * The one with the lower epoch therefore becomes a secondary. If the epochs are equal, the one whose name
+ * sorts last does.
  */
 import { extendsLog, isForeign } from '#protocol/identity';
 import { EPOCH_JUMP_MAX } from '#protocol/limits';

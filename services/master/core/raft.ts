@@ -27,8 +27,9 @@ import { Standby } from './phases/standby';
 import type { MasterState } from './state';
 
 /**
- * `LockYieldTimer` releases the lock when a progress number stops changing. It gets this constant while the
- * members hold another log, so that a master which may hold their log can soon take the lock.
+ * The progress value of a master that is *outnumbered*: some members hold another log, and its own followers
+ * are too few for a majority. The value never changes, so `LockYieldTimer` sees no progress and the lock is
+ * released. A master that holds the other log can then take the lock.
  */
 const OUTNUMBERED = -1;
 
@@ -50,9 +51,9 @@ export class Raft implements RaftNode {
   }
 
   /**
-   * Whether this node must hold the lock to campaign or to lead. With pre-votes, a leader or a nominated node
-   * is backed by a majority and needs no lock. A sole voter always needs the lock, because no other voter
-   * backs it.
+   * Whether this node must hold the lock to campaign or to lead. In a log whose promotable nodes use
+   * pre-votes, a leader or a nominated node is backed by a majority and needs no lock. A sole voter always
+   * needs the lock, because no other voter backs it.
    */
   get needsLock(): boolean {
     const { hasPreVotes, isNominated, log } = this.state;
@@ -119,7 +120,8 @@ export class Raft implements RaftNode {
    * epoch.
    *
    * A deposed leader also gives up the master's role or releases the lock, because two leaders would
-   * otherwise depose each other forever. It does neither while an operator's force is waiting.
+   * otherwise depose each other forever. It keeps both while an operator is waiting for this node to carry
+   * out a force.
    */
   stepDown(epoch: number, step: Step): Standby {
     this.state.highestEpochSeen = Math.max(this.state.highestEpochSeen, epoch);
@@ -130,9 +132,9 @@ export class Raft implements RaftNode {
     const { force, hasPreVotes, settings } = this.state;
     if (force.keepsLock(step.now)) return standby;
     if (hasPreVotes) standby.isSuperseded = true;
-    // A leader that has only just regained the lock keeps it, because the rival could have taken it in the
-    // meantime. The lock is also kept with QUORUM_APPEND=false, where its next holder would lead without
-    // votes and erase this node's entries.
+    // A leader that has only just regained the lock keeps it, because the rival has had its chance to take
+    // it. The lock is also kept with QUORUM_APPEND=false, where its next holder would lead without votes and
+    // erase this node's entries.
     else if (leader.hasLedUnderLock && settings.quorumAppend) this.releaseLock(step);
     return standby;
   }

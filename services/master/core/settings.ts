@@ -24,7 +24,10 @@ export interface MasterCoreSettings extends Timers, Voter {
   readonly logId: string | null;
   /** The store is in memory, and is lost when the process exits. */
   readonly inMemory: boolean;
-  /** If true, other nodes of this log may lead it too, so its configurations name all nodes. */
+  /**
+   * If true, this node is promotable. The configurations that it writes then list the master as well as the
+   * members, because any of them may lead next.
+   */
   readonly promotable?: boolean;
   /**
    * If true, this node may campaign without the lock, because it has won a pre-vote or the last master has

@@ -1,6 +1,6 @@
 /**
  * Decides when a promotable node changes its role. node.ts calls `follow` on every tick while the node is a
- * secondary, and `lead` while it has the master's role, whether elected or not.
+ * secondary (*following*), and `lead` while it has the master's role, whether elected or not (*leading*).
  *
  *     following ──no master is heard, and a majority grants its pre-vote──▶ leading, nominated
  *     following ──the last master has named this node as its successor──▶ leading, nominated
@@ -15,8 +15,10 @@
  * Safety depends on none of this. Epochs and votes decide who may accept appends (Raft §5.2), so a node that
  * tries at the wrong moment is refused. The rules only aim for one node to try, and soon:
  *
- * - A node asks for pre-votes after an election timeout, which is shorter once the master's reply queue is
- *   gone. It ignores the lock unless its pre-vote stays unanswered.
+ * - A node asks for pre-votes after an election timeout. It ignores the lock unless its pre-vote stays
+ *   unanswered.
+ * - The broker deletes the master's reply queue when the master's connection ends. The election timeout is
+ *   shorter once that queue is gone.
  * - Nodes take turns by their rank. A node that has granted a pre-vote waits for the asking node to try.
  * - A candidate's timeout does not run while votes are being synced.
  * - A node that has just connected waits longer, so that the master can return first after a broker restart.
@@ -233,7 +235,8 @@ export class Succession {
     if (canAct) this.candidacy.spentMs += now - this.candidacy.seenAt;
     this.candidacy.seenAt = now;
     const { first, most } = CANDIDATE_TIMEOUTS;
-    // A short election timeout does not lower the cap, because a catch-up takes just as long.
+    // A short election timeout does not lower the cap, because it does not shorten the time that a candidate
+    // needs to fetch missing records.
     const longestMs = most * Math.max(this.timeoutMs, DEFAULT_MS_MIN);
     return this.candidacy.spentMs >= Math.min(longestMs, this.timeoutMs * first * 2 ** this.failures);
   }
@@ -247,9 +250,10 @@ export class Succession {
     let at = this.asksForPreVotes(eligibility) ? eligibility.expiresAt : quietSince + this.timeoutMs / 2;
     if (!hasHeard) at = Math.max(at, quietSince + RETURN_INTERVALS * this.settings.heartbeatIntervalMs);
     if (successor !== null) at = Math.max(at, quietSince + SUCCESSOR_MS);
-    // A node with a full disk waits only in the first election, while it still knows a master. If all disks
-    // are full, each failed attempt would otherwise restart the wait of the node with the best log. The nodes
-    // that lack records could then take turns for ever.
+    // A full disk delays a node only while it knows the master of its epoch, that is, until the first
+    // election begins. Suppose that all disks are full and the delay applied to every election. Each failed
+    // election would restart the delay of the node with the best log, and the nodes that lack records could
+    // take turns for ever.
     if (!isVoter || (!hasSpace && hasMaster)) at += DISADVANTAGE_MS;
     return foreignAt === null ? at : Math.max(at, foreignAt + DISADVANTAGE_MS);
   }

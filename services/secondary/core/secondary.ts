@@ -130,7 +130,8 @@ export class SecondaryMachine {
       case 'diskProbed':
         return this.parts.disks.recordProbed(now);
       case 'dropped':
-        // A drop with an `exactIndex` may have completed a purge, which the next heartbeat reports.
+        // A purge drops the records up to an `exactIndex`. The heartbeat reports a completed purge, so it is
+        // sent early.
         if (event.exactIndex !== undefined) reporter.hurry();
         return this.parts.log.recordDropped(event);
       case 'snapshotTaken':
@@ -164,7 +165,8 @@ export class SecondaryMachine {
       this.nextCommitSaveAt = now + SAVE_COMMIT_MS;
       ballot.saveCommit(out);
       if (this.view.matchesMaster && integrity.agrees) log.followTrimPoint(out);
-      // A secondary has no followers that it would have to keep trimmed records for (`isHeld`).
+      // `isHeld` asks whether all followers hold a record, so that it may be dropped. A secondary has no
+      // followers to wait for.
       log.drop({ now, hasSpace: reporter.hasSpace, isHeld: () => true }, out);
     }
     if (!session.connected || session.lockedOut || !reporter.isHeartbeatDue(now)) return;

@@ -36,8 +36,8 @@ interface EpochEnd {
 }
 
 /**
- * The placeholder for a trim record that a later trim supersedes. A store's base keeps only the index of such
- * a record, because no release reads its fields.
+ * The placeholder for a trim record that a later trim supersedes. When a store saves the outline of its
+ * dropped records, it keeps only the index of such a record, because no release reads its fields.
  */
 type SupersededTrim = { readonly control?: never; readonly forced?: never };
 
@@ -213,8 +213,9 @@ export class LogOutline {
   /** Returns the index of the entry with this seq, or null if there is no such entry. */
   indexOf(seq: number): number | null {
     if (seq < 1 || seq > this.lastSeq) return null;
-    // The index is the seq plus the number of control records before the entry, which the search finds.
-    // `position.index - middle` is the seq of the first entry after that control record.
+    // The index is the seq plus the number of control records before the entry, which the search finds. The
+    // control record at `middle` has `middle` others before it, so the next entry has the seq
+    // `position.index - middle`.
     let low = 0;
     let high = this.controls.length;
     while (low < high) {
@@ -271,9 +272,9 @@ export class LogOutline {
   }
 
   /**
-   * Returns the highest seq below `seq` that may have been input for a consumer (bookkeeping.ts), according
-   * to the trim records. Uncommitted trim records count too, because the entries that they describe are
-   * committed.
+   * Returns the highest seq below `seq` whose entry may have been input for a consumer rather than
+   * bookkeeping (bookkeeping.ts). The entries may be gone, so the answer comes from the trim records.
+   * Uncommitted trim records count too, because the entries that they describe are committed.
    */
   lastInputBelow(seq: number): number {
     let lastInput = seq - 1;
@@ -393,7 +394,7 @@ export class LogOutline {
   }
 }
 
-/** Returns the facts as a store's base keeps them: every trim but the last is reduced to its index. */
+/** Returns the facts with every trim but the last reduced to its index (`SupersededTrim`). */
 export function withoutSupersededTrims(facts: OutlineFacts): OutlineFacts {
   const last = facts.controls.findLast(({ control }) => control.control === 'trim');
   const controls = facts.controls.map((position) =>

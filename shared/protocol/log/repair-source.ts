@@ -37,7 +37,8 @@ export function answerRepair(fetch: MessageOf<'fetch'>, to: string | null, facts
     commit: 0,
     ...(fetch.probe && { probed: facts.node }),
   } as const;
-  // The answer stops at the end of the wanted record's epoch, because the two logs may diverge after it.
+  // A probe asks for an answer without records. Any other answer stops at the end of the wanted record's
+  // epoch, because the two logs may diverge after it.
   const lastIndex = fetch.probe ? from - 1 : outline.endOfEpoch(expects.lastEpoch).index;
   return [{ do: 'serve', to: fetch.answerTo ?? to, node, header, lastIndex, limit, withChecksum }];
 }

@@ -1,6 +1,6 @@
 /**
- * Decides what happens to a client's append: it adds new entries, waits for entries that are already in the
- * log, or is rejected. master.ts also passes in each `await`, which asks for a stronger write concern of an
+ * Decides whether a client's append adds new entries, waits for entries that are already in the log, or is
+ * rejected. master.ts also passes in each `await`, with which a client waits until more nodes hold an
  * existing entry.
  *
  *     append ─▶ idempotency.ts: are its ids known?
@@ -15,9 +15,11 @@
  *
  * The core does no I/O. A request that needs stored records is therefore *paused*: the core emits `load`, and
  * decides the request again when the driver reports `loaded`. A large append also pauses between its slices
- * (draft.ts), with a `load` of no records. A paused request belongs to no leadership, so it is not answered
- * when a leadership ends, but is decided when it resumes. If its entry was in the log before the pause, a
- * refusal says `stored: 'unknown'`, because the next leader may keep or truncate that entry.
+ * (draft.ts), with a `load` of no records.
+ *
+ * The leadership may end during a pause. The request is not answered then, but is decided when it resumes.
+ * If it had found its entry in the log before the pause, a refusal says `stored: 'unknown'`, because the next
+ * leader may keep or truncate that entry.
  *
  * Independent appends may share one event (`separate`), which is much cheaper than an event for each.
  * `takePrefix` decides as many of them as have the same outcome, and the driver submits the rest again.
@@ -274,7 +276,7 @@ export class Admission {
         return answer(request, { outcome: 'trimmed', ...entries, compared }, step);
       }
       case 'unfinished':
-        // Some id of this large append is not new, and slices remain. The next step needs no records yet.
+        // This large append has an id that is not new. It pauses before the next slice of ids is looked up.
         return this.load(undecided, [], step);
       case 'unread':
         return this.load(undecided, verdict.indexes, step);

@@ -7,8 +7,8 @@
  *
  * - The predecessor was accepted as a whole.
  * - No later request of the producer has been accepted first.
- * - If either request is *fail-stop*, the predecessor had no invalid line, which is a line that the adapter
- *   rejected. A fail-stop request allows no line to be appended after a line that failed.
+ * - If either request is fail-stop, the predecessor had no *invalid line*. Such a line is rejected by the
+ *   HTTP layer, and never reaches the core.
  *
  * The predecessor is a request and not an entry's id, because an id may have been in the log for a long time,
  * and an invalid line never gets there.

@@ -6,9 +6,9 @@
  * A log leaves traces in two places: its records on the nodes' disks, and its entries exchange at the broker,
  * which only a leader declares. A broker without that exchange is *fresh*. The rules are:
  *
- * - In every mode, no node that was heard may hold a log, under any node name. A node that holds a log says
- *   so in every message, and connected nodes get time to answer first. Once such a node was heard, a fresh
- *   broker is no longer evidence.
+ * - In every mode, a node that holds a log prevents the bootstrap, even if it is not a member. Such a node
+ *   names its log in every message, and connected nodes get time to answer first. Once such a node was heard,
+ *   a fresh broker is no longer evidence.
  * - `auto`: the broker must be fresh. It may be fresh because it lost its data, so enough secondaries to form
  *   a majority with this master must also have answered the vote request as blank.
  * - `auto`, in memory: such a log ends when all of its nodes have restarted. So the broker need not be fresh
@@ -18,10 +18,10 @@
  *   node that is up. `rlog force --new` follows the same rule.
  * - `never` (a log id in `LOG_ID`, or a standby): the master bootstraps no log by itself.
  *
- * In `auto`, a second log needs three things at once: this master's disk is lost, the broker's data is lost,
- * and enough blank nodes answer while the nodes with the log are away. Those blank nodes have lost the log
- * too, or never received it because the log is still being set up (`young` in `/health`). A log id in
- * `LOG_ID` excludes this case.
+ * `auto` can still bootstrap a second log by mistake if three things happen at once: this master's disk is
+ * lost, the broker's data is lost, and enough blank nodes answer while the nodes with the log are away. Those
+ * blank nodes have lost the log too, or never received it because the log is still being set up (`young` in
+ * `/health`). A log id in `LOG_ID` excludes this case.
  *
  * A crash during a bootstrap is harmless, because the exchange is declared only once the first configuration
  * is durable. The restarted master therefore finds either a fresh broker or a log of its own.

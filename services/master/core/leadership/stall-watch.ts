@@ -1,7 +1,7 @@
 /**
  * Detects that a leader is *stalled*, which means that it cannot commit. Either it hears no majority
- * (check-quorum, Raft thesis §6.2), or its disk completes no sync. Only a log with pre-votes uses this watch,
- * because there another node can replace the leader without the lock.
+ * (check-quorum, Raft thesis §6.2), or its disk completes no sync. Only promotable nodes that use pre-votes
+ * have this watch, because they can replace a leader without the lock.
  *
  * A stalled master does not step down, because it must still report `no-quorum` and accept a force. Instead
  * it marks its announcements as `stalled`, so that the election timers of the other nodes expire. The master
@@ -27,8 +27,8 @@ const REPORT_MS = 60_000;
 interface Watched {
   readonly log: Pick<ReplicaLog, 'isIdle' | 'durableIndex' | 'pendingBytes'>;
   /**
-   * `majorityHeardAt` returns the time at which a majority of the voters was last heard: the oldest of the
-   * last messages of the most recently heard majority. This node counts as heard now.
+   * `majorityHeardAt` returns the latest time since which every voter of some majority has been heard. This
+   * node counts as heard now.
    */
   readonly members: { majorityHeardAt(now: number): number };
 }
@@ -47,7 +47,10 @@ export class StallWatch {
   private isBusy = false;
   /** How long the pending write has waited without any progress of the store. */
   private storingMs = 0;
-  /** The time at which the leader becomes unheard, unless it has heard the members since the last check. */
+  /**
+   * The time at which the leader becomes unheard if no further message arrives. It is cached, and recomputed
+   * when it is near.
+   */
   private heardUntil = 0;
   private tickedAt = 0;
   /** The store's progress at the last check, and the time since which it has not changed. */

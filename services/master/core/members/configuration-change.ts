@@ -11,8 +11,8 @@
  * - A former master that is now a standby loses its vote only after the lost stores have lost theirs,
  *   because the standby can still take over.
  * - A voter is removed only if the remaining live voters can commit the change. A configuration takes effect
- *   when it is appended, so the log would otherwise stop, and only the removed node might still hold the
- *   former configuration.
+ *   as soon as it is appended, so the log would otherwise stop. The removed node might then be the only one
+ *   that still has the former configuration.
  * - The voters do not stay at an even number while more members are to come. Two voters tolerate no more
  *   failures than one, and the log stops if either of them fails.
  */

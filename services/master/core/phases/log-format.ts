@@ -2,8 +2,8 @@
  * Decides when a log moves to format 3, which adds streams: at bootstrap, or when an operator upgrades it.
  *
  * A format record marks the change. Nodes of older releases cannot decode that record and stop replicating
- * there, so it is not written while such a node is known. An upgrade considers the current and the wanted
- * members.
+ * there, so it is not written while such a node is known. An upgrade considers the current members, and
+ * those that are yet to be added (`wanted`).
  */
 import type { LogFormat } from '#protocol/record';
 import { trace } from '#protocol/trace';
@@ -41,7 +41,7 @@ export function upgradeLog(
   const unconfirmed = [...all].filter((node) => !membership.table.knowsStreams(node));
   if (isNew && unconfirmed.length > 0) return answer({ outcome: 'not-known', nodes: unconfirmed });
   // Even an uncommitted format record rules out a downgrade, so it is not written while appends are refused.
-  // An overload is the exception.
+  // A refusal as `overloaded` does not prevent the upgrade.
   if (refusal !== null && refusal.problem !== 'overloaded') return answer(refusal);
   if (isNew) out.push(trace('warn', 'log.upgrading', { format: 3 }));
   return leadership.upgrade(request, out);

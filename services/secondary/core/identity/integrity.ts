@@ -22,7 +22,7 @@ interface IntegrityParts {
   readonly node: string;
   readonly outline: OutlineView;
   readonly log: Pick<ReplicaLog, 'baseIndex'>;
-  /** The ballot. Its `sender` is the current epoch, reign and log, which every fetch names. */
+  /** `sender` holds the epoch, reign and log that this node follows, which every fetch must name. */
   readonly following: { readonly sender: Sender };
 }
 
