@@ -143,7 +143,8 @@ export class StreamLookup {
     const to = outline.indexOf(scan.to);
     const { baseIndex } = index;
     if (from === null || to === null || to <= baseIndex) return [];
-    if (from <= baseIndex && (index.streamAt(stream, baseIndex)?.index ?? 0) >= from) return [];
+    const hasDroppedEntry = from <= baseIndex && (index.streamAt(stream, baseIndex)?.index ?? 0) >= from;
+    if (hasDroppedEntry) return [];
     const postings = index.streamPostings(stream, { ...scan, from: Math.max(from, baseIndex + 1), to });
     return postings.map((posting) => outline.seqAt(posting.index));
   }
@@ -164,7 +165,10 @@ export class StreamLookup {
   /** Returns null if the page would include a trimmed entry. */
   private descending(stream: string, { from: asked, limit }: PageRequest, window: ReadWindow): Page | null {
     const { first, end } = window;
-    const head = this.headAt(stream, Math.min(Math.max(asked ?? end, first - 1), end));
+    // No lookup is possible below the last trimmed seq. A read from further down therefore counts as trimmed
+    // if the stream has any trimmed entry.
+    const highestSeq = Math.min(Math.max(asked ?? end, first - 1), end);
+    const head = this.headAt(stream, highestSeq);
     if (head.version === 0) return EMPTY_PAGE;
     const count = Math.min(limit ?? head.version, head.version);
     const oldest = head.version - count + 1;

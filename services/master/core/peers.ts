@@ -94,7 +94,8 @@ function recordMember({ state, leader }: Raft, message: MemberMessage, received:
   const { replyTo, mayBeOvertaken = false } = received;
   const isReport = message.type === 'heartbeat' || message.type === 'join';
   table.recordHeard(now, message, out);
-  if (replyTo !== null) state.inboxes.record(now, message.node, replyTo, !isReport);
+  const isAnswer = !isReport;
+  if (replyTo !== null) state.inboxes.record(now, message.node, replyTo, isAnswer);
   if (!isReport) return;
   const { node, store } = message;
   if (message.type === 'join') {
@@ -146,10 +147,10 @@ function fromLeader(raft: Raft, message: MessageOf<'announce'>, step: Step): voi
   const isLaterBranch = extendsLog(log, identity);
   const isLaterEpoch = log === identity && epoch > own;
   // A candidate does not give way to a stalled leader of its own epoch, because that leader cannot commit.
-  const hasWonOwnEpoch = log === identity && epoch === own && !isLeader && stalled !== true;
+  const isLostElection = log === identity && epoch === own && !isLeader && stalled !== true;
   if (isLaterEpoch || (isLaterBranch && isLeader)) raft.stepDown(epoch, step);
   if (isLaterBranch) raft.adoptLog(log, step);
-  if (hasPreVotes && (isLaterBranch || isLaterEpoch || hasWonOwnEpoch)) raft.becomeFollower(epoch, step);
+  if (hasPreVotes && (isLaterBranch || isLaterEpoch || isLostElection)) raft.becomeFollower(epoch, step);
 }
 
 function recordLockOwner({ state }: Raft, message: MessageOf<'announce'>, step: Step): void {

@@ -98,12 +98,12 @@ export class SecondaryMachine {
     switch (event.type) {
       case 'up':
         session.becomeUp();
-        this.restartTimer(now, false);
+        this.restartTimer(now, { isBlocked: false });
         return reporter.join(now, out);
       case 'down':
         return this.down();
       case 'blocked':
-        return this.restartTimer(now, event.blocked);
+        return this.restartTimer(now, { isBlocked: event.blocked });
       case 'preVote':
         return this.askForPreVotes(now, event.random, out);
       case 'queueProbed':
@@ -153,9 +153,9 @@ export class SecondaryMachine {
     this.parts.master.disconnect();
   }
 
-  private tick(now: number, inHand: number, out: SecondaryEffect[]): void {
+  private tick(now: number, heldBackBatches: number, out: SecondaryEffect[]): void {
     const { session, integrity, ballot, reporter, master, timer, log } = this.parts;
-    this.replication.inHand = inHand;
+    this.replication.inHand = heldBackBatches;
     master.expireAddress(now);
     if (session.connected) integrity.tick(now, out);
     // A failover may be near, so the commit index is saved early. Otherwise the vote could have to wait for
@@ -184,7 +184,7 @@ export class SecondaryMachine {
     if (this.parts.session.connected) this.parts.reporter.join(now, out, to);
   }
 
-  private restartTimer(now: number, isBlocked: boolean): void {
+  private restartTimer(now: number, { isBlocked }: { readonly isBlocked: boolean }): void {
     this.parts.timer.restart(now, isBlocked);
     this.parts.preVote.cancel();
   }
@@ -205,7 +205,9 @@ export class SecondaryMachine {
     master.recordAddress(now, replyTo);
     timer.recordReplyQueue(now, replyTo);
     const storing = message.type === 'announce' ? message.storing : undefined;
-    timer.hear(now, message, storing !== undefined && disks.excuses(now, storing, out));
+    // A master's slow write is excused if a timed write shows that this node's disk is not much faster.
+    const isStallExcused = storing !== undefined && disks.excuses(now, storing, out);
+    timer.hear(now, message, isStallExcused);
     // The pre-vote ends only if the timer was restarted, which a stalled master's announcement may not do.
     if (timer.quietSince >= now) preVote.cancel();
   }
@@ -231,9 +233,9 @@ export class SecondaryMachine {
   ): void {
     const { preVote, timer, ballot, integrity, reporter, log, self } = this.parts;
     if (to === null || node === self.node || !integrity.agrees) return;
-    const isAhead = end !== undefined && !isAtLeastAsUpToDate(endOf(end), log.outline.last);
+    const isOwnLogAhead = end !== undefined && !isAtLeastAsUpToDate(endOf(end), log.outline.last);
     const mayLead = reporter.ability.canLead === true && eligibilityOf(this.parts)?.isVoter === true;
-    const granted = timer.isMasterLost(now) && preVote.grants(now, node, isAhead && mayLead);
+    const granted = timer.isMasterLost(now) && preVote.grants(now, node, isOwnLogAhead && mayLead);
     out.push({ do: 'send', to, message: { type: 'prevoted', ...ballot.sender, ...self, round, granted } });
   }
 

@@ -24,9 +24,9 @@ export interface SourceFacts {
  */
 export function answerRepair(fetch: MessageOf<'fetch'>, to: string | null, facts: SourceFacts): FetchEffect[] {
   const { outline, baseIndex } = facts;
-  const { epoch, reign, log, node, from, limit, expects, withChecksum = false } = fetch;
-  if (to === null || expects === undefined || fetch.repair?.node !== facts.node) return [];
-  if (facts.isSuspect || isForeign(log, outline.identity) || !outline.has(endOf(expects))) return [];
+  const { epoch, reign, log, node, from, limit, expects: wanted, withChecksum = false } = fetch;
+  if (to === null || wanted === undefined || fetch.repair?.node !== facts.node) return [];
+  if (facts.isSuspect || isForeign(log, outline.identity) || !outline.has(endOf(wanted))) return [];
   const sender = { epoch, reign, log };
   if (from <= baseIndex) return [{ do: 'send', to, message: { type: 'trimmed', ...sender, baseIndex } }];
   const previous = { prevIndex: from - 1, prevEpoch: fetch.lastEpoch, prevReign: fetch.lastReign };
@@ -39,6 +39,6 @@ export function answerRepair(fetch: MessageOf<'fetch'>, to: string | null, facts
   } as const;
   // A probe asks for an answer without records. Any other answer stops at the end of the wanted record's
   // epoch, because the two logs may diverge after it.
-  const lastIndex = fetch.probe ? from - 1 : outline.endOfEpoch(expects.lastEpoch).index;
+  const lastIndex = fetch.probe ? from - 1 : outline.endOfEpoch(wanted.lastEpoch).index;
   return [{ do: 'serve', to: fetch.answerTo ?? to, node, header, lastIndex, limit, withChecksum }];
 }

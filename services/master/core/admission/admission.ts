@@ -185,7 +185,7 @@ export class Admission {
 
   /** Refuses all paused requests, because this master is shutting down. */
   end(step: AdmissionStep): void {
-    for (const { event } of this.paused.values()) this.refuseWait(event.request, step);
+    for (const { event } of this.paused.values()) this.refuseMaybeStored(event.request, step);
     this.paused.clear();
   }
 
@@ -216,11 +216,13 @@ export class Admission {
     // During a shutdown the store may already be closed, so no id is looked up.
     const end = this.master.isStopping ? 0 : sliceEnd(entries, 0);
     const ids = new Set<string>();
+    // The `stored` field of a refusal depends on whether the entry has an id. So either all entries of the
+    // prefix have distinct ids, or none has an id.
+    const hasAllIdsOrNone = ({ id }: NewEntry, count: number): boolean =>
+      id === null ? ids.size === 0 : ids.add(id).size === count;
     return (entry, at) =>
       at < end &&
-      // The `stored` field of a refusal depends on whether the entry has an id. So either all entries of the
-      // prefix have distinct ids, or none has an id.
-      (entry.id === null ? ids.size === 0 : ids.add(entry.id).size === at + 1) &&
+      hasAllIdsOrNone(entry, at + 1) &&
       this.master.sizeLimit.takes(entry, entries.length) &&
       isNew(entry, this.knownIds);
   }
@@ -245,18 +247,19 @@ export class Admission {
   /**
    * Rejects the request if its write concern exceeds the number of nodes, and returns whether it was
    * rejected.
-   * @param fate Has `stored: true` if the answer should say that an earlier attempt stored the entries.
+   * @param storedField Has `stored: true` if the answer should say that an earlier attempt stored the entries.
    */
-  private refuseConcern(event: Append | Await, fate: { readonly stored?: true }, step: AdmissionStep): boolean {
+  private refuseConcern(event: Append | Await, storedField: { readonly stored?: true }, step: AdmissionStep): boolean {
     const unsatisfiable = this.master.unsatisfiable(event.writeConcern);
-    if (unsatisfiable !== null) this.reject(event, { outcome: 'unsatisfiable', ...unsatisfiable, ...fate }, step);
+    if (unsatisfiable !== null)
+      this.reject(event, { outcome: 'unsatisfiable', ...unsatisfiable, ...storedField }, step);
     return unsatisfiable !== null;
   }
 
   private decideAppend(event: Append, undecided: Undecided, step: AdmissionStep): void {
     const { request, entries } = event;
     // During a shutdown the store may already be closed, so the ids cannot be looked up.
-    if (this.master.isStopping && hasIds(event)) return this.refuseWait(request, step);
+    if (this.master.isStopping && hasIds(event)) return this.refuseMaybeStored(request, step);
     const drafted = undecided.draft === null ? null : this.advance(event, undecided.draft, undecided.read, step);
     if (drafted === 'paused') return this.pause(undecided, [], step);
     const isInOrder = this.admitOrder(event, undecided);
@@ -272,14 +275,14 @@ export class Admission {
       }
       case 'trimmed': {
         const { first, last, compared } = verdict;
-        const entries = { first: first.seq, seq: last.seq, id: last.id };
-        return answer(request, { outcome: 'trimmed', ...entries, compared }, step);
+        const range = { first: first.seq, seq: last.seq, id: last.id };
+        return answer(request, { outcome: 'trimmed', ...range, compared }, step);
       }
       case 'unfinished':
         // This large append has an id that is not new. It pauses before the next slice of ids is looked up.
-        return this.load(undecided, [], step);
+        return this.pauseAsKnown(undecided, [], step);
       case 'unread':
-        return this.load(undecided, verdict.indexes, step);
+        return this.pauseAsKnown(undecided, verdict.indexes, step);
       case 'unreadable':
         return answer(request, { outcome: 'unreadable' }, step);
       case 'id-conflict':
@@ -307,6 +310,7 @@ export class Admission {
       return isNewSoFar ? 'paused' : verdict;
     }
     if (draft.versions === null) {
+      // The producer's order is checked later, in the step that appends the entries.
       const verdict = this.verdictIfNew(event, true, step.now);
       // The ids are new, but the append is rejected. The caller repeats the check and sends the answer.
       if (verdict.outcome !== 'admitted') return { is: 'new' };
@@ -331,16 +335,17 @@ export class Admission {
     const { now, leadership, out } = step;
     const { request } = event;
     if (!mayBeStale(outcome, master.commit)) return answer(request, outcome, step);
-    const fate = event.type === 'append' && hasIds(event) ? ({ stored: 'unknown' } as const) : {};
+    const storedField = event.type === 'append' && hasIds(event) ? ({ stored: 'unknown' } as const) : {};
     const canConfirm = master.isAuthoritative && master.hasEnoughVoters && !master.isStopping;
     const refusal = canConfirm ? null : master.refusal(now);
-    if (refusal !== null) return answer(request, { ...refusal, ...fate }, step);
+    if (refusal !== null) return answer(request, { ...refusal, ...storedField }, step);
     // A request is normally refused if its read round times out. The producer would then retry, and the retry
     // could land behind its later appends. So an ordered append with an unmet condition waits for the round
     // until its client gives up.
-    const isOrdered = event.type === 'append' && event.order !== undefined && isUnmetCondition(outcome) && !isExpired;
+    const hasNoDeadline =
+      event.type === 'append' && event.order !== undefined && isUnmetCondition(outcome) && !isExpired;
     leadership?.answerConfirmed(
-      { result: { do: 'answer', request, answer: outcome }, since: now, fate, isOrdered },
+      { result: { do: 'answer', request, answer: outcome }, since: now, fate: storedField, isOrdered: hasNoDeadline },
       out,
     );
   }
@@ -348,6 +353,7 @@ export class Admission {
   /** Returns the answer to an append whose ids conflict, are reserved, or are only partly known. */
   private answerToClash({ entries }: Append, clash: Clash, now: number): AppendAnswer {
     const { master } = this;
+    // If the append may be a retry of entries that were erased since, `erased` holds their seqs.
     const erased = clash.is === 'id-conflict' ? clash.erased : undefined;
     const isCommitted = clash.is !== 'id-reserved' && (erased?.last ?? clash.seq) <= master.commit;
     // A conflict with a committed entry holds under every master, so even a replaced master may report it.
@@ -390,7 +396,7 @@ export class Admission {
     if (index === null) return answer(request, refusal ?? { outcome: 'no-such-entry' }, step);
     // The answer names the entry's id, so the record has to be loaded.
     const record = undecided.read.get(index);
-    if (record === undefined) return this.load(undecided, [index], step);
+    if (record === undefined) return this.pauseAsKnown(undecided, [index], step);
     this.wait(undecided, { first: seq, seq, id: record.id ?? '' }, step);
   }
 
@@ -453,12 +459,12 @@ export class Admission {
     const { request, writeConcern } = event;
     const { leadership, out } = step;
     if (this.master.isStopping || leadership?.clients.await({ request, writeConcern, ...entries }, out) !== true)
-      return this.refuseWait(request, step);
+      return this.refuseMaybeStored(request, step);
     if (isExpired) leadership.clients.timeOut(request, out);
   }
 
   /** Refuses a request whose entries may have been stored by an earlier attempt. */
-  private refuseWait(request: number, step: AdmissionStep): void {
+  private refuseMaybeStored(request: number, step: AdmissionStep): void {
     const { now } = step;
     const refusal =
       this.master.refusal(now) ??
@@ -470,7 +476,7 @@ export class Admission {
    * Pauses a request that has found one of its entries in the log, and asks the driver for the records at
    * `indexes`.
    */
-  private load(undecided: Undecided, indexes: readonly number[], step: AdmissionStep): void {
+  private pauseAsKnown(undecided: Undecided, indexes: readonly number[], step: AdmissionStep): void {
     undecided.wasKnown = true;
     this.pause(undecided, indexes, step);
   }

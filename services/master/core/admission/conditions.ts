@@ -96,10 +96,13 @@ export class Conditions {
     const versions: (number | undefined)[] = [];
     for (const entry of entries) {
       const { stream, expectedVersion, position = 0 } = entry;
-      if (!mayShare(entry, versions.length) || !(isUpgraded || isPlainContent(entry)) || position > commit) break;
+      if (!mayShare(entry, versions.length)) break;
+      const fitsFormat = isUpgraded || isPlainContent(entry);
+      if (!fitsFormat || position > commit) break;
+      // Each entry is an append of its own, so it is line 1.
       const tally = stream === undefined ? undefined : this.expect(stream, expectedVersion, 1, tallies);
       if (tally !== undefined && 'outcome' in tally) break;
-      versions.push(tally && ++tally.version);
+      versions.push(tally === undefined ? undefined : ++tally.version);
     }
     return { outcome: 'admitted', versions };
   }

@@ -25,15 +25,15 @@ interface Leader {
 export function historyRefusal({ holds, order }: Append, master: Leader, now: number): Refused | null {
   const follows = order?.follows ?? null;
   const missingToken = holds?.find((each) => !isHeld(each, master.outline));
-  const missing =
-    missingToken ?? (follows === null || hasPredecessor(follows, holds ?? [], master.outline) ? null : follows);
+  const missing = missingToken ?? missingPredecessor(follows, holds ?? [], master.outline);
   if (missing === null) return null;
   const entry = `entry ${missing.seq} of epoch ${missing.epoch}`;
   if (isAhead(missing, master.outline.identity, master.epoch.epoch)) {
     const detail = `This master is behind ${entry}, which the producer has seen.`;
     return { ...refused('recovering', detail, master.situation(now)), stored: 'unknown' };
   }
-  const problem = missingToken === undefined || order?.isFailStop === true ? 'predecessor-lost' : 'other-history';
+  const breaksProducerOrder = missingToken === undefined || order?.isFailStop === true;
+  const problem = breaksProducerOrder ? 'predecessor-lost' : 'other-history';
   const detail = `The ${entry} is not in this log: a failover or a restore dropped it, or it belongs to another log.`;
   return refused(problem, detail, master.situation(now));
 }
@@ -44,19 +44,25 @@ function isHeld(position: Position, outline: OutlineView): boolean {
 }
 
 /**
- * Returns whether the log holds the producer's previous entry.
+ * Returns `follows`, the producer's previous entry, if the log lacks that entry, and null otherwise.
  *
  * An erasure rewrites the log under a new id, and raises the epoch of every entry by one. If a token names
  * such a former log, the entry is therefore also looked up with its epoch raised by the number of erasures
  * since.
  */
-function hasPredecessor(follows: Position, tokens: readonly Position[], outline: OutlineView): boolean {
-  if (isHeld(follows, outline)) return true;
+function missingPredecessor(
+  follows: Position | null,
+  tokens: readonly Position[],
+  outline: OutlineView,
+): Position | null {
+  if (follows === null || isHeld(follows, outline)) return null;
   const { seq, epoch = 0 } = follows;
-  return tokens.some(({ log = '' }) => {
+  const isHeldAfterErasure = tokens.some(({ log = '' }) => {
     const at = outline.formerLogs.indexOf(logIdOf(log));
-    return at >= 0 && isInOutline({ seq, epoch: epoch + outline.formerLogs.length - at }, outline);
+    const erasuresSince = outline.formerLogs.length - at;
+    return at >= 0 && isInOutline({ seq, epoch: epoch + erasuresSince }, outline);
   });
+  return isHeldAfterErasure ? null : follows;
 }
 
 /** Returns whether the position is from a later epoch or branch than this master's. */

@@ -21,7 +21,7 @@ const CLOSING_MS = 5_000;
 /** The time that the successor has to answer. */
 const HEARING_MS = 2_000;
 
-interface Order {
+interface Attempt {
   readonly request: number;
   readonly to: Voter;
   /** The deadline of the current state, hearing or closing. */
@@ -32,31 +32,31 @@ interface Order {
 
 /** At most one handover is under way at a time. Times are in milliseconds. */
 export class Handover {
-  private order: Order | null = null;
+  private attempt: Attempt | null = null;
   private isOver = false;
 
   /** The node that is to lead next, or null if no handover is under way. */
   get successor(): Voter | null {
-    return this.order?.to ?? null;
+    return this.attempt?.to ?? null;
   }
 
   /** Begins a handover. Returns false if one is already under way. */
-  begin(now: number, order: Omit<Order, 'until'>): boolean {
-    if (this.order !== null) return false;
-    this.order = { ...order, until: now + HEARING_MS };
+  begin(now: number, attempt: Omit<Attempt, 'until'>): boolean {
+    if (this.attempt !== null) return false;
+    this.attempt = { ...attempt, until: now + HEARING_MS };
     return true;
   }
 
   /** Whether the successor has yet to answer. Appends continue meanwhile. */
   get awaitsSuccessor(): boolean {
-    return this.order !== null && this.order.round !== null;
+    return this.attempt !== null && this.attempt.round !== null;
   }
 
   /** Moves from hearing to closing if the successor has answered. Returns true only when it does so. */
   takeAnswer(now: number, hasAnswered: (to: Voter, round: number) => boolean): boolean {
-    const { order } = this;
-    if (order === null || order.round === null || !hasAnswered(order.to, order.round)) return false;
-    this.order = { ...order, round: null, until: now + CLOSING_MS };
+    const { attempt } = this;
+    if (attempt === null || attempt.round === null || !hasAnswered(attempt.to, attempt.round)) return false;
+    this.attempt = { ...attempt, round: null, until: now + CLOSING_MS };
     return true;
   }
 
@@ -69,11 +69,11 @@ export class Handover {
     now: number,
     isReady: boolean,
   ): { readonly request: number; readonly to: string; readonly isReady: boolean } | null {
-    const { order } = this;
-    if (order === null || this.isOver || (!isReady && now < order.until)) return null;
+    const { attempt } = this;
+    if (attempt === null || this.isOver || (!isReady && now < attempt.until)) return null;
     if (isReady) this.isOver = true;
-    else this.order = null;
-    return { request: order.request, to: order.to.node, isReady };
+    else this.attempt = null;
+    return { request: attempt.request, to: attempt.to.node, isReady };
   }
 
   /**
@@ -81,9 +81,9 @@ export class Handover {
    * any.
    */
   end(): number | null {
-    const { order, isOver } = this;
-    this.order = null;
+    const { attempt, isOver } = this;
+    this.attempt = null;
     this.isOver = false;
-    return isOver ? null : (order?.request ?? null);
+    return isOver ? null : (attempt?.request ?? null);
   }
 }

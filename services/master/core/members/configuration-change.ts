@@ -41,9 +41,10 @@ export function nextConfiguration(
   { forced: _, ...configuration }: MembersControl,
   wanted: WantedConfiguration,
 ): MembersControl | null {
-  const candidates = candidatesOf(wanted);
-  const live = candidatesOf({ ...wanted, members: [...configuration.members, ...wanted.members] });
-  const canCommit = (voters: readonly Voter[]) => isMajority(voters, (voter) => includesVoter(live, voter));
+  const liveWanted = liveStoresOf(wanted);
+  const liveCurrentOrWanted = liveStoresOf({ ...wanted, members: [...configuration.members, ...wanted.members] });
+  const canCommit = (voters: readonly Voter[]) =>
+    isMajority(voters, (voter) => includesVoter(liveCurrentOrWanted, voter));
   const removed = configuration.members.find((node) => !wanted.members.includes(node));
   if (removed !== undefined) {
     const reduced = withoutMember(configuration, removed, wanted.self);
@@ -53,8 +54,8 @@ export function nextConfiguration(
   if (added.length > 0) return withMembers(configuration, added);
   // A node gets a vote only after its former store has lost its own. Two stores of one node would raise the
   // majority, although only one of them can be up.
-  const missing = candidates.filter((each) => !configuration.voters.some(({ node }) => node === each.node));
-  const replaced = configuration.voters.filter((voter) => isReplaced(voter, candidates));
+  const missing = liveWanted.filter((each) => !configuration.voters.some(({ node }) => node === each.node));
+  const replaced = configuration.voters.filter((voter) => isReplaced(voter, liveWanted));
   for (const obsolete of [...replaced, ...configuration.voters.filter((voter) => isOutside(voter, wanted))]) {
     const voters = configuration.voters.filter((voter) => voter !== obsolete);
     if (canCommit(voters)) return { ...configuration, voters };
@@ -116,8 +117,8 @@ function withMembers({ removed = [], ...configuration }: MembersControl, added: 
  * Returns whether the voter's store is lost, which is certain once its node has caught up with a different
  * store.
  */
-function isReplaced(voter: Voter, candidates: readonly Voter[]): boolean {
-  return candidates.some((each) => each.node === voter.node && !sameVoter(each, voter));
+function isReplaced(voter: Voter, liveWanted: readonly Voter[]): boolean {
+  return liveWanted.some((each) => each.node === voter.node && !sameVoter(each, voter));
 }
 
 /** Returns whether the voter is neither this node nor a wanted member. A former master is such a voter. */
@@ -129,13 +130,13 @@ function isOutside({ node }: Voter, { self, members }: WantedConfiguration): boo
  * Returns the stores that are fit to vote: this master's, and those of the members that are up and have
  * caught up.
  */
-function candidatesOf({ self, members, caughtUp }: WantedConfiguration): Voter[] {
-  const candidates = [self];
+function liveStoresOf({ self, members, caughtUp }: WantedConfiguration): Voter[] {
+  const stores = [self];
   for (const node of members) {
     const store = caughtUp(node);
-    if (store !== null) candidates.push({ node, store });
+    if (store !== null) stores.push({ node, store });
   }
-  return candidates;
+  return stores;
 }
 
 /** Returns whether adding `more` voters gives an even number of voters while some node still has no vote. */

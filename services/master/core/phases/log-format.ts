@@ -36,13 +36,13 @@ export function upgradeLog(
   const { request, refusal } = event;
   const answer = (upgrade: Upgrade): void => void out.push({ do: 'reply', to: 'upgrade', request, reply: upgrade });
   if (log.outline.formatAt(log.commitIndex) === 3) return answer({ outcome: 'done' });
-  const isNew = log.outline.formatIndex === null;
+  const lacksFormatRecord = log.outline.formatIndex === null;
   const all = new Set([...membership.members, ...membership.wanted]);
   const unconfirmed = [...all].filter((node) => !membership.table.knowsStreams(node));
-  if (isNew && unconfirmed.length > 0) return answer({ outcome: 'not-known', nodes: unconfirmed });
+  if (lacksFormatRecord && unconfirmed.length > 0) return answer({ outcome: 'not-known', nodes: unconfirmed });
   // Even an uncommitted format record rules out a downgrade, so it is not written while appends are refused.
   // A refusal as `overloaded` does not prevent the upgrade.
   if (refusal !== null && refusal.problem !== 'overloaded') return answer(refusal);
-  if (isNew) out.push(trace('warn', 'log.upgrading', { format: 3 }));
+  if (lacksFormatRecord) out.push(trace('warn', 'log.upgrading', { format: 3 }));
   return leadership.upgrade(request, out);
 }
