@@ -165,7 +165,7 @@ export class StreamLookup {
   /** Returns null if the page would include a trimmed entry. */
   private descending(stream: string, { from: asked, limit }: PageRequest, window: ReadWindow): Page | null {
     const { first, end } = window;
-    // No lookup is possible below the last trimmed seq. A read from further down therefore counts as trimmed
+    // `headAt` does not look below the last trimmed seq. A read from further down therefore counts as trimmed
     // if the stream has any trimmed entry.
     const highestSeq = Math.min(Math.max(asked ?? end, first - 1), end);
     const head = this.headAt(stream, highestSeq);

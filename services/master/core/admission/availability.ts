@@ -23,9 +23,10 @@ import {
 /** The maximum number of waiting requests. Each costs a few hundred bytes here, and an open HTTP socket. */
 const WAITERS_MAX = 100_000;
 /**
- * A disk counts as full while it still has a small *reserve* of free space, which consumers' positions may
- * use. For this long after a failed write they may not, because the reserve may be exhausted. A position that
- * does not fit would fail its whole group, including a trim record that would free space.
+ * A disk counts as full while it still has a *reserve* of free space, which is kept for votes, control
+ * records and consumers' bookkeeping. For this long after a failed write, no entry may use the reserve,
+ * because it may be exhausted. A consumer's position that does not fit would fail its whole group, including
+ * a trim record that would free space.
  */
 const RESERVE_PAUSE_MS = 3_000;
 const ALARM = 'The broker has blocked its publishers: its memory or disk alarm is on.';
