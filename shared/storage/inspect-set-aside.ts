@@ -58,7 +58,7 @@ export async function inspectUnreached(location: StoreLocation, unreached: Unrea
     const note = await readNote(folder);
     // A folder without a note is described from its own files, but only if entries are wanted. A running node
     // may have removed the folder since it was listed.
-    const former = note ?? (takeEntries && (await formerLogIn(folder).catch(nullIfMissing)));
+    const former = note ?? (takeEntries === null ? null : await formerLogIn(folder).catch(nullIfMissing));
     if (former === null || statusOf(former, own) !== 'missing') continue;
     if (note !== null) losses.push(...lossOf(note, folder.directory));
     sources.push({ ...folder, log: former.log });
@@ -73,10 +73,10 @@ export async function inspectUnreached(location: StoreLocation, unreached: Unrea
 async function handOver(sources: readonly Source[], unreached: Unreached, take: TakeEntries): Promise<void> {
   // The first pass finds the trim point of each branch. A trim record that was set aside still hides the
   // entries of its own branch.
-  const firsts = new Map([[unreached.log, unreached.first]]);
+  const trimPoints = new Map([[unreached.log, unreached.first]]);
   for await (const { log, kind, index, bytes } of inLogOrder(sources)) {
     const control = kind === FrameKind.control ? decodeRecord(index, bytes).control : null;
-    if (control?.control === 'trim') firsts.set(log, Math.max(firsts.get(log) ?? 1, control.first));
+    if (control?.control === 'trim') trimPoints.set(log, Math.max(trimPoints.get(log) ?? 1, control.first));
   }
   /**
    * The indexes of the records that were passed on. They are split by epoch and block, because the size of a
@@ -85,7 +85,7 @@ async function handOver(sources: readonly Source[], unreached: Unreached, take: 
   const passedOn = new Map<string, Set<number>>();
   const lines: Buffer[] = [];
   for await (const { log, kind, index, epoch, seq, bytes } of inLogOrder(sources)) {
-    if (kind === FrameKind.control || seq < (firsts.get(log) ?? 1)) continue;
+    if (kind === FrameKind.control || seq < (trimPoints.get(log) ?? 1)) continue;
     const key = `${epoch}.${Math.floor(index / BLOCK_RECORDS)}`;
     const indexes = passedOn.get(key) ?? new Set();
     // Skip a record that the scan has already read, or that another source has supplied.
@@ -122,9 +122,11 @@ async function* framesAt(source: Source): AsyncGenerator<Found> {
   let running = 0;
   for (const segment of segmentsAmong((await fileSystem.list(directory).catch(nullIfMissing)) ?? [])) {
     const records: Found[] = [];
-    const whole = await unlessDamaged(loadSegment(source, segment, 'strict'));
-    if (whole === null) source.isUnreadable = true;
-    for (const [frame, isIntact] of framesOf((whole ?? (await loadSegment(source, segment))).bytes, running)) {
+    // A strict read fails at an unreadable sector. The second read then gets what is left of the segment.
+    const strictlyRead = await unlessDamaged(loadSegment(source, segment, 'strict'));
+    if (strictlyRead === null) source.isUnreadable = true;
+    const loaded = strictlyRead ?? (await loadSegment(source, segment));
+    for (const [frame, isIntact] of framesOf(loaded.bytes, running)) {
       const { index, epoch, seq, kind, bytes } = frame;
       running = frame.running;
       // A frame of index 0 is a stub, which only supplies a running checksum (disk/set-aside/frames.ts).

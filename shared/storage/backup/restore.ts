@@ -86,7 +86,7 @@ type RestorePlan = RestoreOptions & Pick<FillingOptions, 'origin' | 'keepsAges'>
  * from the start of its own outage, which is shorter than this. The entries of an older backup could expire
  * at once, so for them RETENTION_AGE counts from the restore.
  */
-const FRESH_MS_MAX = 24 * 3_600_000;
+const RECENT_BACKUP_MS_MAX = 24 * 3_600_000;
 
 /**
  * The subfolder that holds the lock of the restore. The data folder's own lock belongs to whoever opens the
@@ -101,12 +101,12 @@ const WORK = 'restoring';
  */
 export async function restoreStore(options: RestoreOptions): Promise<Restored> {
   const { directory, backups } = options;
-  const [first] = backups;
-  if (first === undefined) throw new RestoreRefused('there is no backup to restore');
-  const { after, snapshotBytes } = first.header;
-  const logName = options.logName ?? first.header.logName;
+  const [firstBackup] = backups;
+  if (firstBackup === undefined) throw new RestoreRefused('there is no backup to restore');
+  const { after, snapshotBytes } = firstBackup.header;
+  const logName = options.logName ?? firstBackup.header.logName;
   if (after.index > 0 && snapshotBytes === undefined)
-    throw new RestoreRefused(`${first.path} begins after entry ${after.seq}: name the backups before it, too`);
+    throw new RestoreRefused(`${firstBackup.path} begins after entry ${after.seq}: name the backups before it, too`);
   await checkEmpty(directory);
   const work = join(directory, WORK);
   await nodeFileSystem.makeDirectory(work);
@@ -116,9 +116,9 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
     await checkEmpty(directory);
     await clear(directory);
     const restored = await restoreInto(directory, async () => {
-      const plan = await planOf(options, first);
-      const configuration = await beginTrimmed(plan, logName, first);
-      return fill(plan, logName, first, configuration);
+      const plan = await planOf(options, firstBackup);
+      const configuration = await beginTrimmed(plan, logName, firstBackup);
+      return fill(plan, logName, firstBackup, configuration);
     });
     await giveToFolderOwner(directory);
     return restored;
@@ -132,12 +132,12 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
  * Decides what the first record of the new log says about the log's origin. An erasure continues the former
  * log, so it keeps that log's resume tokens valid, and normally does not postpone the expiry of its entries.
  */
-async function planOf(options: RestoreOptions, first: BackupFile): Promise<RestorePlan> {
+async function planOf(options: RestoreOptions, firstBackup: BackupFile): Promise<RestorePlan> {
   const now = new Date().toISOString();
   if (options.erasure === undefined) return { ...options, origin: { restoredAt: now }, keepsAges: false };
-  const former = await startOf(nodeFileSystem, first);
-  const { madeAt, log } = (options.backups.at(-1) ?? first).header;
-  const keepsAges = Date.now() - Date.parse(madeAt) <= FRESH_MS_MAX;
+  const former = await startOf(nodeFileSystem, firstBackup);
+  const { madeAt, log } = (options.backups.at(-1) ?? firstBackup).header;
+  const keepsAges = Date.now() - Date.parse(madeAt) <= RECENT_BACKUP_MS_MAX;
   const restoredAt = keepsAges ? former.restoredAt : now;
   const formerLogs = [...former.formerLogs, logIdOf(log)];
   return { ...options, origin: { ...(restoredAt !== null && { restoredAt }), formerLogs }, keepsAges };
@@ -230,7 +230,7 @@ async function beginTrimmed(
 async function fill(
   options: RestorePlan,
   logName: string,
-  first: BackupFile,
+  firstBackup: BackupFile,
   configuration: MembersControl | null,
 ): Promise<Restored> {
   const { backups, directory, until, erasure, onProgress = () => undefined } = options;
@@ -238,7 +238,7 @@ async function fill(
   try {
     const filling = new Filling(store, options, configuration);
     const point = new RestorePoint(until, backups);
-    await filling.bootstrap(first.header.after);
+    await filling.bootstrap(firstBackup.header.after);
     for (const backup of backups) {
       await scanBackup(
         nodeFileSystem,
@@ -298,5 +298,6 @@ async function fill(
 /** Drops the entries below `first` from the disk. Retention may have expired them without a trim record. */
 async function dropExpired(store: LogStore, first: number): Promise<void> {
   const index = store.opened.indexOf(first - 1);
-  if (index !== null && index > store.baseIndex) await store.dropUpTo(index, true);
+  const isExact = true;
+  if (index !== null && index > store.baseIndex) await store.dropUpTo(index, isExact);
 }

@@ -74,10 +74,12 @@ function framesIn(buffer: Buffer, start: number, span: Span): FoundFrame[] {
 export function foundIn({ position, end, lastIndex }: Span, frame: Frame, start: number): FoundFrame | null {
   const { index, running, size, epoch, seq, kind, hasStream } = frame;
   const offset = start + size;
-  const isInSpan = index > position.index && (index === lastIndex ? offset === end : index < lastIndex && offset < end);
+  const isIndexInSpan = index > position.index && index <= lastIndex;
+  const endsInSpan = index === lastIndex ? offset === end : offset < end;
+  // The span's first record, and no other, begins at the span's first byte.
   const hasFirstIndex = index === position.index + 1;
   const isAtStart = start === position.offset;
-  const fits = isInSpan && hasFirstIndex === isAtStart;
+  const fits = isIndexInSpan && endsInSpan && hasFirstIndex === isAtStart;
   return fits ? { index, running, offset, size, epoch, seq, kind, hasStream } : null;
 }
 

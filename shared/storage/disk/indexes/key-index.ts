@@ -179,7 +179,7 @@ export class KeyIndex {
 
   /** The lossy runs, except those whose keys have all expired. */
   get lossyRuns(): readonly SortedRun[] {
-    return this.runs.filter((run) => run.isLossy && this.matters(run));
+    return this.runs.filter((run) => run.isLossy && !this.isExpiredLossy(run));
   }
 
   /** The salt of the key hashes in all runs. */
@@ -271,7 +271,7 @@ export class KeyIndex {
     let found = this.memtable.find(hash, upTo);
     for (let at = runs.length - 1; found === null && at >= 0; at -= 1) {
       const run = runs[at] as SortedRun;
-      if (this.matters(run)) found = run.find(hash, upTo);
+      if (!this.isExpiredLossy(run)) found = run.find(hash, upTo);
     }
     return found;
   }
@@ -319,8 +319,8 @@ export class KeyIndex {
         // A large atomic append may just have become durable. Acknowledging it and sorting its postings in
         // the same turn would block the event loop for too long.
         if (this.memtable.count > LARGE_FLUSH) await nextTurn();
-        // Not even the memtable's oldest posting may be flushed yet.
-        if (this.memtable.indexOf(1) > stableIndex()) return;
+        const oldestIndex = this.memtable.indexOf(1);
+        if (oldestIndex > stableIndex()) return;
         await this.flush(stableIndex());
         await this.mergeAll(stableIndex);
       });
@@ -383,7 +383,7 @@ export class KeyIndex {
    * settled.
    */
   withRuns<T>(read: (runs: readonly SortedRun[]) => Promise<T>): Promise<T> {
-    const reading = read(this.runs.filter((run) => this.matters(run)));
+    const reading = read(this.runs.filter((run) => !this.isExpiredLossy(run)));
     const forget = (): void => void this.readings.delete(settled);
     const settled: Promise<void> = reading.then(forget, forget);
     this.readings.add(settled);
@@ -414,11 +414,9 @@ export class KeyIndex {
     await Promise.all(this.runs.map((run) => run.close()));
   }
 
-  /**
-   * Returns false for a lossy run whose keys have all expired. Lookups skip such a run instead of failing.
-   */
-  private matters({ isLossy, visibleTo }: SortedRun): boolean {
-    return !isLossy || visibleTo > this.forgottenTo;
+  /** Whether the run is lossy and all its keys have expired. `find` skips such a run instead of failing. */
+  private isExpiredLossy({ isLossy, visibleTo }: SortedRun): boolean {
+    return isLossy && visibleTo <= this.forgottenTo;
   }
 
   private enqueue(task: () => Promise<void>): Promise<void> {
@@ -542,12 +540,12 @@ export class KeyIndex {
 
   /** Lets the block cache interrupt a lookup before it reads one of the run's blocks synchronously. */
   private adopt(run: SortedRun): SortedRun {
-    run.beforeRead = (at) => this.options.blocks?.interruptFor({ run, at }, () => this.blocksBeside(run));
+    run.beforeRead = (at) => this.options.blocks?.interruptFor({ run, at }, () => this.blocksInOtherRuns(run));
     return run;
   }
 
   /** Returns the blocks of the other runs that may hold the key of the current lookup. */
-  private blocksBeside(own: SortedRun): RunBlock[] {
+  private blocksInOtherRuns(own: SortedRun): RunBlock[] {
     const blocks: RunBlock[] = [];
     for (const run of this.runs) {
       const at = run === own || this.lastHashed === null ? null : run.blockOf(this.lastHashed.hash);

@@ -20,7 +20,7 @@ const MEMORY_PAGES = 5;
 
 /** The shared buffer. It is undefined before the first open, and null if direct reads are unavailable. */
 let aligned: Uint8Array | null | undefined;
-let turn: Promise<unknown> = Promise.resolve();
+let readQueue: Promise<unknown> = Promise.resolve();
 
 /**
  * Opens a file for direct reads, and resolves with its descriptor. Resolves with null if the platform or the
@@ -36,10 +36,14 @@ export async function openDirect(path: string): Promise<number | null> {
     // Some file systems accept O_DIRECT at the open, and refuse only the read.
     await readDirect(fd, new Uint8Array(1), 0);
   } catch (error) {
-    const isRefused = systemErrorCode(error) === 'EINVAL';
-    if (fd === null && !isRefused) throw error;
-    if (fd !== null && isRefused) fs.closeSync(fd);
-    if (isRefused) return null;
+    const isUnsupported = systemErrorCode(error) === 'EINVAL';
+    if (isUnsupported) {
+      if (fd !== null) fs.closeSync(fd);
+      return null;
+    }
+    // Any other error of the trial read, such as a bad sector, is left for the caller's own reads to find.
+    const hasOpenFailed = fd === null;
+    if (hasOpenFailed) throw error;
   }
   return fd;
 }
@@ -49,7 +53,7 @@ export async function openDirect(path: string): Promise<number | null> {
  * aligned.
  */
 export function readDirect(fd: number, into: Uint8Array, position: number): Promise<number> {
-  const reading = turn.then(async () => {
+  const reading = readQueue.then(async () => {
     const buffer = aligned as Uint8Array;
     let done = 0;
     for (let isEnd = false; done < into.length && !isEnd; ) {
@@ -66,7 +70,7 @@ export function readDirect(fd: number, into: Uint8Array, position: number): Prom
     }
     return done;
   });
-  turn = reading.catch(() => undefined);
+  readQueue = reading.catch(() => undefined);
   return reading;
 }
 

@@ -62,10 +62,10 @@ export class StoreChanges {
    * The option `check` runs just before the change, and may throw to refuse it without stopping the store. If
    * `isEssential` returns true, the change may spend the ballast (io/ballast.ts) on a full disk.
    *
-   * @param fails the beginning of the error message
+   * @param what the beginning of the error message
    */
   async changeSmallFiles(
-    fails: string,
+    what: string,
     change: (files: StoreFiles) => Promise<void>,
     { check = (): void => undefined, isEssential = (): boolean => true } = {},
   ): Promise<void> {
@@ -78,7 +78,7 @@ export class StoreChanges {
         await (isEssential() ? space.spend(() => change(files)) : change(files));
       } catch (cause) {
         space.recordFault(cause);
-        const fault = isTransient(cause) ? cause : fatalFault(fails, cause);
+        const fault = isTransient(cause) ? cause : fatalFault(what, cause);
         if (fault.fatal) this.parts.writer.fail(fault);
         throw fault;
       }
@@ -88,8 +88,8 @@ export class StoreChanges {
   }
 
   /** Runs a change like `changeSmallFiles`, but does not spend the ballast on it. */
-  readonly changeSmallFilesIfSpace = (fails: string, change: () => Promise<void>): Promise<void> =>
-    this.changeSmallFiles(fails, change, { isEssential: () => false });
+  readonly changeSmallFilesIfSpace = (what: string, change: () => Promise<void>): Promise<void> =>
+    this.changeSmallFiles(what, change, { isEssential: () => false });
 
   /**
    * Runs a change of segments between two groups of the writer. If an unreadable sector is in the way, the

@@ -7,8 +7,11 @@ import type { Segment } from '../format/segment';
 import { onUnreadable } from '../io/bad-sectors';
 import type { DiskSpace } from '../io/disk-space';
 import type { Holes } from '../repair/holes';
+import type { Pace } from '../segments/verifier';
 import type { GroupTarget } from '../segments/writer';
 import type { StoreParts } from '../store-parts';
+
+const fullSpeed: Pace = async () => true;
 
 /**
  * Runs a write to the segments. If the write would destroy unreadable bytes, the segment's file moves to a
@@ -52,7 +55,7 @@ export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace },
       // preceding hole. Other faults are ignored here, because the truncation reports them itself.
       if (index > log.base.index && index < log.lastIndex)
         await holes
-          .verify(log.segmentOf(index), index, async () => true)
+          .verify(log.segmentOf(index), index, fullSpeed)
           .catch(() => holes.positionBehind(index))
           .catch(() => undefined);
       // A checkpoint that covers the truncated records goes first, then their postings, and the records last.

@@ -154,9 +154,11 @@ export class StoreReads {
       } catch (error) {
         if (generation !== this.generation) continue;
         if (isRepairing(error) && awaited !== null && (await holes.awaitRepair(awaited))) continue;
-        const isStuck = pastErrors.filter((each) => each === String(error)).length === REREADS_MAX;
+        const hasNoRetryLeft = pastErrors.filter((each) => each === String(error)).length === REREADS_MAX;
         pastErrors.push(String(error));
-        await checkpoints.watch(() => (isStuck ? Promise.reject(error as Error) : holes.isolate(error)));
+        // `isolate` rethrows any error that is not a damaged frame. If the read fails with damage, `watch` removes
+        // the checkpoint, so that the next open reads the whole log.
+        await checkpoints.watch(() => (hasNoRetryLeft ? Promise.reject(error as Error) : holes.isolate(error)));
       }
     }
   }

@@ -117,10 +117,8 @@ async function runFrom(
     await fileSystem.rename(path, `${path}.unreadable`);
   }
   if (from > neededTo) return null;
-  const range = {
-    from,
-    to: Math.min(neededTo, (ranges.find((each) => each.from > from)?.from ?? neededTo + 1) - 1),
-  };
+  const nextRunFrom = ranges.find((each) => each.from > from)?.from ?? Number.POSITIVE_INFINITY;
+  const range = { from, to: Math.min(neededTo, nextRunFrom - 1) };
   await writePlaceholder(folder, range, owner);
   const placeholder = await openRun(folder, range);
   if (placeholder === null) throw new Error(`${runName(range)} failed verification after writing`);

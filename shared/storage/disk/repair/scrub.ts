@@ -53,8 +53,8 @@ interface ScrubParts extends StoreParts {
   readonly holes: Holes;
   readonly dropping: ScrubDropping;
   readonly safeguards: Safeguards;
-  /** Runs a change of small files after the earlier changes. `fails` begins the error message. */
-  readonly changeSmallFiles: (fails: string, change: () => Promise<void>) => Promise<void>;
+  /** Runs a change of small files after the earlier changes. `what` begins the error message. */
+  readonly changeSmallFiles: (what: string, change: () => Promise<void>) => Promise<void>;
   /** Runs a change of segments between two groups of the writer. */
   readonly inTurn: (work: () => Promise<void>) => Promise<void>;
   readonly repairHeaders: (segments: readonly Segment[]) => Promise<void>;
@@ -64,7 +64,7 @@ export class Scrub {
   /** The store's folder, with a file system whose `readAll` bypasses the page cache. */
   private readonly disk: StoreLocation;
   /** Opens each segment by its name, instead of using the descriptor that the store has open. */
-  private readonly byName: SegmentFiles = { withSegment: ({ name }, read) => this.withName(name, read) };
+  private readonly byName: SegmentFiles = { withSegment: ({ name }, read) => this.withFileByName(name, read) };
   private source: ScrubSource = 'disk';
 
   constructor(
@@ -88,8 +88,8 @@ export class Scrub {
     );
     // Rewriting the synced marker costs less than checking it.
     await this.parts.inTurn(async () => log.advanceMarker());
-    // A store without segments has no other read from which `measured` could determine the source.
-    if (log.all.length === 0) await this.withName(MANIFEST, (file) => readRange(file, 0, 1));
+    // A store without segments has no other read from which `detectingPageCache` could determine the source.
+    if (log.all.length === 0) await this.withFileByName(MANIFEST, (file) => readRange(file, 0, 1));
     const jobs = log.all.map((segment) => () => checkpoints.watch(() => this.segment(segment)));
     for (const name of [IDS, STREAMS] as const)
       for (const run of await indexes[name].withRuns(async (runs) => runs)) jobs.push(() => this.indexRun(name, run));
@@ -127,13 +127,13 @@ export class Scrub {
     for (let attempt = 1; attempt <= ATTEMPTS_MAX && !(await log.isGone(segment)); attempt += 1) {
       const { generation } = segment;
       try {
-        const found = await this.withName(name, async (file) => {
+        const header = await this.withFileByName(name, async (file) => {
           const isOwn = await log.withOwnFile(segment, async (own) => isSameFile(own, file));
           if (!isOwn) throw damagedFault(`${name} was replaced by another file`);
           return readRange(file, 0, SEGMENT_HEADER_BYTES);
         });
         if (!(await holes.verify(segment, firstIndex - 1, this.pace, this.byName))) return false;
-        if (!found.equals(segment.headerFor(files.storeId))) await repairHeaders([segment]);
+        if (!header.equals(segment.headerFor(files.storeId))) await repairHeaders([segment]);
         if (segment.generation !== generation) continue;
         segment.unread = null;
         break;
@@ -177,7 +177,7 @@ export class Scrub {
     // The run's damage is already known, and only another node's snapshot can repair it.
     if (run.isLossy) return true;
     const shouldContinue = await unlessDamaged(
-      this.withName(join(name, run.name), (file) => run.verify(file, this.pace)),
+      this.withFileByName(join(name, run.name), (file) => run.verify(file, this.pace)),
     );
     if (shouldContinue !== null) return shouldContinue;
     await index.whileUnchanged(run, async () => {
@@ -188,18 +188,18 @@ export class Scrub {
     return true;
   }
 
-  private async withName<T>(name: string, read: (file: OpenFile) => Promise<T>): Promise<T> {
+  private async withFileByName<T>(name: string, read: (file: OpenFile) => Promise<T>): Promise<T> {
     const path = join(this.disk.directory, name);
     const file = await this.disk.fileSystem.open(path, 'direct').catch(nullIfMissing);
     if (file === null) throw damagedFault(`${path} is missing`);
-    return withFile(Promise.resolve(this.measured(file)), read);
+    return withFile(Promise.resolve(this.detectingPageCache(file)), read);
   }
 
   /**
    * Wraps the file's `read`, so that a read which the page cache serves sets `source` to `page-cache`. A file
    * system may accept O_DIRECT and still use its cache, which only the kernel's I/O accounting reveals.
    */
-  private measured(file: OpenFile): OpenFile {
+  private detectingPageCache(file: OpenFile): OpenFile {
     const read = file.read.bind(file);
     file.read = async (into, position) => {
       const before = process.resourceUsage().fsRead;

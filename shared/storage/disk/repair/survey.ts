@@ -53,7 +53,7 @@ export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
   const sizes = await segmentSizes(options, base.index);
   let last: SyncedUpTo = { ...base, segment: 0, offset: 0 };
   let lastWholeUnit = last;
-  let isClean = true;
+  let hasRecordFault = false;
   let endsAtForeign = false;
   const scan = await new LogScan({
     ...{ ...options, sizes, base, outline, storeId: null },
@@ -64,9 +64,11 @@ export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
       endsAtForeign = isForeign(identityOfRecords(outline), options.log);
       if (endsAtForeign) throw new Error('it is of another log');
       const wholeIndex = wholeIndexAt(decodeRecord(index, bytes));
-      if (wholeIndex === index - 1) lastWholeUnit = last;
+      const beginsLongerUnit = wholeIndex === index - 1;
+      const endsUnit = wholeIndex === index;
+      if (beginsLongerUnit) lastWholeUnit = last;
       last = { index, segment, offset: offset + size, running };
-      if (wholeIndex === index) lastWholeUnit = last;
+      if (endsUnit) lastWholeUnit = last;
     },
     onHole({ after: { index, offset, running } }, { firstIndex: segment }) {
       last = { index, segment, offset, running };
@@ -74,12 +76,13 @@ export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
       if (index === commit) lastWholeUnit = last;
     },
     onFault({ kind }) {
-      isClean &&= kind !== 'records' && kind !== 'marker';
+      const isHeaderFault = kind === 'damaged-header' || kind === 'wrong-header';
+      if (!isHeaderFault) hasRecordFault = true;
       return true;
     },
     onChunk: async (progress) => options.onProgress(progress),
   }).run();
-  const isWhole = isClean && last.index >= Math.max(synced.index, commit);
+  const isWhole = !hasRecordFault && last.index >= Math.max(synced.index, commit);
   // The intact beginning of a split unit is set aside too. If it stayed in the log, this node would delete it
   // when it is elected (`#protocol/log/units`).
   const end = isWhole ? last : lastWholeUnit;

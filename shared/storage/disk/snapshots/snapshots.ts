@@ -19,7 +19,7 @@ const PIECE_BYTES = 256 * 1024;
  * The most outgoing snapshots that are cached. Besides the snapshot of this store's base, nodes that repair
  * their indexes may ask for those of other bases.
  */
-const SENT_MAX = 4;
+const OUTGOING_MAX = 4;
 /** An incoming transfer counts as abandoned after this many milliseconds without a piece. */
 const IDLE_MS = 60_000;
 
@@ -32,17 +32,17 @@ interface SnapshotParts extends StoreParts {
 
 export class Snapshots {
   /** The outgoing snapshots by base index, each as the promise of `measure`. */
-  private readonly sent = new Map<number, Promise<OutgoingSnapshot | null>>();
+  private readonly outgoing = new Map<number, Promise<OutgoingSnapshot | null>>();
   /**
    * The progress of the incoming snapshot, or null if none is arriving. `next` is the offset of the next
    * piece.
    */
-  private taken: { readonly baseIndex: number; readonly size: number; next: number } | null = null;
+  private transfer: { readonly baseIndex: number; readonly size: number; next: number } | null = null;
   /**
-   * The state of the incoming snapshot's file, or null if there is none. `at` is the monotonic time at which
+   * The state of the incoming snapshot's file, or null if there is none. `changedAt` is the monotonic time at which
    * it last grew, and `isWhole` means that it is complete and verified.
    */
-  private file: { readonly baseIndex: number; readonly at: number; readonly isWhole: boolean } | null = null;
+  private file: { readonly baseIndex: number; readonly changedAt: number; readonly isWhole: boolean } | null = null;
 
   constructor(private readonly parts: SnapshotParts) {}
 
@@ -57,16 +57,16 @@ export class Snapshots {
     if (baseIndex === 0 || baseIndex < log.base.index || !isTrimmed) return null;
     const [loss] = indexes.losses;
     if (loss !== undefined) throw indexes.lossFault(loss);
-    const measuring = this.sent.get(baseIndex) ?? this.measure(baseIndex);
-    this.sent.set(baseIndex, measuring);
-    for (const index of this.sent.keys())
-      if (index < log.base.index || this.sent.size > SENT_MAX) this.sent.delete(index);
+    const measuring = this.outgoing.get(baseIndex) ?? this.measure(baseIndex);
+    this.outgoing.set(baseIndex, measuring);
+    for (const index of this.outgoing.keys())
+      if (index < log.base.index || this.outgoing.size > OUTGOING_MAX) this.outgoing.delete(index);
     let piece: SnapshotPiece | null = null;
     try {
       piece = (await (await measuring)?.read(offset, pieceBytes)) ?? null;
       return piece;
     } finally {
-      if (piece === null && this.sent.get(baseIndex) === measuring) this.sent.delete(baseIndex);
+      if (piece === null && this.outgoing.get(baseIndex) === measuring) this.outgoing.delete(baseIndex);
     }
   }
 
@@ -91,11 +91,11 @@ export class Snapshots {
   async removeUnused(): Promise<void> {
     const { file } = this;
     const { location, log } = this.parts;
-    if (file === null || performance.now() - file.at < IDLE_MS) return;
+    if (file === null || performance.now() - file.changedAt < IDLE_MS) return;
     const awaitsInstallation = file.isWhole && file.baseIndex > log.lastIndex;
     if (awaitsInstallation) return;
     this.file = null;
-    this.taken = null;
+    this.transfer = null;
     await location.fileSystem.remove(join(location.directory, SNAPSHOT_IN)).catch(nullIfMissing);
   }
 
@@ -104,36 +104,37 @@ export class Snapshots {
    * first piece of a different snapshot starts a new transfer.
    */
   async take({ baseIndex, offset, size, crc, bytes }: SnapshotPiece): Promise<SnapshotProgress> {
-    const isNew = offset === 0 && (this.taken?.baseIndex !== baseIndex || this.taken.size !== size);
-    if (isNew) this.taken = { baseIndex, size, next: 0 };
-    const { taken } = this;
-    if (taken === null || taken.baseIndex !== baseIndex || taken.size !== size) return { next: 0, outline: null };
-    if (offset !== taken.next || crc32(bytes) !== crc) return { next: taken.next, outline: null };
+    const isNew = offset === 0 && (this.transfer?.baseIndex !== baseIndex || this.transfer.size !== size);
+    if (isNew) this.transfer = { baseIndex, size, next: 0 };
+    const { transfer } = this;
+    if (transfer === null || transfer.baseIndex !== baseIndex || transfer.size !== size)
+      return { next: 0, outline: null };
+    if (offset !== transfer.next || crc32(bytes) !== crc) return { next: transfer.next, outline: null };
     const { fileSystem, directory } = this.parts.location;
     const path = join(directory, SNAPSHOT_IN);
-    this.file = { baseIndex, at: performance.now(), isWhole: false };
+    this.file = { baseIndex, changedAt: performance.now(), isWhole: false };
     const file = await fileSystem.open(path, offset === 0 ? 'create' : 'write');
     try {
       await file.write(bytes, offset);
       if (offset + bytes.length === size) await file.sync();
     } catch (error) {
       // The partial file is removed, because it would occupy the space that a drop needs.
-      this.taken = null;
+      this.transfer = null;
       await fileSystem.remove(path).catch(() => undefined);
       throw error;
     } finally {
       await file.close();
     }
-    taken.next = offset + bytes.length;
-    return { next: taken.next, outline: taken.next === size ? await this.check() : null };
+    transfer.next = offset + bytes.length;
+    return { next: transfer.next, outline: transfer.next === size ? await this.check() : null };
   }
 
   /** Ends the transfer, verifies the complete file, and makes its name durable. */
   private async check(): Promise<LogOutline> {
-    this.taken = null;
+    this.transfer = null;
     const outline = await checkSnapshot(this.parts.location);
     await this.parts.location.fileSystem.syncDirectory(this.parts.location.directory);
-    this.file = { baseIndex: outline.lastIndex, at: performance.now(), isWhole: true };
+    this.file = { baseIndex: outline.lastIndex, changedAt: performance.now(), isWhole: true };
     return outline;
   }
 

@@ -147,14 +147,14 @@ export class SegmentReader {
     if (segment.isFar(from)) await this.approach(segment, from);
     if (last - from < SHORT_RECORDS && segment.isFar(last)) await this.approach(segment, last);
     const position = segment.positionBefore(from);
-    const wanted = segment.offsetBehind(last) - position.offset;
-    const needed = segment.offsetBehind(from) - position.offset;
+    const bytesThroughLast = segment.offsetBehind(last) - position.offset;
+    const bytesThroughFrom = segment.offsetBehind(from) - position.offset;
     const chunk = Math.min(READ_CHUNK_BYTES, maxBytes);
     // The read should end at a read point within the chunk. But if the open has skipped the segment
     // (`unread`), there may be no such point. The read then ends inside a frame, and the next read searches
     // for that frame.
-    const enough = segment.unread === null ? segment.offsetWithin(position, chunk) - position.offset : chunk;
-    const buffer = allocate(Math.max(needed, Math.min(wanted, enough)));
+    const bytesInChunk = segment.unread === null ? segment.offsetWithin(position, chunk) - position.offset : chunk;
+    const buffer = allocate(Math.max(bytesThroughFrom, Math.min(bytesThroughLast, bytesInChunk)));
     const count = await this.files.withSegment(segment, (file) => file.read(buffer, position.offset));
     return { position, buffer: buffer.subarray(0, count) };
   }
