@@ -82,9 +82,9 @@ export interface Restored {
 type RestorePlan = RestoreOptions & Pick<FillingOptions, 'origin' | 'keepsAges'>;
 
 /**
- * The maximum age of a backup for which an erasure keeps the entries' ages. A normal erasure uses a backup
- * from the start of its own outage, which is shorter than this. The entries of an older backup could expire
- * at once, so for them RETENTION_AGE counts from the restore.
+ * The maximum age of a backup for which an erasure keeps the entries' ages. An operator normally takes the
+ * backup just before stopping the log for the erasure, so the backup is younger than this. The entries of an
+ * older backup could expire at once, so for them RETENTION_AGE counts from the restore.
  */
 const RECENT_BACKUP_MS_MAX = 24 * 3_600_000;
 
@@ -276,8 +276,9 @@ async function fill(
       first: firstKept,
       lastInput: lastInputIn({ first: firstUnexpired, lastInput }, firstKept),
     });
-    // A consumer has missed nothing if the last expired entries were only positions and fences. No record
-    // says that they were, so the trim point in the hard state has to.
+    // If the last expired entries were only consumers' positions and fences, a consumer that has not read
+    // them has missed nothing. No record in the log tells that, so the hard state stores the last expired seq
+    // that may have been input (`lastInput`).
     if (trimmed.lastInput !== undefined)
       await store.saveHardState({ ...hardState, trimmed: { log: identity, ...trimmed } });
     return {

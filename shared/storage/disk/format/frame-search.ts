@@ -25,11 +25,12 @@ const WINDOW_BYTES = 2 * 1024;
 const WINDOW_BYTES_MAX = 256 * 1024;
 /**
  * The size of a probe after a miss or among large records. It is enough to find a header among small records.
+ * It is also the budget, in bytes, for the hops that follow a miss.
  */
 const RETRY_BYTES = 384;
 /**
- * Up to this average record size, a probe is larger than an average record, so that it is likely to find a
- * header.
+ * The largest average record size for which a probe covers more than one average record, and so is likely to
+ * find a header. Among larger records, a probe reads only `RETRY_BYTES`.
  */
 const PROBE_BYTES_MAX = 16 * 1024;
 /**
@@ -96,6 +97,7 @@ export async function searchPoint(file: OpenFile, segment: Segment, index: numbe
   let hopBytesLeft = 0;
   while (segment.isFar(index)) {
     const { generation } = segment;
+    // The span is the part of the segment between the two known positions that enclose the record.
     const span = segment.spanOf(index);
     const { position, end, lastIndex } = span;
     const framesAhead = index - position.index;

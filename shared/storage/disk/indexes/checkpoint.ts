@@ -28,9 +28,9 @@ import type { SavedIndexes } from './indexes';
  */
 const FORMAT_VERSION = 3;
 /**
- * The version of a checkpoint whose outline omits the part that base.json has. Older releases ignore this
- * version, and would start slowly after a rollback. So it is written only if the base has more than
- * `BASE_CONTROLS_MAX` control records.
+ * The version of a checkpoint whose outline omits the part that base.json has, which keeps the file small.
+ * Older releases ignore this version, and would start slowly after a rollback. It is therefore written only
+ * if the omitted part is large: more than `BASE_CONTROLS_MAX` control records.
  */
 const PARTIAL_VERSION = 4;
 const BASE_CONTROLS_MAX = 1_024;

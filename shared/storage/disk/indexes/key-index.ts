@@ -6,7 +6,8 @@
  * (memtable.ts). A full memtable is flushed to a *run*, which is an SSTable (runs/sorted-run.ts), and
  * `MERGE_RUNS` runs of one level are merged into one run of the next level. Each run covers a range of
  * records, and the ranges follow one another from record 1 to `completeTo`. Only the runs' Bloom filters and
- * fences (block directories) stay in memory: 1.3 to 2 bytes per posting, typically up to some 130 MB.
+ * fences (block directories) stay in memory: 1.3 to 2 bytes per posting. The largest filters are not kept,
+ * so the total typically stays below about 130 MB.
  *
  * The log serves as the write-ahead log. The open removes a run that is damaged or from another store,
  * together with all later runs, and the scan of the log adds their postings again. The postings of dropped
@@ -117,8 +118,9 @@ export class KeyIndex {
   /** The unfinished calls of `withRuns`. */
   private readonly readings = new Set<Promise<void>>();
   /**
-   * The results of the last prefetches. A flush discards them because it puts keys into a run, and a
-   * truncation does because the salt may change.
+   * The hashes of the last prefetched keys, and whether each key is in no run. A flush discards these
+   * results, because the new run may hold such a key. A truncation discards them too, because the salt may
+   * change.
    */
   private prefetched = new PrefetchedKeys();
   private isClosing = false;
@@ -350,7 +352,8 @@ export class KeyIndex {
       await this.enqueue(async () => {
         if (this.completeTo >= index) return;
         await this.flush(index);
-        // A merge can wait for the space that the drop is about to free.
+        // If the merge lacks free space or file descriptors, it is postponed. The drop must still go ahead,
+        // because it frees space.
         await this.mergeAll(stableIndex).catch((error: unknown) => {
           if (!isOutOfResources(error)) throw error;
         });
@@ -488,8 +491,8 @@ export class KeyIndex {
     const last = inputs.at(-1) as SortedRun;
     const { level, salt } = first.trailer;
     const postingsMax = inputs.reduce((sum, { trailer }) => sum + trailer.count, 0);
-    // The new run ends at `savedTo`, not at `visibleTo`: a crash would undo a truncation that is not saved
-    // yet.
+    // The new run covers the range in the inputs' file names (`savedTo`). It ignores a truncation that is so
+    // far only in memory (`visibleTo`), because a crash would undo that truncation.
     const plan = { from: first.from, to: last.savedTo, level: level + 1, salt, postingsMax };
     const postings = mergedPostings(inputs, plan.to, this.compactTo);
     const run = await this.write(plan, this.withFlushes(postings, stableIndex, level));
@@ -538,7 +541,10 @@ export class KeyIndex {
     return this.adopt(await writeRun(fileSystem, directory, { ...plan, storeId }, postings));
   }
 
-  /** Lets the block cache interrupt a lookup before it reads one of the run's blocks synchronously. */
+  /**
+   * Connects the run to the block cache. If a lookup needs a block that is not cached, the cache may abort
+   * the lookup, fetch the block asynchronously, and repeat the lookup (runs/block-cache.ts).
+   */
   private adopt(run: SortedRun): SortedRun {
     run.beforeRead = (at) => this.options.blocks?.interruptFor({ run, at }, () => this.blocksInOtherRuns(run));
     return run;

@@ -14,8 +14,9 @@ import type { StoreParts } from '../store-parts';
 const fullSpeed: Pace = async () => true;
 
 /**
- * Runs a write to the segments. If the write would destroy unreadable bytes, the segment's file moves to a
- * set-aside folder, and the write is repeated once on a copy (segments/rewrite.ts).
+ * Runs a write to the segments. The write must not destroy unreadable bytes, because the read error may be
+ * transient. If it would, the segment's file moves to a set-aside folder, and the write is repeated once on a
+ * copy (segments/rewrite.ts).
  */
 export function aroundUnreadable({ log, setAside }: StoreParts, work: () => Promise<void>): Promise<void> {
   const repeat = onUnreadable(async ({ file: name, message }) => {
@@ -50,9 +51,10 @@ export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace },
       checkpoints.note(group.bytes.length);
     },
     async truncateAfter(index) {
-      // The truncation must find the end of the record at `index`, so any damage on the way becomes a hole
-      // first. If the verification fails, `positionBehind` still lets the truncation's scan begin after the
-      // preceding hole. Other faults are ignored here, because the truncation reports them itself.
+      // The truncation scans the segment to find the end of the record at `index`. That scan cannot cross
+      // damage, so `verify` first turns any damage into holes. If `verify` fails, `positionBehind` is called
+      // for its side effect: it adds a read point after the preceding hole, where the scan can begin. Other
+      // faults are ignored here, because the truncation reports them itself.
       if (index > log.base.index && index < log.lastIndex)
         await holes
           .verify(log.segmentOf(index), index, fullSpeed)

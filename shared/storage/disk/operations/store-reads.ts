@@ -2,8 +2,9 @@
  * Reads the records of a disk store. The newest records come from the tail cache, which has every record that
  * is not durable yet. The others come from the segment files.
  *
- * Only scattered reads (`readAt`, `readEntriesAt`) also use the record cache. Repairs, backups and the scrub
- * make no scattered reads, so the record cache cannot hide damage on the disk from them.
+ * A *scattered* read (`readAt`, `readEntriesAt`) asks for a list of indexes instead of a range. Only these
+ * reads also use the record cache, which keeps recently read records. Repairs, backups and the scrub make no
+ * scattered reads, so the record cache cannot hide damage on the disk from them.
  */
 import type { LogRecord } from '#protocol/record';
 import { type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '#storage/log-store';
@@ -156,8 +157,8 @@ export class StoreReads {
         if (isRepairing(error) && awaited !== null && (await holes.awaitRepair(awaited))) continue;
         const hasNoRetryLeft = pastErrors.filter((each) => each === String(error)).length === REREADS_MAX;
         pastErrors.push(String(error));
-        // `isolate` rethrows any error that is not a damaged frame. If the read fails with damage, `watch` removes
-        // the checkpoint, so that the next open reads the whole log.
+        // `isolate` rethrows any error that is not a damaged frame. If the read fails with damage, `watch`
+        // removes the checkpoint, so that the next open reads the whole log.
         await checkpoints.watch(() => (hasNoRetryLeft ? Promise.reject(error as Error) : holes.isolate(error)));
       }
     }

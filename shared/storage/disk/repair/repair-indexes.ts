@@ -32,8 +32,9 @@ export interface RunStamp {
 }
 
 /**
- * Repairs both indexes, and resolves with the runs that stay. The caller must have removed the checkpoint.
- * The work can be repeated after a crash. Rejects with the system error.
+ * Repairs both indexes, and resolves with the runs that stay. `damagedIndex` is the end of the last hole, or
+ * 0 if there is none. The caller must have removed the checkpoint. The work can be repeated after a crash.
+ * Rejects with the system error.
  */
 export async function repairIndexes(
   location: StoreLocation,

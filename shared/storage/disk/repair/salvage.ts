@@ -1,7 +1,7 @@
 /**
  * Replaces a store's log with a snapshot (snapshots/snapshot.ts). A node needs that when the other nodes have
- * already dropped the records that it lacks. Everything that the store has acknowledged is then committed and
- * trimmed, so the store keeps its id and its hard state.
+ * already dropped the records that it lacks. The snapshot covers every committed record that the store has
+ * acknowledged. The store thus loses nothing that other nodes rely on, and keeps its id and its hard state.
  *
  * The running store only writes `salvage.json` (`beginInstallation`), and the next open does the rest. The
  * old log is deleted before the snapshot is unpacked, so that the snapshot can use its space. `salvage.json`

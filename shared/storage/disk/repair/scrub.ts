@@ -135,6 +135,8 @@ export class Scrub {
         if (!(await holes.verify(segment, firstIndex - 1, this.pace, this.byName))) return false;
         if (!header.equals(segment.headerFor(files.storeId))) await repairHeaders([segment]);
         if (segment.generation !== generation) continue;
+        // The verification has added read points throughout the segment, including any part that the open
+        // skipped.
         segment.unread = null;
         break;
       } catch (error) {
@@ -173,6 +175,8 @@ export class Scrub {
    */
   private async indexRun(name: typeof IDS | typeof STREAMS, run: SortedRun): Promise<boolean> {
     const index = this.parts.indexes[name];
+    // The open does not read a large run's Bloom filter, so the filter may still have to be loaded and
+    // verified.
     await index.withRuns(async (runs) => (runs.includes(run) ? run.loadFilter() : undefined));
     // The run's damage is already known, and only another node's snapshot can repair it.
     if (run.isLossy) return true;
@@ -181,6 +185,7 @@ export class Scrub {
     );
     if (shouldContinue !== null) return shouldContinue;
     await index.whileUnchanged(run, async () => {
+      // This rejects if the content behind the open descriptor is damaged too.
       await run.verify(run.file, async () => true);
       await rewriteFile(locationOf(this.parts.location, name), run.file, { name: run.name, temporary: 'new.run' });
       this.parts.report('store.repaired', { what: join(this.disk.directory, name, run.name) });

@@ -72,7 +72,8 @@ export function bridgeHole(outline: LogOutline, end: HoleEnd, known: KnownContro
     if (!outline.isFollowedBy(record)) return false;
     outline.append(record);
   }
-  // An unknown control record was counted as an entry above, so it would make the last seq too high.
+  // If the hole hides an unknown control record, the loop has counted it as an entry, and the last seq is too
+  // high.
   if (end.seq !== undefined) return outline.lastSeq === end.seq;
   // Without a seq to compare, all committed control records must be in the file or in the outline.
   const knownCount = Math.max(known.count, outline.controlCountAt(end.index));

@@ -31,7 +31,9 @@ interface SnapshotParts extends StoreParts {
 }
 
 export class Snapshots {
-  /** The outgoing snapshots by base index, each as the promise of `measure`. */
+  /**
+   * The outgoing snapshots by base index. Each promise resolves once `measure` has found the snapshot's size.
+   */
   private readonly outgoing = new Map<number, Promise<OutgoingSnapshot | null>>();
   /**
    * The progress of the incoming snapshot, or null if none is arriving. `next` is the offset of the next
@@ -39,8 +41,8 @@ export class Snapshots {
    */
   private transfer: { readonly baseIndex: number; readonly size: number; next: number } | null = null;
   /**
-   * The state of the incoming snapshot's file, or null if there is none. `changedAt` is the monotonic time at which
-   * it last grew, and `isWhole` means that it is complete and verified.
+   * The state of the incoming snapshot's file, or null if there is none. `changedAt` is the monotonic time at
+   * which the file last grew, and `isWhole` means that it is complete and verified.
    */
   private file: { readonly baseIndex: number; readonly changedAt: number; readonly isWhole: boolean } | null = null;
 
