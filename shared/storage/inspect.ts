@@ -2,7 +2,7 @@
  * Reports the contents of a disk store's folder, for `rlog inspect`. The inspection changes nothing: it takes
  * no lock, truncates no torn tail and creates no file. It therefore works on a read-only folder, a damaged
  * folder, and the folder of a running node. The report covers the log up to the first damage, and
- * inspect-set-aside.ts reads the intact entries behind that.
+ * inspect-set-aside.ts reads the intact entries after the damage.
  *
  * Damage is judged by the same scan that opens a store (disk/segments/log-scan.ts). A running node changes
  * its files between two reads, so its newest records may be missing or look torn. A purge can even remove or
@@ -175,6 +175,7 @@ function withoutRepeats(take: TakeEntries): TakeEntries {
 
 interface Scan {
   readonly found: Omit<Inspection, 'losses'>;
+  /** The state at the end of the scan, from which `inspectUnreached` looks for further entries. */
   readonly reached: Omit<Unreached, 'takeEntries'>;
 }
 
@@ -209,6 +210,7 @@ class Inspector {
     const commit = hardState?.commit ?? 0;
     const log = manifest?.log ?? salvage?.kept.log ?? null;
     const { controls } = await readControls(this.location, manifest?.storeId ?? '');
+    // The trim point is the highest one in the hard state or in a committed trim record.
     const first = controls.reduce(
       (seq, { control }) => (control.control === 'trim' ? Math.max(seq, control.first) : seq),
       hardState?.trimmed?.log === log ? hardState.trimmed.first : 1,

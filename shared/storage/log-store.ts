@@ -141,8 +141,8 @@ export interface LogStore extends StreamLookups {
    */
   readonly openedPart: LogRecord['part'];
   /**
-   * The hard state as last saved. If the records contain a force that the saved identity lacks, the open adds
-   * that force to the identity.
+   * The hard state as last saved. If the log has the record of a force that the saved identity does not
+   * include yet, the open extends the identity by that force's reign.
    */
   readonly hardState: HardState;
   /**
@@ -215,8 +215,9 @@ export interface LogStore extends StreamLookups {
    * Lookups of ids and streams see the records at once. The exception is a call with more than
    * `BATCH_RECORDS_MAX` records: lookups may miss its records, and later ones, until they are durable.
    *
-   * @param mayUseReserve true if the log has already accepted these entries and cannot commit without them.
-   * The store then takes them during a `shortage` too, as far as `DiskSpace.take` allows.
+   * @param mayUseReserve makes the store take these entries during a `shortage` too, as far as
+   * `DiskSpace.take` allows. It is meant for consumers' positions and fences, and for entries that a master
+   * has already accepted and cannot commit without this node.
    */
   append(records: readonly LogRecord[], mayUseReserve?: boolean): Promise<void>;
 
@@ -363,8 +364,8 @@ export interface LogStore extends StreamLookups {
 
   /**
    * Reads one piece of the snapshot of the records up to `baseIndex`, without writing a file. Resolves with
-   * null if `baseIndex` is below this store's base, or above the records that it knows to be trimmed. Rejects
-   * with a `StorageError`.
+   * null if `baseIndex` is below this store's base, or if the store does not know that the record `baseIndex`
+   * is trimmed. Rejects with a `StorageError`.
    */
   readSnapshot(baseIndex: number, offset: number): Promise<SnapshotPiece | null>;
 

@@ -126,6 +126,7 @@ export function encodeEnd(end: BackupEnd | Stopped): Buffer {
 export function decodeHeader(
   bytes: Buffer,
 ): { readonly header: BackupHeader; readonly size: number } | { readonly version: unknown } | null {
+  // The header has two lines: its JSON and its checksum.
   const size = bytes.indexOf('\n', bytes.indexOf('\n') + 1) + 1;
   const read = parseCheckedLine(bytes.subarray(0, size));
   const { format, version, ...header } = Object(read?.value) as Record<string, unknown>;
@@ -139,6 +140,8 @@ export function decodeHeader(
  * missing.
  */
 export function decodeEnd(bytes: Buffer): { readonly end: BackupEnd | Stopped; readonly size: number } | null {
+  // The trailer is "\n<JSON>\n<checksum>\n". Search backwards for its second line feed, and then for its
+  // first.
   const lineEnd = bytes.lastIndexOf('\n', -2);
   const start = lineEnd < 1 ? -1 : bytes.lastIndexOf('\n', lineEnd - 1);
   const read = start < 0 ? null : parseCheckedLine(bytes.subarray(start + 1));

@@ -22,8 +22,9 @@ export function movedEntry(
   const bytes = Buffer.allocUnsafe(line.length + growth);
   // Shift the whole line, so that the part after the epoch's digits lands in its final place.
   bytes.set(growth < 0 ? line.subarray(-growth) : line, Math.max(growth, 0));
-  // Write the part before the digits again, and then the new digits. The digits begin one `EPOCH_KEY` after
-  // the line's first comma. For so few bytes, loops are faster than native calls.
+  // Write the part before the digits again, and then the new digits. `EPOCH_KEY` begins at the line's first
+  // comma, so the first loop stops when that comma lies `EPOCH_KEY.length` bytes behind `at`. For so few
+  // bytes, loops are faster than native calls.
   let at = 0;
   for (; at < line.length && line[Math.max(0, at - EPOCH_KEY.length)] !== COMMA; at += 1)
     bytes[at] = line[at] as number;

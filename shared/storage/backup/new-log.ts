@@ -8,8 +8,9 @@
  *     then         the entries, with their former reigns, and with their epoch numbers raised by 1
  *
  * The records exist only in the snapshot's outline, and not in any segment. The former reigns are kept,
- * because a generated id is resolved by its reign (../record-kind.ts). The salt of the indexes is kept too,
- * so the snapshot's hashes of ids stay valid.
+ * because an id that the master generated contains its entry's reign, which a lookup compares with the
+ * outline (../record-kind.ts). The salt of the indexes is kept too, so the snapshot's hashes of ids stay
+ * valid.
  */
 import { randomBytes } from 'node:crypto';
 import { REIGN_LENGTH } from '#protocol/entry';

@@ -30,7 +30,9 @@ export async function keepDroppedConsumers(
   { saved }: ConsumerNames,
   baseSeq: number,
 ): Promise<void> {
-  // A consumer is saved if the entry that states its facts is dropped. Without facts, its last entry decides.
+  // `facts` hold the consumer's input, and `since` is the seq of the entry that stated them. The consumer is
+  // saved if that entry is dropped. If no such entry is known, the consumer's last entry (`seq`) counts
+  // instead.
   const dropped = saved.names.filter(([, seq, facts]) => (facts?.since || seq) <= baseSeq);
   const content = checkedLine(dropped.map(([each, seq, facts]) => [each, Math.min(seq, baseSeq), facts]));
   const found = await fileSystem.readAll(join(directory, name));

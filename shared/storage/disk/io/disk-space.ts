@@ -3,8 +3,8 @@
  * full. It calls statfs once a second, and subtracts the entries written in between.
  *
  * - The *reserve* is the configured minimum of free space. It is kept for votes, control records and the
- *   machine's other programs. A few entries may use it too, such as those that the log has already accepted
- *   and must replicate in order to commit.
+ *   machine's other programs. A few entries may use it too, such as consumers' positions, and entries that
+ *   the master cannot commit unless this node stores them.
  * - A *shortage* is the state in which entries are refused. It begins when they would reach into the reserve,
  *   or when the disk is exhausted.
  * - A disk is *exhausted* once it has refused a write, or has almost nothing free. It then takes no entry

@@ -3,8 +3,8 @@
  *
  * - The committed control records after the base go to `controls.json`. Without that copy, the open could not
  *   continue the outline across a hole, and a repair that sets aside the end of the log would forget a trim.
- * - The postings of trimmed and of damaged entries are flushed to index runs, because those entries may no
- *   longer exist on any node.
+ * - The postings of trimmed and of damaged entries are flushed to index runs. Rebuilding those postings would
+ *   need an intact copy of the entries, which no node may have any more.
  */
 import { isOutOfResources, isTransient } from '#storage/storage-fault';
 import type { StoreLocation } from '../format/files';
@@ -14,6 +14,7 @@ import type { StoreParts } from '../store-parts';
 interface SafeguardParts extends StoreParts {
   /** Returns the index of the last record that is in a hole, or 0 if there is no hole. */
   readonly damagedIndex: () => number;
+  /** Returns the last durable index that no queued truncation will remove, or 0 after a fatal write error. */
   readonly flushableIndex: () => number;
   /** Receives the error of a failed save, unless a later attempt can succeed. */
   readonly fail: (error: unknown) => void;

@@ -38,8 +38,8 @@ export interface VerifiedLog {
 /**
  * Verifies the frames between two positions. Resolves with false if `pace` has stopped the work, and with
  * true if the frames are intact. It also resolves with true, without a verdict, if the segment has left the
- * log or its `generation` has changed meanwhile. Rejects with a `DamagedFrame`, or with another
- * `StorageError`.
+ * log meanwhile, or if its `generation` shows that it was truncated or has discarded its read points. Rejects
+ * with a `DamagedFrame`, or with another `StorageError`.
  */
 export async function verifyFrames(
   log: VerifiedLog,

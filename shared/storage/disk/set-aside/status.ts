@@ -1,6 +1,7 @@
 /**
  * Decides how much of a set-aside folder exists elsewhere, so that keeper.ts never frees the only copy of a
- * committed record.
+ * committed record. The folder's records come from the *former log*: the store's log as it was before the
+ * repair.
  *
  * The decision rests on Raft's log matching: if two logs of one identity have a record of the same epoch at
  * an index, they are equal up to that index. A force starts another identity, so the records after a force
@@ -45,9 +46,12 @@ export function copiedSeqOf(former: FormerLog, own: OwnLog, peer: PeerLog | null
 }
 
 /**
- * Returns whether a purge up to `seq` reaches an entry that was appended after a force abandoned the folder's
- * records. The whole folder must then go. All its records are older than that entry, whatever their seqs, and
- * they may have been imported again under other seqs.
+ * Returns whether a purge up to `seq` must remove the whole folder. That is so if a force has abandoned the
+ * folder's records, and the purge reaches an entry that was appended after that force.
+ *
+ * Seqs cannot select the entries to erase in that case. An operator may have imported the folder's entries
+ * into the new branch, where they got other seqs. But all of the folder's entries are older than the purged
+ * entry.
  */
 export function isOvertaken({ log }: FormerLog, own: OwnLog, seq: number): boolean {
   if (log === null || !extendsLog(own.outline.identity, log)) return false;

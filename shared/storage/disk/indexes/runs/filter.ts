@@ -1,6 +1,6 @@
 /**
  * Implements the Bloom filter of a run (Bloom, 1970), which rules out most hashes without a read of the run.
- * Nearly every lookup of an id is for a new id, so hardly any reads a file.
+ * Most ids that are looked up are new, so few lookups have to read a file.
  *
  * A large run has 10 bits per posting and 7 probes, the optimum for 10 bits, which gives about 1 false
  * positive in 100. A small run has more bits. The probes are derived from the two halves of the hash (Kirsch

@@ -34,7 +34,7 @@ interface FoundRuns {
 /**
  * Opens the runs of the store `storeId`, or of any store if it is null. Changes no file. Rejects with the
  * system error of a file operation.
- * @param lazyFrom the number of postings from which a run's Bloom filter is not read yet
+ * @param lazyFrom a run with at least this many postings is opened without reading its Bloom filter
  */
 export async function openRuns(
   { fileSystem, directory }: StoreLocation,

@@ -54,7 +54,10 @@ const KEPT_FILTER_BYTES_MAX = filterBytesFor(12_000_000);
 /** The number of blocks that `verify` reads at once. */
 const VERIFIED_BLOCKS = 64;
 const FILTER_CHUNK_BYTES = 1024 * 1024;
-/** A filter is loaded once the lookups without it have read `1 / UNFILTERED_DIVISOR` of its size. */
+/**
+ * Without its filter, each lookup reads a block. The filter is loaded once those blocks add up to the
+ * filter's size divided by this number.
+ */
 const UNFILTERED_DIVISOR = 4;
 
 /** The range of record indexes that a run covers, both ends inclusive. */
@@ -157,8 +160,8 @@ export class SortedRun {
   /** The run's cached blocks, by their number. block-cache.ts verifies, adds and evicts them. */
   readonly cached = new Map<number, Buffer>();
   /**
-   * The hook that is called before a lookup reads a block synchronously. The block cache throws from it to
-   * prevent the read.
+   * A hook that runs before a lookup reads a block synchronously. The block cache may throw from this hook,
+   * in order to read the block asynchronously and then repeat the lookup.
    */
   beforeRead: (at: number) => void = () => undefined;
   /**
@@ -307,6 +310,7 @@ export class SortedRun {
     if (found === null || !(await found.readFilter(false))) throw this.damagedFences();
     const buffer = Buffer.allocUnsafe(Math.min(VERIFIED_BLOCKS, this.blockCount) * BLOCK_BYTES);
     for (let at = 0; at < this.blockCount; at += VERIFIED_BLOCKS) {
+      // Only damage that is read through the run's own handle may set `this.damagedBlock`.
       await (file === this.file ? this : found).readBlocks(at, buffer);
       if (!(await pace(buffer.length))) return false;
     }
@@ -355,9 +359,11 @@ export class SortedRun {
   }
 
   /**
-   * Checks the unverified fences on which a search has relied, by loading their blocks. The search has
-   * counted `count` postings in `block` (−1: it ended before the first block). If it ran to the end of that
-   * block, the next fence matters too. After enough such lookups, the filter is loaded in the background.
+   * Checks the unverified fences on which a search has relied, by loading their blocks. A search that ran to
+   * the end of its block has relied on the next fence too. After enough such lookups, the filter is loaded in
+   * the background.
+   * @param block the block in which the search ended, or −1 if it ended before the first block
+   * @param count the number of postings in `block` before the point at which the search ended
    */
   private checkFences(block: number, count: number): void {
     const endedInsideBlock = block >= 0 && count < this.postingsIn(block);
