@@ -149,11 +149,10 @@ export async function inspectStore(
     if (names === null) return null;
     const scan = await new Inspector(location, takeNew).run(names).catch((error: unknown) => {
       if (systemErrorCode(error) !== 'ENOENT' || isFinal(String(error))) throw error;
-      return undefined;
+      return 'file-vanished' as const;
     });
     if (scan === null) return null;
-    // A file has vanished during the scan.
-    if (scan === undefined) continue;
+    if (scan === 'file-vanished') continue;
     const { damages } = scan.found;
     if (damages.length > 0 && !isFinal(JSON.stringify(damages))) continue;
     return { ...scan.found, losses: await inspectUnreached(location, { ...scan.reached, takeEntries }) };
@@ -227,7 +226,9 @@ class Inspector {
     });
     this.checkWhole(walked.outline, { log, synced, commit });
     const { outline } = walked;
-    const identity = isForeign(identityOfRecords(outline), log) ? log : longerOf(identityOfRecords(outline), log);
+    const recordsIdentity = identityOfRecords(outline);
+    // If the records and store.json name different logs, the report follows store.json.
+    const identity = isForeign(recordsIdentity, log) ? log : longerOf(recordsIdentity, log);
     const storeId = manifest?.storeId ?? walked.storeId;
     const baseSeq = outline.seqAt(baseIndex);
     const reached = { own: { outline, commit }, log, first, isDamaged: this.damages.length > 0 };

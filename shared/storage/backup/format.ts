@@ -142,8 +142,8 @@ export function decodeHeader(
 export function decodeEnd(bytes: Buffer): { readonly end: BackupEnd | Stopped; readonly size: number } | null {
   // The trailer is "\n<JSON>\n<checksum>\n". Search backwards for its second line feed, and then for its
   // first.
-  const lineEnd = bytes.lastIndexOf('\n', -2);
-  const start = lineEnd < 1 ? -1 : bytes.lastIndexOf('\n', lineEnd - 1);
+  const jsonEnd = bytes.lastIndexOf('\n', -2);
+  const start = jsonEnd < 1 ? -1 : bytes.lastIndexOf('\n', jsonEnd - 1);
   const read = start < 0 ? null : parseCheckedLine(bytes.subarray(start + 1));
   if (read === null || !END.safeParse(read.value).success) return null;
   return { end: read.value as BackupEnd | Stopped, size: bytes.length - start };

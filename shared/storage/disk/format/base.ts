@@ -137,9 +137,11 @@ export async function keepSpare({ fileSystem, directory }: StoreLocation): Promi
  */
 export async function recoverBase(location: StoreLocation): Promise<LogBase | null> {
   const base = await unlessDamaged(readBase(location));
-  if (base !== null && base !== NO_BASE) return base;
+  const isDamaged = base === null;
+  const isMissing = base === NO_BASE;
+  if (!isDamaged && !isMissing) return base;
   const segments = (await location.fileSystem.list(location.directory)).filter((name) => firstIndexOf(name) !== null);
-  if (base !== null && segments.includes(segmentName(1))) return base;
+  if (isMissing && segments.includes(segmentName(1))) return NO_BASE;
   const spare = await readSpare(location);
   // The spare may be older than the lost base. It is usable only if a segment still begins directly after it.
   if (spare === null || !segments.includes(segmentName(spare.outline.lastIndex + 1))) return null;

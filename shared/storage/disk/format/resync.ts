@@ -25,7 +25,7 @@ export function* framesIn(bytes: Buffer, start: Start): Generator<readonly [fram
    * is verified with that CRC. `previous` may no longer hold it by then, because the scan may have found a
    * misplaced frame inside the damaged one.
    */
-  const damaged = new Map<number, number>();
+  const damagedCrcs = new Map<number, number>();
   for (let at = 0; at >= 0 && at + FRAME_HEADER_BYTES <= bytes.length; ) {
     if (!readFrameHeader(bytes, at, frame)) {
       at = bytes.indexOf(FRAME_MAGIC, at + 1);
@@ -34,14 +34,15 @@ export function* framesIn(bytes: Buffer, start: Start): Generator<readonly [fram
     frame.offset = start.offset + at;
     const isComplete = at + frame.size <= bytes.length;
     const isAfterGap = isComplete && frame.offset >= previous.offset + FRAME_HEADER_BYTES;
-    const gap = isAfterGap ? bytes.subarray(previous.offset - start.offset, at + frame.size) : null;
+    const gapAndFrame = isAfterGap ? bytes.subarray(previous.offset - start.offset, at + frame.size) : null;
     // The CRC before this frame comes from a damaged frame that ends here, or else from the unreadable frame
     // in the gap, or else from the frame that was found last.
-    frame.runningBefore = damaged.get(at) ?? (gap && runningAcross(gap, previous.running, frame)) ?? previous.running;
+    frame.runningBefore =
+      damagedCrcs.get(at) ?? (gapAndFrame && runningAcross(gapAndFrame, previous.running, frame)) ?? previous.running;
     const isIntact = isComplete && frame.isIntact;
     previous = { offset: frame.offset + frame.size, running: frame.running };
-    if (isIntact) damaged.delete(at + frame.size);
-    else damaged.set(at + frame.size, frame.running);
+    if (isIntact) damagedCrcs.delete(at + frame.size);
+    else damagedCrcs.set(at + frame.size, frame.running);
     // The length in a misplaced header may reach over intact frames, so only an intact frame is skipped as a
     // whole.
     at += isIntact ? frame.size : 1;

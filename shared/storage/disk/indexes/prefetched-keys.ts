@@ -49,7 +49,8 @@ export class PrefetchedKeys {
     if (this.lookedUp.length === 0) return undefined;
     const next = this.lookedUp[this.insertedCount++];
     const hash = next?.key === key ? next.hash : undefined;
-    if (hash === undefined || this.insertedCount === this.lookedUp.length) {
+    const isOutOfOrder = hash === undefined;
+    if (isOutOfOrder || this.insertedCount === this.lookedUp.length) {
       this.lookedUp = [];
       this.insertedCount = 0;
     }

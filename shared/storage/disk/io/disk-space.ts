@@ -30,7 +30,7 @@ const RESUME_BYTES = 1024 * 1024;
  */
 const REFUSED_BYTES_MAX = 4 * BATCH_BYTES_MAX;
 /** Even the entries that may use the reserve never take its last quarter. */
-const FLOOR_SHARE = 4;
+const RESERVE_FLOOR_DIVISOR = 4;
 /** A disk with fewer free bytes counts as exhausted even before a write has failed. */
 const EXHAUSTED_BYTES = 64 * 1024;
 
@@ -106,8 +106,8 @@ class MeasuredDiskSpace implements DiskSpace {
    * space.
    */
   private spending = 0;
-  /** The latest change of the ballast. `inOrder` chains the changes, so that they run one at a time. */
-  private balancing: Promise<unknown> = Promise.resolve();
+  /** `inOrder` chains the changes of the ballast, so that they run one at a time. */
+  private lastBallastChange: Promise<unknown> = Promise.resolve();
   private timer: NodeJS.Timeout | undefined;
   private isClosed = false;
 
@@ -120,7 +120,7 @@ class MeasuredDiskSpace implements DiskSpace {
       this.refusedBytes = Math.min(bytes, REFUSED_BYTES_MAX);
       this.setShortage(this.describeShortage());
     }
-    const fitsReserve = mayUseReserve && !this.isExhausted && left >= freeBytesMin / FLOOR_SHARE;
+    const fitsReserve = mayUseReserve && !this.isExhausted && left >= freeBytesMin / RESERVE_FLOOR_DIVISOR;
     if (this.shortage !== null && !fitsReserve) throw tooLittleSpace('the log was not extended', this.shortage);
     this.freeBytes = left;
   }
@@ -154,7 +154,7 @@ class MeasuredDiskSpace implements DiskSpace {
   async close(): Promise<void> {
     this.isClosed = true;
     clearTimeout(this.timer);
-    await this.balancing;
+    await this.lastBallastChange;
   }
 
   /**
@@ -171,6 +171,7 @@ class MeasuredDiskSpace implements DiskSpace {
    */
   private async measure(): Promise<void> {
     const { directory, measure = usableBytesOf, freeBytesMin } = this.options;
+    // `hold(true)` restores the ballast, and confirms by a test write that as much space again is free.
     if (this.isExhausted && this.spending === 0)
       this.isExhausted = !(await this.inOrder((ballast) => ballast.hold(true)));
     this.freeBytes = await measure(directory).catch(() => Number.POSITIVE_INFINITY);
@@ -183,8 +184,8 @@ class MeasuredDiskSpace implements DiskSpace {
   }
 
   private inOrder(change: (ballast: Ballast) => Promise<boolean>): Promise<boolean> {
-    const changed = this.balancing.then(() => change(this.options.ballast));
-    this.balancing = changed;
+    const changed = this.lastBallastChange.then(() => change(this.options.ballast));
+    this.lastBallastChange = changed;
     return changed;
   }
 

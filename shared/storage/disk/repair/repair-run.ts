@@ -49,18 +49,20 @@ export async function repairRun(
     const offset = firstHashes.length * BLOCK_BYTES;
     const filterBytes = size - offset - fences.length - TRAILER_BYTES;
     if (filterBytes < filterBytesFor(count)) return false;
-    const stored = decodeTrailer(await readRange(file, size - TRAILER_BYTES, TRAILER_BYTES));
-    const hasFences =
+    const oldTrailer = decodeTrailer(await readRange(file, size - TRAILER_BYTES, TRAILER_BYTES));
+    const matchesOldFences =
       count === 0 ? filterBytes === filterBytesFor(0) : fences.equals(await readRange(file, offset, fences.length));
     const hasAllBlocks =
-      stored === null ? hasFences : stored.count === count && stored.from === range.from && stored.to >= range.to;
+      oldTrailer === null
+        ? matchesOldFences
+        : oldTrailer.count === count && oldTrailer.from === range.from && oldTrailer.to >= range.to;
     if (!hasAllBlocks) return false;
     const filter = new BloomFilter(Buffer.alloc(filterBytes));
     await readPostings(file, (block, at) => filter.add(highAt(block, at), lowAt(block, at)));
     const fencesAndFilter = Buffer.concat([fences, filter.bytes]);
-    const facts = stored ?? { ...owner, ...range, count, level: levelOf(count) };
+    const trailer = oldTrailer ?? { ...owner, ...range, count, level: levelOf(count) };
     await file.write(
-      Buffer.concat([fencesAndFilter, encodeTrailer({ ...facts, filterBytes, memoryCrc: crc32(fencesAndFilter) })]),
+      Buffer.concat([fencesAndFilter, encodeTrailer({ ...trailer, filterBytes, memoryCrc: crc32(fencesAndFilter) })]),
       offset,
     );
     await file.sync();
@@ -79,7 +81,7 @@ export async function writePlaceholder(
 ): Promise<void> {
   const filter = Buffer.alloc(filterBytesFor(1), 0xff);
   const fencesAndFilter = Buffer.concat([encodeFences([0]), filter]);
-  const facts = {
+  const trailer = {
     ...owner,
     ...range,
     count: 1,
@@ -87,7 +89,7 @@ export async function writePlaceholder(
     filterBytes: filter.length,
     memoryCrc: crc32(fencesAndFilter),
   };
-  const content = Buffer.concat([Buffer.alloc(BLOCK_BYTES), fencesAndFilter, encodeTrailer(facts)]);
+  const content = Buffer.concat([Buffer.alloc(BLOCK_BYTES), fencesAndFilter, encodeTrailer(trailer)]);
   const names = { directory, temporary: 'new.run', name: runName(range) };
   await writeFileAs(fileSystem, names, (file) => file.write(content, 0));
 }

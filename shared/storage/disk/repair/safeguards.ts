@@ -24,23 +24,23 @@ export class Safeguards {
   private last: Promise<void> = Promise.resolve();
   private isQueued = false;
 
-  /** @param count the `count` of control records in controls.json, as the open has read it */
+  /** @param savedCount the number of the log's control records that controls.json covered at the open */
   constructor(
     private readonly parts: SafeguardParts,
-    private count: number,
+    private savedCount: number,
   ) {}
 
   /**
    * Queues a save, because the hard state or the holes may have changed.
    *
-   * @param disk the store's folder with reads that bypass the page cache, which the scrub passes.
-   * controls.json is then read again first, so that a damaged file is rewritten.
+   * @param uncached the store's folder, with reads that bypass the page cache. The scrub passes it, so that
+   * controls.json is first read again, and is rewritten if it is damaged.
    */
-  update(disk?: StoreLocation): void {
-    if (this.isQueued && disk === undefined) return;
+  update(uncached?: StoreLocation): void {
+    if (this.isQueued && uncached === undefined) return;
     this.isQueued = true;
     this.last = this.last
-      .then(() => this.save(disk))
+      .then(() => this.save(uncached))
       .catch((error) => (isTransient(error) || isOutOfResources(error) ? undefined : this.parts.fail(error)));
   }
 
@@ -49,19 +49,19 @@ export class Safeguards {
     return this.last;
   }
 
-  private async save(disk?: StoreLocation): Promise<void> {
+  private async save(uncached?: StoreLocation): Promise<void> {
     const { location, files, outline, log, indexes, damagedIndex, flushableIndex } = this.parts;
     this.isQueued = false;
-    if (disk !== undefined) this.count = (await readControls(disk, files.storeId)).count;
+    if (uncached !== undefined) this.savedCount = (await readControls(uncached, files.storeId)).count;
     const { hardState, storeId } = files;
     const commit = Math.min(hardState.commit, flushableIndex());
     const trimmed = Math.min(trimmedIndexOf(outline, hardState), commit);
-    const count = outline.controlCountAt(commit);
-    if (count > Math.max(this.count, outline.controlCountAt(log.base.index))) {
+    const committedCount = outline.controlCountAt(commit);
+    if (committedCount > Math.max(this.savedCount, outline.controlCountAt(log.base.index))) {
       await writeControls(location, controlsOf(storeId, outline, commit, log.base.index));
-      this.count = count;
+      this.savedCount = committedCount;
     }
-    const needed = Math.min(Math.max(trimmed, damagedIndex()), commit, indexes.completeTo);
-    if (needed > log.base.index) await indexes.flushTo(needed, flushableIndex);
+    const flushIndex = Math.min(Math.max(trimmed, damagedIndex()), commit, indexes.completeTo);
+    if (flushIndex > log.base.index) await indexes.flushTo(flushIndex, flushableIndex);
   }
 }

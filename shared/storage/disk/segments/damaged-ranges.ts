@@ -107,10 +107,11 @@ async function findChains(bytes: Buffer, start: ScanPosition, end: FramesEnd): P
   const chains: Chain[] = [{ header: null, end: start, previous: null, bytes: 0 }];
   for (const [frame, isIntact] of framesIn(bytes, start)) {
     const { index, offset, size, running, runningBefore } = frame;
-    if ((offset % TURN_BYTES) + size >= TURN_BYTES) await nextTurn();
-    const isBefore = ({ end: at }: Chain) =>
+    const crossesTurnBoundary = (offset % TURN_BYTES) + size >= TURN_BYTES;
+    if (crossesTurnBoundary) await nextTurn();
+    const endsAtFrame = ({ end: at }: Chain) =>
       at.offset === offset && at.index === index - 1 && at.running === runningBefore;
-    const chain = isIntact ? chains.findLast(isBefore) : undefined;
+    const chain = isIntact ? chains.findLast(endsAtFrame) : undefined;
     if (chain !== undefined) {
       chain.end = { index, offset: offset + size, running };
       chain.bytes += size;
@@ -131,12 +132,18 @@ async function findChains(bytes: Buffer, start: ScanPosition, end: FramesEnd): P
 function bestBefore(chains: readonly Chain[], next: FramesEnd | null): Chain | null {
   let best: Chain | null = null;
   for (const chain of chains) {
-    const frames = (next ?? chain.end).index - chain.end.index;
-    const bytes = (next ?? chain.end).offset - chain.end.offset;
-    const fits = frames === 0 ? bytes === 0 : frames > 0 && bytes >= frames * FRAME_BYTES_MIN;
+    const fits = next === null || hasSpaceForFrames(chain.end, next);
     if (fits && chain.bytes >= (best?.bytes ?? 0)) best = chain;
   }
   return best;
+}
+
+/** Returns whether the frames that are missing between two positions could fill the bytes between them. */
+function hasSpaceForFrames(from: ScanPosition, to: FramesEnd): boolean {
+  const frames = to.index - from.index;
+  const bytes = to.offset - from.offset;
+  if (frames === 0) return bytes === 0;
+  return frames > 0 && bytes >= frames * FRAME_BYTES_MIN;
 }
 
 /**
@@ -148,7 +155,8 @@ function bestBefore(chains: readonly Chain[], next: FramesEnd | null): Chain | n
  * The range is then just that one frame.
  */
 function endOf(bytes: Buffer, before: ScanPosition, header: FoundFrame): ScanPosition {
-  if (header.index !== before.index + 2) return header;
+  const damagedFrameCount = header.index - before.index - 1;
+  if (damagedFrameCount !== 1) return header;
   const running = runningAcross(bytes.subarray(0, header.offset - before.offset), before.running, header);
   return running === undefined ? header : { index: header.index - 1, offset: header.offset - header.size, running };
 }

@@ -47,6 +47,7 @@ export class OutgoingSnapshot {
     const snapshot = new OutgoingSnapshot(lastIndex);
     const header = encodeHeader(base, await encodeBase(base));
     await snapshot.add(async () => header);
+    // The stream index comes last. Without it, `encodeTail` ignores the size that is computed from this offset.
     let streamsFrom = 0;
     for (const index of isUpgraded(base) ? [indexes.ids, indexes.streams] : [indexes.ids]) {
       streamsFrom = snapshot.size;
@@ -68,7 +69,8 @@ export class OutgoingSnapshot {
     const { parts, baseIndex, size } = this;
     const end = offset + bytesMax;
     const loaded: Buffer[] = [];
-    for (let at = partitionPoint(1, parts.length, (each) => (parts[each] as Part).offset <= offset) - 1; ; at += 1) {
+    const firstPart = partitionPoint(1, parts.length, (each) => (parts[each] as Part).offset <= offset) - 1;
+    for (let at = firstPart; ; at += 1) {
       const part = parts[at];
       // A piece ends between two parts if it can, so that the next piece need not generate the same part
       // again.
@@ -109,7 +111,8 @@ function postingsOf(index: KeyIndex, upTo: number, hashes: HashRange): Promise<B
     const pieces: Buffer[] = [];
     const within = runs.filter(({ from }) => from <= upTo);
     for (const run of within) await run.loadFilter();
-    for await (const some of mergedPostings(within, upTo, upTo, hashes)) pieces.push(Buffer.from(some));
+    const compactTo = upTo;
+    for await (const some of mergedPostings(within, upTo, compactTo, hashes)) pieces.push(Buffer.from(some));
     return Buffer.concat(pieces);
   });
 }

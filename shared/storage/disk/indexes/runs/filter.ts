@@ -54,10 +54,10 @@ export class BloomFilter {
   mayHold({ high, low }: KeyHash): boolean {
     let bit = this.reduced(high);
     const step = this.reduced(low);
-    let all = 1;
+    let allBitsSet = 1;
     for (let probe = 1; probe <= PROBES; probe += 1) {
-      all &= (this.bytes[bit >>> 3] as number) >> (bit & 7);
-      if (probe >= FIRST_PROBES && all === 0) return false;
+      allBitsSet &= (this.bytes[bit >>> 3] as number) >> (bit & 7);
+      if (probe >= FIRST_PROBES && allBitsSet === 0) return false;
       bit = this.next(bit, step);
     }
     return true;

@@ -417,15 +417,18 @@ export class SortedRun {
    */
   private countUpTo({ high, low }: KeyHash, index: number): number {
     const { fences } = this;
-    const isUpTo = (block: Buffer, at: number) =>
+    const sortsAtOrBefore = (block: Buffer, at: number) =>
       (highAt(block, at) - high || lowAt(block, at) - low || indexAt(block, at) - index) <= 0;
-    const beginsUpTo = (at: number) => (fences[at] === high ? isUpTo(this.load(at), 0) : (fences[at] as number) < high);
-    const last = partitionPoint(0, fences.length, beginsUpTo) - 1;
-    const block = last < 0 ? null : this.load(last);
+    const beginsAtOrBefore = (at: number) =>
+      fences[at] === high ? sortsAtOrBefore(this.load(at), 0) : (fences[at] as number) < high;
+    const blockNumber = partitionPoint(0, fences.length, beginsAtOrBefore) - 1;
+    const block = blockNumber < 0 ? null : this.load(blockNumber);
     const count =
-      block === null ? 0 : partitionPoint(0, this.postingsIn(last), (at) => isUpTo(block, at * POSTING_BYTES));
-    if (!this.hasVerifiedFences) this.checkFences(last, count);
-    return Math.max(last, 0) * POSTINGS_PER_BLOCK + count;
+      block === null
+        ? 0
+        : partitionPoint(0, this.postingsIn(blockNumber), (at) => sortsAtOrBefore(block, at * POSTING_BYTES));
+    if (!this.hasVerifiedFences) this.checkFences(blockNumber, count);
+    return Math.max(blockNumber, 0) * POSTINGS_PER_BLOCK + count;
   }
 
   private postingsIn(block: number): number {

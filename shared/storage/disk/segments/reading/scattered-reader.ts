@@ -121,23 +121,24 @@ export class ScatteredReader {
     for (let at = sink.count; at < indexes.length && recordBytes <= sink.bytesLeft; at += 1) {
       const index = indexes[at] as number;
       const piece = pieces[pieces.length - 1];
-      if (piece !== undefined && (index < first || index > last)) return;
+      const isFirstRecord = piece === undefined;
+      if (!isFirstRecord && (index < first || index > last)) return;
       const segment = segmentOf(index);
-      if (piece !== undefined && segment.isFar(index)) return;
+      if (!isFirstRecord && segment.isFar(index)) return;
       const { position: scanPosition, end, lastIndex } = segment.spanOf(index);
       const length = end - scanPosition.offset;
       const touches =
         piece?.lease.segment === segment &&
         scanPosition.offset <= piece.position + piece.length &&
         end >= piece.position;
-      // A span that lies completely within the piece adds no bytes.
-      bytes += touches && scanPosition.offset >= piece.position && end <= piece.position + piece.length ? 0 : length;
-      if (piece !== undefined && bytes > READ_BYTES_MAX) return;
+      const isInsidePiece = touches && scanPosition.offset >= piece.position && end <= piece.position + piece.length;
+      if (!isInsidePiece) bytes += length;
+      if (!isFirstRecord && bytes > READ_BYTES_MAX) return;
       // This is an estimate, because a span does not say how large each of its records is.
       recordBytes += length / (lastIndex - scanPosition.index);
       if (touches) extend(piece, scanPosition, end);
       else {
-        const lease = piece === undefined ? files.lease(segment) : files.leaseKept(segment);
+        const lease = isFirstRecord ? files.lease(segment) : files.leaseKept(segment);
         if (lease === null) return;
         // The file may still be null here. `read` waits for it and fills it in.
         const file = lease.file as OpenFile;
