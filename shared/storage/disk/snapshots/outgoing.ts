@@ -47,7 +47,8 @@ export class OutgoingSnapshot {
     const snapshot = new OutgoingSnapshot(lastIndex);
     const header = encodeHeader(base, await encodeBase(base));
     await snapshot.add(async () => header);
-    // The stream index comes last. Without it, `encodeTail` ignores the size that is computed from this offset.
+    // The loop leaves `streamsFrom` at the start of the last index, which is the stream index. If the base
+    // has no streams, `encodeTail` ignores their size.
     let streamsFrom = 0;
     for (const index of isUpgraded(base) ? [indexes.ids, indexes.streams] : [indexes.ids]) {
       streamsFrom = snapshot.size;

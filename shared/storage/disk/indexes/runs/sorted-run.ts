@@ -310,7 +310,7 @@ export class SortedRun {
     if (found === null || !(await found.readFilter(false))) throw this.damagedFences();
     const buffer = Buffer.allocUnsafe(Math.min(VERIFIED_BLOCKS, this.blockCount) * BLOCK_BYTES);
     for (let at = 0; at < this.blockCount; at += VERIFIED_BLOCKS) {
-      // Only damage that is read through the run's own handle may set `this.damagedBlock`.
+      // A damaged block is noted in `this.damagedBlock` only if it was read through the run's own handle.
       await (file === this.file ? this : found).readBlocks(at, buffer);
       if (!(await pace(buffer.length))) return false;
     }
