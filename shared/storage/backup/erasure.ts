@@ -4,9 +4,9 @@
  * *blanked*, which leaves an empty message, or gets a *mask*: a replacement message and headers from its
  * line.
  *
- * Entries cannot be erased in place. Repairs and backups rely on the log's running checksum, so it would have
- * to stay the same. Anybody could then recover a short secret, such as a card number, by trying all values
- * until the checksum matches.
+ * Entries cannot be erased in place. Repairs and backups rely on the log's running checksum, so the checksum
+ * of the original entries would have to stay. Anybody could then recover a short secret, such as a card
+ * number, by trying all values until the checksum matches.
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
 import { type EntryContent, ERASED_HEADER, isErased, stampedEntry } from '#protocol/entry';
@@ -88,6 +88,8 @@ export class Erasure {
     if (isBookkeeping(entry))
       throw new RestoreRefused(`${source} has entry ${seq}, a consumer's position or fence, which cannot be erased`);
     if (replacement === undefined) this.unlisted.push(seq);
+    // The first entry that is seen of a stream tells, by its version, how many earlier entries the backup
+    // lacks.
     if (isOfStream && this.unmatched.delete(stream)) this.dropped += (entry.version ?? 1) - 1;
     const { message, headers } = isOfStream || replacement === undefined ? BLANK : replacement;
     if (message !== '' && message === entry.message && !isErased(entry)) this.sameMessage.push(seq);

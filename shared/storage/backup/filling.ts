@@ -36,8 +36,9 @@ export interface FillingOptions {
   readonly erasure?: { apply(record: LogRecord): LogRecord } | undefined;
   readonly origin: Origin;
   /**
-   * For RETENTION_AGE, no entry counts as older than the log's last restore. If true, this restore does not
-   * reset the ages, and the times of earlier restores are kept.
+   * A restore normally resets the ages of the entries: for RETENTION_AGE, no entry counts as older than the
+   * log's last restore. If true, the entries keep their ages, so the `restoredAt` times of earlier restores
+   * are copied.
    */
   readonly keepsAges: boolean;
 }
@@ -126,8 +127,9 @@ export class Filling implements RecordSink {
   /**
    * Appends the last control records of a new log: its final configuration, if it needs one, and its trim.
    *
-   * @param idsFrom set if a trim after the restore point has removed the ids below this seq from the
-   * snapshot. The new trim record then declares these ids expired.
+   * @param idsFrom the seq below which the backup's snapshot has no ids, because a trim after the restore
+   * point let them expire. The new trim record then declares these ids expired too. Undefined means that no
+   * ids are missing.
    */
   async end(idsFrom: number | undefined): Promise<void> {
     if (this.options.sameLog) return;

@@ -4,8 +4,9 @@
  *
  * 1. Refuse a failing disk, or a store with another log than the settings name, before anything is changed.
  * 2. Resume the operations that a crash has interrupted, in the order that store.ts lists.
- * 3. Open the store (open.ts). If it is damaged, rolled back or due for a new id, repair it (repair/) and
- *    retry.
+ * 3. Open the store (open.ts), or repair it (repair/) and retry. A store needs a repair if it is damaged, if
+ *    its log ends below its commit index (`rolled-back`), or if the node has asked for a new store id (a
+ *    *renewal*).
  *
  * A *salvage* is the installation of a snapshot in place of the log, or a repair that an old release has
  * begun (repair/salvage.ts).

@@ -22,8 +22,8 @@ interface Waiting {
 
 export class IndexBacklog {
   /**
-   * The number of slices indexed so far. The store counts them as progress of a write, although the disk
-   * syncs nothing meanwhile.
+   * The number of slices indexed so far. The store adds it to its `syncCount`, so that it does not look stuck
+   * while it indexes a large unit.
    */
   sliceCount = 0;
   private readonly waiting = new Set<Waiting>();
@@ -34,8 +34,9 @@ export class IndexBacklog {
 
   /**
    * Indexes appended records, after all earlier ones. `kinds` has the `FrameKind` of each record.
-   * @returns null if the records were indexed within the call, which is the case unless they are a large unit
-   * or one is still waiting. Otherwise a promise that resolves when they are indexed.
+   *
+   * Normally the records are indexed within the call, which returns null. If they are a large unit, or an
+   * earlier append is still waiting, it returns a promise that resolves when they are indexed.
    */
   add(records: readonly LogRecord[], kinds: readonly number[]): Promise<void> | null {
     if (this.waiting.size === 0 && records.length <= BATCH_RECORDS_MAX) {

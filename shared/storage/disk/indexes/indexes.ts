@@ -78,7 +78,7 @@ export class StoreIndexes implements StreamLookups {
   });
   /**
    * The index of the last record that may name a consumer and that the open has not decoded, or 0 if there is
-   * none. `endRecovery` leaves the records up to it to a later search.
+   * none. The first request for the list of consumers searches the log up to this record for names.
    */
   private undecodedIndex = 0;
   /**
@@ -137,8 +137,8 @@ export class StoreIndexes implements StreamLookups {
   }
 
   /**
-   * A message to the operator for each lossy run, which has lost postings of trimmed entries. See
-   * `LogStore.losses`.
+   * A message to the operator for each *lossy* run. Such a run has a damaged block that the log cannot
+   * rebuild, because the entries were trimmed.
    */
   get losses(): readonly string[] {
     return ([IDS, STREAMS] as const).flatMap((name) =>

@@ -1,6 +1,6 @@
 /**
  * Wraps a file system so that an unreadable sector looks like ordinary damage. The sector reads as *filler*,
- * a fixed byte that fails every checksum. On btrfs and ZFS, every flipped bit causes such a read error.
+ * a fixed byte that fails every checksum. On btrfs and ZFS, even one flipped bit makes a sector unreadable.
  *
  * A read error can be transient, so filler must never overwrite records. Callers therefore read in `strict`
  * mode if they intend to write the bytes back or to truncate them. A strict read of a bad sector rejects with

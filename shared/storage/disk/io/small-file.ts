@@ -16,8 +16,8 @@ import { type FileSystem, type OpenDirectory, type OpenFile, withFile } from './
 
 const TEMPORARY_SUFFIX = '.new';
 /**
- * If the disk refuses a write of up to one block, the temporary file stays for the next attempt. A larger
- * temporary file is removed to free its space.
+ * After the disk has refused a write, a temporary file for more than this many bytes (one block) is removed
+ * to free its space. A smaller one stays, and the next attempt overwrites it.
  */
 const LEFTOVER_BYTES_MAX = 4096;
 

@@ -1,8 +1,8 @@
 /**
  * Drops records from the beginning of a disk store's log, to free the space of trimmed entries.
  *
- * Whole segments go first, because that needs almost no free space. An *exact* drop, such as a purge, goes
- * further. It splits the segment in which the kept records begin (segments/split.ts), and drops the first
+ * A drop first deletes whole segments, because that needs almost no free space. An *exact* drop, such as a
+ * purge, then splits the segment in which the kept records begin (segments/split.ts), and deletes the first
  * part. It also erases the dropped entries from the set-aside folders.
  */
 
@@ -70,7 +70,7 @@ export class Dropping {
     return this.exclusively(async () => {
       const { completeTo } = this.parts.indexes;
       // Records whose postings are missing cannot be dropped until they are repaired. The segments before
-      // them go first, because that repair may need their space for a snapshot.
+      // them are dropped first, because that repair may need their space for a snapshot.
       if (completeTo < index) await this.dropSegments(completeTo);
       await (isExact ? this.dropExactly(index) : this.dropSegments(index));
       const { blocked } = this;
@@ -190,9 +190,11 @@ export class Dropping {
   }
 
   /**
-   * Returns the first of the holes that leave the end of this record in doubt, or undefined if the end is
-   * certain. The end is in doubt inside or between holes whose size no frame header confirms, because the
-   * frames between such holes may be misplaced.
+   * Returns undefined if it is certain where this record ends in the file. Otherwise returns the first hole
+   * that causes the doubt.
+   *
+   * A hole is *unsized* if no frame header confirms its size. The frames between two unsized holes may be
+   * intact, but written to the wrong sector. So a record's end is in doubt inside or between such holes.
    */
   private holeAround(segment: Segment, index: number): DamagedRange | undefined {
     const unsized = this.parts.holes

@@ -107,8 +107,8 @@ export class Repairing {
   }
 
   /**
-   * Runs one pass of the scrub. Resolves with where its reads were served from, or with null if the store
-   * closes or fails meanwhile.
+   * Runs one pass of the scrub. Resolves with whether it has read from the disk or the page cache, or with
+   * null if the store closes or fails meanwhile.
    */
   async scrub(pause: (bytes: number) => Promise<void>): Promise<ScrubSource | null> {
     const { changes } = this;
@@ -133,11 +133,12 @@ export class Repairing {
    */
   private readonly patchSegment = async (segment: Segment, offset: number, bytes: Buffer): Promise<void> => {
     const { location, log, space, setAside } = this.parts;
-    // The header shares a sector with the first records, and an unreadable sector can be overwritten only as
-    // a whole. A header is not worth a copy of the segment. So a patch of the first records includes the
-    // header, and a patch of the header alone is postponed while the sector is unreadable.
+    // The segment's header shares a sector with the first records, and an unreadable sector can be
+    // overwritten only as a whole. So a patch of the first records includes the header.
     if (offset === SEGMENT_HEADER_BYTES)
       return this.patchSegment(segment, 0, Buffer.concat([segment.headerFor(this.parts.files.storeId), bytes]));
+    // On `Unreadable`, `inTurn` would copy the whole segment. A header alone is not worth that, so its patch
+    // is postponed while the sector is unreadable.
     const isHeader = offset + bytes.length === SEGMENT_HEADER_BYTES;
     const postpone = onUnreadable((error) => Promise.reject(isHeader ? repairingFault(error.message) : error));
     await this.changes.inTurn(async () => {

@@ -244,7 +244,10 @@ export class Filling {
     return true;
   }
 
-  /** Sets the hole's `keptIndex` to the end of the last whole unit before it. */
+  /**
+   * Sets the hole's `keptIndex`, at which the log is truncated if the hole is abandoned. That is the end of
+   * the last whole unit before the hole.
+   */
   private async updateKeptIndex(hole: OpenHole): Promise<void> {
     const { holes, recordAt } = this.parts;
     const { before } = hole;
@@ -269,6 +272,8 @@ function recordsIn(bytes: Buffer, start: ScanPosition): LogRecord[] {
  */
 function lastRecordOnDisk({ after, header }: OpenHole, copy: OpenHole['copy'], old: Buffer): LogRecord[] {
   const copied = copy.records.reduce((sum, { bytes }) => sum + FRAME_HEADER_BYTES + bytes.length, 0);
+  // If the last frame's header is intact, it gives the frame's size. Otherwise the frame is expected right
+  // after the copied frames.
   const at = header?.index === after.index ? old.length - header.size : copied;
   try {
     return [decodeRecord(after.index, old.subarray(at + FRAME_HEADER_BYTES))];

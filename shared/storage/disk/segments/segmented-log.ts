@@ -476,7 +476,10 @@ export class SegmentedLog {
     return cause instanceof Unreadable ? cause : fullFault('the log was not extended', cause);
   }
 
-  /** Moves the synced marker to the end of the log, without waiting for that write. */
+  /**
+   * Moves the synced marker, which tells the next open how far the log was synced, to the end of the log. It
+   * does not wait for that write.
+   */
   advanceMarker(): void {
     const segment = this.segments.at(-1);
     if (segment === undefined) return;

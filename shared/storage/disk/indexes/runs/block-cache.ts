@@ -22,8 +22,8 @@ const BLOCKS_MAX = 4_096;
  */
 const FETCHES_MAX = 128;
 /**
- * The maximum number of rounds in a prefetch. Each false positive of a Bloom filter, and each run without a
- * filter, costs a key one round.
+ * The maximum number of rounds in a prefetch. A round fetches one missing block for each key. Each false
+ * positive of a Bloom filter, and each run without a filter, costs a key one more round.
  */
 const ROUNDS_MAX = 32;
 const BATCH_BLOCKS = BATCH_BYTES / BLOCK_BYTES;

@@ -98,6 +98,7 @@ function addHashes(filter: BloomFilter, postings: Buffer): void {
 
 class BlockWriter {
   count = 0;
+  /** The block directory: the high half of the first hash in each block. */
   readonly fences: number[] = [];
   /**
    * The buffer for the blocks of one write. It is reused, because buffers that wait for the garbage collector
@@ -164,8 +165,10 @@ export async function* piecesOf(postings: Buffer): AsyncGenerator<Buffer> {
 
 /**
  * Merges the postings of several runs, which must be in log order. The result is limited to the records up to
- * `index` and to the range `hashes`. Postings that an unsaved truncation hides are included, because a crash
- * would undo that truncation. Up to `compactTo`, only each hash's newest posting is kept.
+ * `index` and to the range `hashes`. Up to `compactTo`, only each hash's newest posting is kept.
+ *
+ * The postings of truncated records are included until the truncation is durable in their run (`savedTo`),
+ * because a crash before then would undo the truncation.
  */
 export async function* mergedPostings(
   runs: readonly SortedRun[],
