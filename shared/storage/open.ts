@@ -273,7 +273,8 @@ async function keepScrubbing(store: DiskLogStore, bytesPerSecond: number, option
       return idle((1_000 * more) / bytesPerSecond, store.closed);
     };
     try {
-      if (!(await store.verify(pause))) return;
+      const isPassComplete = await store.verify(pause);
+      if (!isPassComplete) return;
       if (isFirst) options.onVerified?.({ bytes, elapsedMs: Math.round(performance.now() - start) });
       await idle(options.scrubIntervalMs ?? SCRUB_RETRY_MS, store.closed);
     } catch (error) {

@@ -22,14 +22,16 @@ class PermissionRefused extends Error {
  */
 export async function writeBeginPermission(directory: string): Promise<void> {
   const found = await inspectStore(nodeFileSystem, directory);
-  if (found !== null && (found.identity !== null || found.list !== null)) {
+  const hasConfiguration = found !== null && found.list !== null;
+  if (found !== null && (found.identity !== null || hasConfiguration)) {
     const log = found.identity ?? 'a log whose id is not known';
     throw new PermissionRefused(
       `${directory} already holds a log (${log}), so its node needs no permission. Nothing was written.`,
     );
   }
   const [damage] = found?.damages ?? [];
-  if (damage !== undefined || (found?.salvage ?? null) !== null) {
+  const isBeingReplaced = found !== null && found.salvage !== null;
+  if (damage !== undefined || isBeingReplaced) {
     const what = damage === undefined ? 'its store is being replaced' : `${damage.file}: ${damage.what}`;
     throw new PermissionRefused(
       `${directory} is damaged and may have held a log (${what}). Nothing was written. Start its node, which rebuilds the store from what ` +

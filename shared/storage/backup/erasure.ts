@@ -77,7 +77,7 @@ export class Erasure {
    */
   apply(record: LogRecord): LogRecord {
     const { seq, id, stream } = record;
-    while ((this.coming.at(-1) ?? seq) < seq) this.coming.pop();
+    while ((this.coming.at(-1) ?? Number.POSITIVE_INFINITY) < seq) this.coming.pop();
     const replacement = this.coming.at(-1) === seq ? this.listed.get(seq) : undefined;
     const isOfStream = stream !== undefined && this.streams.has(stream);
     if (replacement === undefined && !isOfStream) return record;

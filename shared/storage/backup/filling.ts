@@ -112,16 +112,16 @@ export class Filling implements RecordSink {
   async truncateIncompleteUnit(): Promise<number> {
     const { store } = this;
     const { lastIndex, lastSeq } = store.opened;
-    const [number, count] = this.lastRecord?.part ?? [0, 0];
-    if (number === count) return 0;
-    const kept = lastIndex - number;
+    const [writtenCount, unitSize] = this.lastRecord?.part ?? [0, 0];
+    if (writtenCount === unitSize) return 0;
+    const kept = lastIndex - writtenCount;
     if (store.baseIndex > 0 && kept < store.baseIndex) {
-      const unit = `the atomic append of entries ${lastSeq - number + 1} to ${lastSeq - number + count}`;
+      const unit = `the atomic append of entries ${lastSeq - writtenCount + 1} to ${lastSeq - writtenCount + unitSize}`;
       throw new RestoreRefused(`the restore would end inside ${unit}, and all earlier entries were trimmed`);
     }
     await store.truncateAfter(kept);
     store.opened.truncateAfter(kept);
-    return number;
+    return writtenCount;
   }
 
   /**
@@ -172,8 +172,8 @@ export class Filling implements RecordSink {
     if (this.options.sameLog) this.records.push(record);
     else if (control?.control === 'epoch') {
       const { reign, restoredAt } = control;
-      const kept = this.options.keepsAges && restoredAt !== undefined && { restoredAt };
-      this.records.push(controlRecord(position, { control: 'epoch', reign, ...this.self, ...kept }));
+      const earlierRestore = this.options.keepsAges && restoredAt !== undefined ? { restoredAt } : {};
+      this.records.push(controlRecord(position, { control: 'epoch', reign, ...this.self, ...earlierRestore }));
     } else if (control?.control === 'members') this.configuration = control;
     else if (control?.control === 'trim') this.isTrimDue = true;
     else if (control?.control === 'format' && this.options.erasure !== undefined) this.isUpgraded = true;

@@ -87,7 +87,7 @@ export async function openOrSalvage(given: OpenOrSalvageOptions): Promise<Opened
   for (let repairs = 0; ; repairs += 1) {
     const found = await openOrFind(options);
     if ('store' in found) {
-      await keepTrimmed(found);
+      await dropTrimmedAfterLoss(found);
       return { opened: found, replaced: change === null ? null : replacedBy(change, options, found) };
     }
     if (repairs === REPAIRS_MAX) throw damagedFault(found.what);
@@ -135,7 +135,7 @@ async function resume(options: OpenOrSalvageOptions): Promise<Change | null> {
  * entries. That trim point applies only to the current identity, which a force changes. So the drop happens
  * here, before the node can be forced. If the disk is full, the drop is left to the running node.
  */
-async function keepTrimmed({ store }: OpenedDiskStore): Promise<void> {
+async function dropTrimmedAfterLoss({ store }: OpenedDiskStore): Promise<void> {
   const index = trimmedIndexOf(store.opened, store.hardState);
   if (index <= store.baseIndex || !store.hasSetAsideLoss) return;
   await store.tryDrop(index).catch(async (error: unknown) => {
@@ -170,12 +170,13 @@ async function openOrFind(options: OpenOrSalvageOptions): Promise<OpenedDiskStor
  * `work` again. A failed sync is fatal and is not retried.
  */
 function withBallast<T>({ space }: DiskOptions, work: () => Promise<T>): Promise<T> {
-  const classified = (cause: unknown): never => {
+  const throwAsFault = (cause: unknown): never => {
     const fault = storageFault('the store could not be repaired', cause);
     if (!isOutOfSpace(fault)) throw cause;
     throw isFailedSync(fault.cause) ? fatalFault('the store could not be synced', fault.cause) : fault;
   };
-  return space.spend(() => work().catch(classified), true);
+  const freesWholeBallast = true;
+  return space.spend(() => work().catch(throwAsFault), freesWholeBallast);
 }
 
 function replacedBy({ why, what, folder }: Change, { directory }: StoreLocation, { store }: OpenedDiskStore): Replaced {

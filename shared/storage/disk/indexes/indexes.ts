@@ -242,11 +242,12 @@ export class StoreIndexes implements StreamLookups {
   findId(id: string): Found | null {
     try {
       const found = this.ids.find(id);
-      const gap = this.gaps.find(({ lacksIds, last }) => lacksIds && last > (found?.index ?? 0));
+      const foundIndex = found?.index ?? 0;
+      const laterGap = this.gaps.find(({ lacksIds, last }) => lacksIds && last > foundIndex);
       // An id is unique until it expires. So a later gap matters only if no posting was found, or if the id
       // has expired since and may have been used again.
-      if (gap !== undefined && (found?.index ?? 0) <= forgottenIndexOf(this.outline, this.outline.lastIndex))
-        throw this.gapFault(gap);
+      if (laterGap !== undefined && foundIndex <= forgottenIndexOf(this.outline, this.outline.lastIndex))
+        throw this.gapFault(laterGap);
       return found;
     } catch (error) {
       throw this.explainLoss(error, `whether the id ${JSON.stringify(id)} was used`);
@@ -268,13 +269,13 @@ export class StoreIndexes implements StreamLookups {
   recover(frame: Frame): void {
     const lacksId = frame.kind === FrameKind.namedEntry && frame.index > this.ids.completeTo;
     const lacksStream = frame.hasStream && frame.index > this.streams.completeTo;
-    const lacksName = frame.hasStream && (this.hasRestoredNames || mayBeBookkeeping(frame.bytes));
-    if (frame.hasStream && !lacksStream && !lacksName) this.undecodedIndex = frame.index;
-    if (!lacksId && !lacksStream && !lacksName) return;
+    const needsName = frame.hasStream && (this.hasRestoredNames || mayBeBookkeeping(frame.bytes));
+    if (frame.hasStream && !lacksStream && !needsName) this.undecodedIndex = frame.index;
+    if (!lacksId && !lacksStream && !needsName) return;
     const record = decodeRecord(frame.index, frame.bytes);
     if (lacksId) this.addId(record);
     if (lacksStream) this.addStream(record);
-    else if (lacksName) this.consumers.add(record);
+    else if (needsName) this.consumers.add(record);
   }
 
   /**
@@ -410,7 +411,9 @@ export class StoreIndexes implements StreamLookups {
         limit: 1,
         order: 'asc',
       });
-      if (next?.value !== (this.findVersion(stream, gap.last)?.value ?? 0) + 1) throw this.gapFault(gap);
+      const versionAfter = next?.value;
+      const versionBefore = this.findVersion(stream, gap.last)?.value ?? 0;
+      if (versionAfter !== versionBefore + 1) throw this.gapFault(gap);
     }
   }
 

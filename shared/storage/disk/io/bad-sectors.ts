@@ -103,15 +103,17 @@ function tolerant(file: OpenFile, name: string, openDirect: () => Promise<OpenFi
    * that sector, so a bad sector fails such a write too.
    */
   const rewrite = async (error: unknown, bytes: Uint8Array, at: number): Promise<void> => {
+    if (!UNREADABLE.has(errorCode(error))) throw error;
     const start = at - (at % SECTOR_BYTES);
     const end = at + bytes.length;
-    const sectors = ifUnreadable(error, () => Buffer.alloc(Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES - start));
+    const sectors = Buffer.alloc(Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES - start);
     const isAligned = sectors.length === bytes.length;
     // If the write had no partial sector, or its sectors are readable, then the write itself has failed.
     if (isAligned || (await file.read(sectors, start).catch(() => null)) !== null) throw error;
     const size = Math.max(await file.size(), end);
+    const isSegment = name.includes('.log');
     // In a segment, the rest of the sector may hold records, which filler must not replace.
-    const mode = name.includes('.log') ? 'strict' : undefined;
+    const mode = isSegment ? 'strict' : undefined;
     await reread(sectors.subarray(0, at - start), start, mode);
     await reread(sectors.subarray(end - start), end, mode);
     sectors.set(bytes, at - start);

@@ -144,7 +144,8 @@ export class Dropping {
    *
    * The later records move to new segments in pieces, from the end backwards, and holes move with them. On a
    * full disk the pieces shrink until they fit. The segment is scanned only from the last read point
-   * (format/read-points.ts) before the record, and not from its start.
+   * (format/read-points.ts) before the record, and not from its start. If a step finds damage,
+   * `checkpoints.watch` removes the checkpoint, so that the next open reads the whole log.
    */
   async split(index: number): Promise<void> {
     const { log, holes, checkpoints, inTurn, splitBytes = PIECE_BYTES } = this.parts;
@@ -153,7 +154,8 @@ export class Dropping {
     // This check precedes the verification, so that each retry of a blocked drop does not read the segment
     // again.
     await this.checkMovable(segment, index);
-    await checkpoints.watch(() => holes.verify(segment, index, async () => true));
+    const withoutPause = async (): Promise<boolean> => true;
+    await checkpoints.watch(() => holes.verify(segment, index, withoutPause));
     let bytes = splitBytes;
     while (log.baseUpTo(index).index < index) {
       const bytesMax = bytes;
@@ -200,9 +202,9 @@ export class Dropping {
     const unsized = this.parts.holes
       .inSegment(segment)
       .filter(({ before, header }) => header?.index !== before.index + 1);
-    return unsized.some(({ after }) => after.index > index)
-      ? unsized.find(({ before }) => before.index < index)
-      : undefined;
+    const firstBegunBefore = unsized.find(({ before }) => before.index < index);
+    const hasLaterEnd = unsized.some(({ after }) => after.index > index);
+    return hasLaterEnd ? firstBegunBefore : undefined;
   }
 
   /**

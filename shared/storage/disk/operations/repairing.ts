@@ -140,11 +140,12 @@ export class Repairing {
     // On `Unreadable`, `inTurn` would copy the whole segment. A header alone is not worth that, so its patch
     // is postponed while the sector is unreadable.
     const isHeader = offset + bytes.length === SEGMENT_HEADER_BYTES;
-    const postpone = onUnreadable((error) => Promise.reject(isHeader ? repairingFault(error.message) : error));
+    const postponeIfHeader = onUnreadable((error) => Promise.reject(isHeader ? repairingFault(error.message) : error));
     await this.changes.inTurn(async () => {
       if (await log.isGone(segment)) return;
       const patch = { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end };
-      if (await space.spend(() => patchSegment(location, patch)).catch(postpone)) return;
+      const isKept = await space.spend(() => patchSegment(location, patch)).catch(postponeIfHeader);
+      if (isKept) return;
       // The disk has not kept the write. `Unreadable` makes `inTurn` repeat the patch on a copy of the
       // segment, which lies on other sectors. That is tried only once, because each copy takes the space of a
       // segment.

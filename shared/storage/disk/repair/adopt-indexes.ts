@@ -31,15 +31,17 @@ export async function finishAdoption(location: StoreLocation, report: RepairRepo
   // After a kill, the file's name may not be durable yet. A power loss below could then lose both the old
   // indexes and the snapshot that replaces them.
   await fileSystem.syncDirectory(directory);
-  await withSnapshot(location, ADOPTED, async (taken) => {
+  await withSnapshot(location, ADOPTED, async (snapshot) => {
     const manifest = await unlessDamaged(readManifest(location));
-    const ownIndex = (await unlessDamaged(readBase(location)))?.outline.lastIndex ?? 0;
-    const index = (await unlessDamaged(verifySnapshot(taken)))?.outline.lastIndex ?? -1;
-    if (manifest === null || index < ownIndex || !names.includes(segmentName(index + 1))) return;
+    const ownBaseIndex = (await unlessDamaged(readBase(location)))?.outline.lastIndex ?? 0;
+    const newBaseIndex = (await unlessDamaged(verifySnapshot(snapshot)))?.outline.lastIndex;
+    if (manifest === null || newBaseIndex === undefined) return;
+    const fitsStore = newBaseIndex >= ownBaseIndex && names.includes(segmentName(newBaseIndex + 1));
+    if (!fitsStore) return;
     await removeSmallFile(fileSystem, { directory, name: CHECKPOINT });
     for (const name of [IDS, STREAMS]) await removeFolder(locationOf(location, name));
-    await beginWithSnapshot(location, manifest.storeId, await openSnapshot(taken));
-    report('store.repaired', { what: `the indexes of the records up to ${index}` });
+    await beginWithSnapshot(location, manifest.storeId, await openSnapshot(snapshot));
+    report('store.repaired', { what: `the indexes of the records up to ${newBaseIndex}` });
   });
   await removeSmallFile(fileSystem, { directory, name: ADOPTED });
 }

@@ -85,11 +85,11 @@ export class Filling {
     const hole = holes.at(index + 1);
     if (hole === undefined) return;
     const { before, after } = hole;
-    const isInside = prevChecksum !== undefined && index > before.index;
-    const begun = isInside ? { index, running: prevChecksum, records: [] } : hole.copy;
+    const beginsInsideHole = prevChecksum !== undefined && index > before.index;
+    const copySoFar = beginsInsideHole ? { index, running: prevChecksum, records: [] } : hole.copy;
     const wanted = arrived.filter((record) => record.index <= after.index);
-    if (begun.index + begun.records.length !== index || !wanted.every(this.fits)) return;
-    const copy = { ...begun, records: [...begun.records, ...wanted] };
+    if (copySoFar.index + copySoFar.records.length !== index || !wanted.every(this.fits)) return;
+    const copy = { ...copySoFar, records: [...copySoFar.records, ...wanted] };
     // A complete copy is not kept. If it fails verification or cannot be written, the next node's copy can
     // then start from the beginning of the hole.
     hole.copy = index + wanted.length === after.index ? { ...before, records: [] } : copy;
@@ -101,9 +101,9 @@ export class Filling {
     const { holes, location, setAside } = this.parts;
     const { before, after, segment } = hole;
     if (holes.at(after.index) !== hole) return;
-    const own = await holes.bytesOf(hole);
-    if ((await this.fillFrom(hole, own)) || (await this.narrow(hole, own))) return;
-    const read = (file: OpenFile): Promise<Buffer> => readRange(file, before.offset, own.length);
+    const inFile = await holes.bytesOf(hole);
+    if ((await this.fillFrom(hole, inFile)) || (await this.narrow(hole, inFile))) return;
+    const read = (file: OpenFile): Promise<Buffer> => readRange(file, before.offset, inFile.length);
     for (const path of setAside.originalsOf(segment.name)) {
       const bytes = await withFile(location.fileSystem.open(path, 'read'), read).catch(nullIfMissing);
       if (bytes !== null && ((await this.fillFrom(hole, bytes)) || (await this.narrow(hole, bytes, true)))) return;
@@ -147,16 +147,18 @@ export class Filling {
   private async narrow(hole: OpenHole, bytes: Buffer, isOriginal = false): Promise<boolean> {
     const { holes, indexes, patch } = this.parts;
     const { before, after, segment } = hole;
-    const rest = await damagedRangesIn(bytes, before, after);
-    const parts = intactParts(before, rest, after).flatMap(([from, to]) => {
+    const stillDamaged = await damagedRangesIn(bytes, before, after);
+    const parts = intactParts(before, stillDamaged, after).flatMap(([from, to]) => {
       const frames = bytes.subarray(from.offset - before.offset, to.offset - before.offset);
       return to.index > from.index ? { from, to, frames, records: recordsIn(frames, from) } : [];
     });
     const areIntact = parts.every(({ to, records }) => records.at(-1)?.index === to.index && records.every(this.fits));
-    if (hole.isWidened || rest.length === 0 || parts.length === 0 || !areIntact) return false;
+    const isPartlyDamaged = stillDamaged.length > 0 && parts.length > 0;
+    // The intact frames in a widened hole lie at the wrong offset (see `widen`), so they must stay in the hole.
+    if (hole.isWidened || !isPartlyDamaged || !areIntact) return false;
     if (isOriginal) for (const { from, frames } of parts) await patch(segment, from.offset, frames);
     for (const { records } of parts) indexes.fill(this.kinded(records));
-    for (const each of holes.replace([hole], rest)) await this.repairHole(each);
+    for (const each of holes.replace([hole], stillDamaged)) await this.repairHole(each);
     return true;
   }
 
@@ -226,7 +228,7 @@ export class Filling {
     const { segment, before } = hole;
     const inSegment = holes.inSegment(segment);
     const damage = `${segment.name} has no room for ${holes.describe(hole)}: its end or the next segment is lost`;
-    // At the next open, the survey (survey.ts) decides how many of the hole's records can stay.
+    // `abandon` always rejects. At the next open, survey.ts decides how many of the hole's records can stay.
     if (inSegment.length === 1) await this.parts.abandon({ keptIndex: hole.after.index - 1, damage });
     const at = Math.min(inSegment.indexOf(hole), inSegment.length - 2);
     const lower = inSegment[at] as OpenHole;
@@ -260,7 +262,10 @@ export class Filling {
 /** Decodes the records in `bytes` up to the first damaged frame. */
 function recordsIn(bytes: Buffer, start: ScanPosition): LogRecord[] {
   const records: LogRecord[] = [];
-  scanBuffer(bytes, start, (frame) => records.push(decodeRecord(frame.index, frame.bytes)) > 0);
+  scanBuffer(bytes, start, (frame) => {
+    records.push(decodeRecord(frame.index, frame.bytes));
+    return true;
+  });
   return records;
 }
 

@@ -66,7 +66,9 @@ export async function patchSegment(location: StoreLocation, patch: Patch): Promi
   return withFile(open('write'), async (file) => {
     const sectors = await patchedSectors(file, start, patch);
     const compare = () => withFile(open('direct'), (disk) => changedSectors(disk, start, sectors));
-    const [first, last] = await compare();
+    const changed = await compare();
+    const first = changed[0];
+    const last = changed.at(-1);
     if (first === undefined || last === undefined) return true;
     const write = async (from: number, to: number): Promise<void> => {
       await file.write(sectors.subarray(from, to), start + from).catch(fail);
@@ -80,7 +82,7 @@ export async function patchSegment(location: StoreLocation, patch: Patch): Promi
       await write(at, at + SECTOR_BYTES);
       await removeSmallFile(fileSystem, { directory, name: JOURNAL }).catch(fail);
     }
-    return (await compare())[0] === undefined;
+    return (await compare()).length === 0;
   });
 }
 
@@ -93,17 +95,14 @@ async function patchedSectors(file: OpenFile, start: number, { offset, bytes, fr
   return Buffer.concat([before, bytes, after], sectorEnd - start);
 }
 
-/**
- * Returns the offsets in `sectors` of the first and the last sector that differ from the disk. Both are
- * undefined if no sector differs.
- */
-async function changedSectors(disk: OpenFile, start: number, sectors: Buffer): Promise<(number | undefined)[]> {
+/** Returns the offsets in `sectors` of the sectors that differ from the disk, in ascending order. */
+async function changedSectors(disk: OpenFile, start: number, sectors: Buffer): Promise<number[]> {
   const buffer = Buffer.alloc(sectors.length);
   const found = buffer.subarray(0, await disk.read(buffer, start));
   const changed: number[] = [];
   for (let at = 0; at < sectors.length; at += SECTOR_BYTES)
     if (!found.subarray(at, at + SECTOR_BYTES).equals(sectors.subarray(at, at + SECTOR_BYTES))) changed.push(at);
-  return [changed[0], changed.at(-1)];
+  return changed;
 }
 
 /**

@@ -50,7 +50,7 @@ import { type Between, type Pace, type SegmentFiles, type VerifiedLog, verifyFra
  * Zeros are written ahead only if they have space for at least this many groups of the current size. Writing
  * the zeros is extra work, which pays off only if they serve several groups.
  */
-const SMALL_SHARE = 8;
+const GROUPS_AHEAD_MIN = 8;
 
 interface SegmentedLogOptions {
   readonly fileSystem: FileSystem;
@@ -78,7 +78,8 @@ export class SegmentedLog {
   private readonly scattered: ScatteredReader;
   /** The truncation or rewrite that is under way, or else the last one. */
   private changing: Promise<void> = Promise.resolve();
-  private readonly verified: Omit<VerifiedLog, 'withSegment'>;
+  /** The view of this log that `verifyFrames` needs. */
+  private readonly verifierView: Omit<VerifiedLog, 'withSegment'>;
   /** The last record before the first segment. Its index is 0 if nothing was dropped. */
   base: LogPoint;
   /** The durations of the syncs in `appendGroup`, in seconds. */
@@ -92,7 +93,7 @@ export class SegmentedLog {
     const { base, gatherer, openSegments: files } = options;
     this.base = base;
     this.spacePoints();
-    this.verified = {
+    this.verifierView = {
       has: (segment) => segments.includes(segment),
       pathOf: (segment) => files.pathOf(segment),
       changeEnds: () => this.changing.catch(() => undefined),
@@ -269,13 +270,13 @@ export class SegmentedLog {
 
   /** Waits for any truncation or rewrite, and then returns whether the segment has left the log. */
   async isGone(segment: Segment): Promise<boolean> {
-    await this.verified.changeEnds();
+    await this.verifierView.changeEnds();
     return !this.segments.includes(segment);
   }
 
   /** Verifies a part of a segment, which it reads through `files` (see `verifyFrames`). */
   verify(segment: Segment, between: Between, pace: Pace, files: SegmentFiles): Promise<boolean> {
-    return verifyFrames({ ...this.verified, withSegment: files.withSegment.bind(files) }, segment, between, pace);
+    return verifyFrames({ ...this.verifierView, withSegment: files.withSegment.bind(files) }, segment, between, pace);
   }
 
   /**
@@ -378,7 +379,7 @@ export class SegmentedLog {
   private async write(file: OpenFile, start: number, bytes: Buffer): Promise<void> {
     const end = start + bytes.length;
     const ahead = Math.min(this.options.aheadBytes, this.options.segmentBytes - end);
-    if (end > this.activeBytes && bytes.length * SMALL_SHARE <= ahead) {
+    if (end > this.activeBytes && bytes.length * GROUPS_AHEAD_MIN <= ahead) {
       try {
         const extended = Buffer.alloc(bytes.length + ahead);
         extended.set(bytes);

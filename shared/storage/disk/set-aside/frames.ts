@@ -26,11 +26,11 @@ export function stubOf({ seq, running }: { readonly seq: number; readonly runnin
  */
 export function framesOf(bytes: Buffer, before = 0): ReturnType<typeof framesIn> {
   const offset = SEGMENT_HEADER_BYTES;
-  const from = (running: number) => framesIn(bytes.subarray(offset), { offset, running });
-  const [first] = from(before);
-  const isFirstIntact = first?.[1] ?? true;
+  const framesVerifiedFrom = (running: number) => framesIn(bytes.subarray(offset), { offset, running });
+  const [first] = framesVerifiedFrom(before);
+  const [, isFirstIntact = true] = first ?? [];
   // If `before` does not verify the first record, the CRC in the segment's header is used instead.
-  return from(isFirstIntact ? before : bytes.readUInt32LE(RUNNING_AT));
+  return framesVerifiedFrom(isFirstIntact ? before : bytes.readUInt32LE(RUNNING_AT));
 }
 
 /**

@@ -45,7 +45,7 @@ export class BlockCache {
    * A ring of the cached blocks. A slot refers to its run's `cached` map instead of the run, so that it does
    * not keep the Bloom filter of a merged run alive.
    */
-  private readonly slots: { readonly of: SortedRun['cached']; readonly at: number; readonly bytes: Buffer }[] = [];
+  private readonly slots: { readonly cached: SortedRun['cached']; readonly at: number; readonly bytes: Buffer }[] = [];
   private next = 0;
   /** The blocks that the running `lookUp` or `prefetch` lacks, or null if neither is running. */
   private missing: RunBlock[] | null = null;
@@ -110,11 +110,11 @@ export class BlockCache {
   /**
    * Notes that `block` is missing, and interrupts the running `lookUp` or `prefetch` by throwing. If neither
    * is running, it returns, and the caller reads the block synchronously.
-   * @param beside returns the blocks of the other runs that may hold the same key
+   * @param otherBlocks returns the blocks of the other runs that may hold the same key
    */
-  interruptFor(block: RunBlock, beside: () => readonly RunBlock[]): void {
+  interruptFor(block: RunBlock, otherBlocks: () => readonly RunBlock[]): void {
     if (this.missing === null) return;
-    this.missing.push(block, ...(this.wantsAll ? beside() : []).filter(({ run, at }) => !run.cached.has(at)));
+    this.missing.push(block, ...(this.wantsAll ? otherBlocks() : []).filter(({ run, at }) => !run.cached.has(at)));
     throw INTERRUPTION;
   }
 
@@ -130,13 +130,18 @@ export class BlockCache {
   private async fetch(blocks: readonly RunBlock[]): Promise<boolean> {
     const ranges = blocks.map((block) => ({ block, ...block.run.rangeOf(block.at) }));
     let isFetched = false;
-    const keep = (range: FileRange & { readonly block: RunBlock }, buffer: Buffer, start: number, end: number) => {
+    const keepIfIntact = (
+      range: FileRange & { readonly block: RunBlock },
+      buffer: Buffer,
+      start: number,
+      end: number,
+    ) => {
       const bytes = buffer.subarray(start, end);
       if (bytes.length < BLOCK_BYTES || !range.block.run.isBlock(bytes, range.block.at)) return;
       this.keep(range.block, bytes);
       isFetched ||= range === ranges[0];
     };
-    const fetching = this.gatherer.read(ranges, keep).catch(() => undefined);
+    const fetching = this.gatherer.read(ranges, keepIfIntact).catch(() => undefined);
     this.fetches.add(fetching);
     await fetching;
     this.fetches.delete(fetching);
@@ -146,11 +151,11 @@ export class BlockCache {
   private keep({ run, at }: RunBlock, block: Buffer): void {
     if (run.cached.has(at)) return;
     const oldest = this.slots[this.next];
-    oldest?.of.delete(oldest.at);
+    oldest?.cached.delete(oldest.at);
     const bytes = oldest?.bytes ?? Buffer.allocUnsafeSlow(BLOCK_BYTES);
     bytes.set(block);
     run.cached.set(at, bytes);
-    this.slots[this.next] = { of: run.cached, at, bytes };
+    this.slots[this.next] = { cached: run.cached, at, bytes };
     this.next = (this.next + 1) % BLOCKS_MAX;
   }
 }

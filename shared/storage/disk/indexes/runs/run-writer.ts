@@ -204,14 +204,14 @@ export async function* mergedPostings(
 function leastOf(cursors: readonly RunCursor[]): RunCursor | null {
   let least: RunCursor | null = null;
   for (const cursor of cursors) {
-    if (cursor.high > (least === null ? HALF_MAX : least.high)) continue;
+    if (cursor.high > (least === null ? HIGH_MAX : least.high)) continue;
     if (least === null || cursor.high < least.high || cursor.low < least.low) least = cursor;
   }
   return least;
 }
 
-/** The largest possible half of a hash. Only a cursor at its end has a larger `high`. */
-const HALF_MAX = 2 ** 48 - 1;
+/** The largest `high` half of a hash. A cursor at its end has a larger `high`, so `leastOf` skips it. */
+const HIGH_MAX = 2 ** 48 - 1;
 
 /** Reads a range of a run, one chunk in memory at a time. */
 class RunCursor {
