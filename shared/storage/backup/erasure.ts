@@ -88,8 +88,8 @@ export class Erasure {
     if (isBookkeeping(entry))
       throw new RestoreRefused(`${source} has entry ${seq}, a consumer's position or fence, which cannot be erased`);
     if (replacement === undefined) this.unlisted.push(seq);
-    // The first entry that is seen of a stream tells, by its version, how many earlier entries the backup
-    // lacks.
+    // Versions count from 1, so a stream's first entry in the backup tells how many earlier entries are
+    // missing.
     if (isOfStream && this.unmatched.delete(stream)) this.dropped += (entry.version ?? 1) - 1;
     const { message, headers } = isOfStream || replacement === undefined ? BLANK : replacement;
     if (message !== '' && message === entry.message && !isErased(entry)) this.sameMessage.push(seq);

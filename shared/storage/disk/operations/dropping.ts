@@ -144,7 +144,7 @@ export class Dropping {
    *
    * The later records move to new segments in pieces, from the end backwards, and holes move with them. On a
    * full disk the pieces shrink until they fit. The segment is scanned only from the last read point
-   * (format/read-points.ts) before the record, and not from its start. If a step finds damage,
+   * (format/read-points.ts) before the record, and not from its start. If a step fails with `damaged`,
    * `checkpoints.watch` removes the checkpoint, so that the next open reads the whole log.
    */
   async split(index: number): Promise<void> {

@@ -107,7 +107,7 @@ export class Repairing {
   }
 
   /**
-   * Runs one pass of the scrub. Resolves with whether it has read from the disk or the page cache, or with
+   * Runs one pass of the scrub. Resolves with the source of its reads (the disk or the page cache), or with
    * null if the store closes or fails meanwhile.
    */
   async scrub(pause: (bytes: number) => Promise<void>): Promise<ScrubSource | null> {
