@@ -106,18 +106,18 @@ export class ConsumerNames {
   }
 
   /**
-   * Notes that the entry `seq` belongs to the consumer `name`. `said` is the consumer's state as of that
+   * Notes that the entry `seq` belongs to the consumer `name`. `stated` is the consumer's state as of that
    * entry.
    */
-  note(name: string, seq: number, said: ConsumerFacts = UNKNOWN): void {
+  note(name: string, seq: number, stated: ConsumerFacts = UNKNOWN): void {
     if (!this.known.has(name) && !this.makeRoom(seq)) return;
     const [, newest, old] = this.known.get(name) ?? [name, 0, UNKNOWN];
-    const input = said.input ?? old.input;
-    const isCurrent = said.since > 0 && seq >= newest;
-    const hasChanged = isCurrent && (input !== old.input || said.isRetired !== old.isRetired);
+    const input = stated.input ?? old.input;
+    const statesNewestFacts = stated.since > 0 && seq >= newest;
+    const hasChanged = statesNewestFacts && (input !== old.input || stated.isRetired !== old.isRetired);
     this.forget(name);
     const fits = this.inputsLength + (input?.length ?? 0) <= INPUTS_LENGTH_MAX;
-    const facts = hasChanged ? { ...said, input: fits ? input : null } : old;
+    const facts = hasChanged ? { ...stated, input: fits ? input : null } : old;
     this.inputsLength += facts.input?.length ?? 0;
     this.oldest = Math.min(this.oldest, seq);
     this.known.set(name, [name, Math.max(newest, seq), facts]);
@@ -153,16 +153,20 @@ export class ConsumerNames {
   private makeRoom(seq: number): boolean {
     if (this.known.size < CONSUMER_NAMES_MAX) return true;
     const below = Math.min(this.trims().first, seq);
-    for (const [name, newest] of this.oldest < below ? this.known.values() : [])
-      if (newest < below) return this.forget(name);
+    if (this.oldest < below) {
+      for (const [name, newest] of this.known.values()) {
+        if (newest >= below) continue;
+        this.forget(name);
+        return true;
+      }
+    }
     this.oldest = Math.max(this.oldest, below);
     this.omittedTo = Math.max(this.omittedTo, seq);
     return false;
   }
 
-  /** Removes a name, and returns whether it was known. */
-  private forget(name: string): boolean {
+  private forget(name: string): void {
     this.inputsLength -= this.known.get(name)?.[2].input?.length ?? 0;
-    return this.known.delete(name);
+    this.known.delete(name);
   }
 }

@@ -51,18 +51,20 @@ interface StateAtPoint {
  */
 export function deviationsAt(point: RestorePoint, backups: readonly BackupFile[], state: StateAtPoint): Deviations {
   const { first = 1, idsFrom = 1, purge = 1 } = state.trim ?? {};
-  const dropped = backups[0]?.header.after.seq ?? 0;
-  const isMissing = first <= dropped && !point.followsFirstBackup;
-  if (!point.followsSnapshot || (isMissing && state.last <= dropped))
+  const lastDropped = backups[0]?.header.after.seq ?? 0;
+  const lacksEntries = first <= lastDropped && !point.followsFirstBackup;
+  const restoresEntries = state.last > lastDropped;
+  if (!point.followsSnapshot || (lacksEntries && !restoresEntries))
     throw new RestoreRefused(
-      `the backup no longer has the entries up to ${dropped}, and so cannot give the log at --until: it begins with entry ${dropped + 1}. Use an earlier backup`,
+      `the backup no longer has the entries up to ${lastDropped}, and so cannot give the log at --until: it begins with entry ${lastDropped + 1}. Use an earlier backup`,
     );
   const { undated, snapshotIdsFrom, newestPurge } = point;
-  const undoesPurge = !state.keepsTrims && state.last > dropped && newestPurge > Math.max(purge, dropped + 1);
+  const firstUnpurgedAtPoint = Math.max(purge, lastDropped + 1);
+  const undoesPurge = !state.keepsTrims && restoresEntries && newestPurge > firstUnpurgedAtPoint;
   const newest = backups.at(-1);
   const backupEnd = newest && { seq: newest.end.seq, madeAt: newest.header.madeAt };
   return {
-    ...(isMissing && { missing: { first, last: dropped } }),
+    ...(lacksEntries && { missing: { first, last: lastDropped } }),
     ...(snapshotIdsFrom > idsFrom && { idsFrom: snapshotIdsFrom }),
     ...(undoesPurge && { undonePurge: newestPurge }),
     ...(undated.length > 0 && { undated }),

@@ -26,14 +26,13 @@ export interface RecordSink {
 }
 
 /**
- * Sorts the records of a chain of backups into those before and after the point. It must see all records, in
+ * Divides the records of a chain of backups into those before and after the point. It must see all records, in
  * order.
  */
 export class RestorePoint {
   /** The control records that are held back, because no record so far shows that they precede the point. */
   private readonly held: LogRecord[] = [];
-  /** A record after the point was seen. */
-  private isOver = false;
+  private hasPassedPoint = false;
   private hasTakenEntry = false;
   /**
    * The snapshot may lack the ids of the entries below this seq, because a trim in the first backup has
@@ -58,7 +57,7 @@ export class RestorePoint {
     const { until } = this;
     const [first] = this.backups;
     if (until === null || first === undefined || first.header.after.seq === 0) return true;
-    return 'seq' in until ? until.seq > first.header.after.seq : this.hasTakenEntry || this.wasMadeBefore(first);
+    return 'seq' in until ? until.seq > first.header.after.seq : this.hasTakenEntry || this.wasMadeByPoint(first);
   }
 
   /**
@@ -69,14 +68,14 @@ export class RestorePoint {
     const { until } = this;
     const [first] = this.backups;
     if (until === null || first === undefined) return true;
-    return 'seq' in until ? until.seq > first.end.seq : this.wasMadeBefore(first);
+    return 'seq' in until ? until.seq > first.end.seq : this.wasMadeByPoint(first);
   }
 
   /** Whether the backups end before the point, so that the log may have had more records there. */
   get isBeyondBackups(): boolean {
     const { until } = this;
     const last = this.backups.at(-1);
-    if (until === null || last === undefined || this.isOver) return false;
+    if (until === null || last === undefined || this.hasPassedPoint) return false;
     return 'seq' in until ? until.seq > last.end.seq : Date.parse(last.header.madeAt) < until.time.getTime();
   }
 
@@ -92,8 +91,8 @@ export class RestorePoint {
   /** Passes the record to `sink` if it precedes the point, after any control records that were held back. */
   sort(frame: Frame, backup: BackupFile, sink: RecordSink): void {
     if (frame.kind === FrameKind.control) return this.sortControl(frame, backup, sink);
-    this.isOver ||= this.isLater(frame);
-    if (this.isOver) return;
+    this.hasPassedPoint ||= this.isLater(frame);
+    if (this.hasPassedPoint) return;
     this.release(sink);
     this.hasTakenEntry = true;
     sink.takeEntry(frame);
@@ -109,11 +108,13 @@ export class RestorePoint {
       if (backup === this.backups[0])
         this.snapshotIdsFrom = Math.min(control.idsFrom ?? 1, backup.header.after.seq + 1);
     }
-    this.isOver ||= until !== null && 'seq' in until && seq >= until.seq;
-    if (this.isOver) return;
+    this.hasPassedPoint ||= until !== null && 'seq' in until && seq >= until.seq;
+    if (this.hasPassedPoint) return;
     this.held.push(record);
+    const isPointATime = until !== null && !('seq' in until);
     // The records before the first entry bootstrap the log, so every restore needs them.
-    if (until === null || 'seq' in until || seq === 0 || this.wasMadeBefore(backup)) this.release(sink);
+    const isBootstrap = seq === 0;
+    if (!isPointATime || isBootstrap || this.wasMadeByPoint(backup)) this.release(sink);
   }
 
   private release(sink: RecordSink): void {
@@ -126,7 +127,7 @@ export class RestorePoint {
     return 'seq' in until ? seq > until.seq : Date.parse(entryOf(bytes).ts) > until.time.getTime();
   }
 
-  private wasMadeBefore({ header }: BackupFile): boolean {
+  private wasMadeByPoint({ header }: BackupFile): boolean {
     const { until } = this;
     return until !== null && 'time' in until && Date.parse(header.madeAt) <= until.time.getTime();
   }

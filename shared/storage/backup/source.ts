@@ -104,19 +104,19 @@ export class BackupSource {
     const { identity: log } = outline;
     const { baseIndex } = store;
     if (log === null || committed === 0) return { refused: 'nothing' };
-    const since = asked === 'commit' ? this.positionAt(committed, 0) : asked;
+    const since = asked === 'commit' ? this.positionAt(committed) : asked;
     if (since !== null && since.index > store.durableIndex) return { refused: 'behind' };
     if (since !== null && !outline.has(since)) return { refused: 'parted' };
     if (since !== null && since.index < baseIndex) return { refused: 'trimmed' };
     const from = since?.index ?? baseIndex;
     const last = Math.max(committed, from);
-    if (store.damage.holes.some((hole) => hole.last > from && hole.next <= last))
-      throw repairingFault(store.losses.join('; '));
-    const { index, seq, epoch } = this.positionAt(last, 0);
+    const rangeHasHole = store.damage.holes.some((hole) => hole.last > from && hole.next <= last);
+    if (rangeHasHole) throw repairingFault(store.losses.join('; '));
+    const { index, seq, epoch } = this.positionAt(last);
     const first = Math.min(firstVisible, seq + 1);
     // Retention can hide entries without a trim record. The header then has to name the trim point.
-    const unrecorded = first > outline.firstSeqAt(last) && trimmedRange({ first, lastInput });
-    const about = { log, logName, node, madeAt: now.toISOString(), ...unrecorded };
+    const trimPoint = first > outline.firstSeqAt(last) && trimmedRange({ first, lastInput });
+    const about = { log, logName, node, madeAt: now.toISOString(), ...trimPoint };
     try {
       const after = this.positionAt(from, await store.checksumAt(from));
       const snapshot = since === null && baseIndex > 0 ? await this.snapshotPiece(baseIndex, 0) : null;
@@ -135,7 +135,7 @@ export class BackupSource {
   private async *chunks(parts: ChunkParts): AsyncGenerator<Buffer> {
     this.reading += 1;
     try {
-      yield* this.wholeChunks(parts);
+      yield* this.copy(parts);
     } catch (error) {
       if (!(error instanceof TrimmedError)) throw error;
       yield encodeEnd({ stopped: 'trimmed' });
@@ -144,7 +144,7 @@ export class BackupSource {
     }
   }
 
-  private async *wholeChunks({ header, snapshot, after, last }: ChunkParts): AsyncGenerator<Buffer> {
+  private async *copy({ header, snapshot, after, last }: ChunkParts): AsyncGenerator<Buffer> {
     yield header;
     for (let piece = snapshot; piece !== null; ) {
       const { baseIndex, offset, size, bytes } = piece;
@@ -161,7 +161,8 @@ export class BackupSource {
       index = frames.lastIndex;
       checksum = frames.running;
       yield Buffer.from(frames.bytes.buffer, frames.bytes.byteOffset, frames.bytes.length);
-      if (durableIndex === this.parts.store.durableIndex) continue;
+      const isLogIdle = durableIndex === this.parts.store.durableIndex;
+      if (isLogIdle) continue;
       await this.pause(Math.min(PAUSE_FACTOR * (performance.now() - startedAt), PAUSE_MS_MAX));
     }
     // A truncation may have replaced the records since they were read.
@@ -186,7 +187,8 @@ export class BackupSource {
     });
   }
 
-  private positionAt(index: number, checksum: number): BackupPosition {
+  /** Returns the position of a record. A caller that does not use the checksum omits it. */
+  private positionAt(index: number, checksum = 0): BackupPosition {
     const { outline } = this.parts.view;
     return {
       index,

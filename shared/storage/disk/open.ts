@@ -12,6 +12,7 @@ import type { Part } from '#protocol/entry';
 import { isForeign } from '#protocol/identity';
 import { continuedFacts, LogOutline } from '#protocol/log/outline';
 import { wholeIndexAt } from '#protocol/log/units';
+import type { Voter } from '#protocol/record';
 import { hasBeginPermission } from '../begin-permission';
 import { StorageError } from '../log-store';
 import { damagedFault } from '../storage-fault';
@@ -171,6 +172,7 @@ async function recoverStore(
   indexes.beginAfter(base.index);
   for (const consumer of await readDroppedConsumers(options)) indexes.consumers.note(...consumer);
   const checkpoint = await readCheckpoint(options, storeId);
+  // The checkpoint's outline omits the records up to `after`, so the base has to cover those.
   const isUsable = checkpoint !== null && (checkpoint.after ?? 0) <= base.index && indexes.canRestore(checkpoint);
   const controls = await readControls(options, storeId);
   let coveredIndex = Number.POSITIVE_INFINITY;
@@ -242,7 +244,8 @@ async function recoverStore(
  */
 async function lastPartOf(log: SegmentedLog, outline: LogOutline): Promise<Part | undefined> {
   const { lastIndex } = outline;
-  if (outline.formatAt(lastIndex) === 2 || lastIndex === log.base.index) return undefined;
+  const predatesAtomicAppends = outline.formatAt(lastIndex) === 2;
+  if (predatesAtomicAppends || lastIndex === log.base.index) return undefined;
   const [last] = await log.read(lastIndex, { to: lastIndex, maxBytes: 1, maxRecords: 1 });
   return last?.part;
 }
@@ -276,10 +279,9 @@ function hasOtherNode(
   self: { readonly nodeId: string | undefined; readonly storeId: string },
 ): boolean {
   const { voters = [], members = [] } = outline.newestConfiguration().members ?? {};
-  return (
-    voters.length + members.length > 1 ||
-    voters.some(({ node, store }) => node !== (self.nodeId ?? node) && store !== self.storeId)
-  );
+  const isSelf = ({ node, store }: Voter): boolean =>
+    self.nodeId === undefined || node === self.nodeId || store === self.storeId;
+  return voters.length + members.length > 1 || !voters.every(isSelf);
 }
 
 /**

@@ -134,7 +134,8 @@ export class Segment {
   }
 
   headerFor(storeId: string): Buffer {
-    return encodeSegmentHeader({ storeId, firstIndex: this.firstIndex, running: this.positionBefore(0).running });
+    const start = this.positionBefore(0);
+    return encodeSegmentHeader({ storeId, firstIndex: this.firstIndex, running: start.running });
   }
 
   /**

@@ -37,9 +37,9 @@ export interface Ballast {
    * many bytes as the whole ballast has, and one inode for each part. Resolves with false if the disk lacks
    * the space. Other errors are ignored, so it never rejects.
    *
-   * @param mustSpare checks the margin even if no file is missing, and confirms its bytes by a test write
+   * @param mustProveMargin checks the margin even if no file is missing, and confirms its bytes by a test write
    */
-  hold(mustSpare: boolean): Promise<boolean>;
+  hold(mustProveMargin: boolean): Promise<boolean>;
   /** Removes up to this many parts. Resolves with false if nothing was removed, and never rejects. */
   release(parts: number): Promise<boolean>;
 }
@@ -48,8 +48,8 @@ export interface Ballast {
 export function ballastIn(directory: string): Ballast {
   const folder = join(directory, 'ballast');
   return {
-    hold: (mustSpare) =>
-      complete(directory, folder, mustSpare).catch(
+    hold: (mustProveMargin) =>
+      complete(directory, folder, mustProveMargin).catch(
         (error: unknown) => !isOutOfSpace(storageFault('the ballast was not written', error)),
       ),
     async release(parts) {
@@ -62,22 +62,24 @@ export function ballastIn(directory: string): Ballast {
   };
 }
 
-async function complete(directory: string, folder: string, mustSpare: boolean): Promise<boolean> {
+async function complete(directory: string, folder: string, mustProveMargin: boolean): Promise<boolean> {
   const held = await readdir(folder).catch(() => null);
   const missing = NAMES.filter((name) => !held?.includes(name));
-  if (missing.length === 0 && !mustSpare) return true;
+  if (missing.length === 0 && !mustProveMargin) return true;
   const stats = await statfs(directory).catch(() => UNKNOWN);
   const { blocks, bavail, files, ffree } = stats;
   const blockBytes = blockBytesOf(stats);
   const total = blocks === 0 ? BALLAST_BYTES : Math.min(BALLAST_BYTES, Math.floor((blocks * blockBytes) / DISK_SHARE));
-  const bytesOf = (name: string): number => (name === partOf(name) ? Math.floor(total / BALLAST_PARTS) : 0);
-  const neededBytes = missing.reduce((sum, name) => sum + bytesOf(name), total);
+  const isDataFile = (name: string): boolean => name === partOf(name);
+  const bytesOf = (name: string): number => (isDataFile(name) ? Math.floor(total / BALLAST_PARTS) : 0);
+  const marginBytes = total;
+  const neededBytes = marginBytes + missing.reduce((sum, name) => sum + bytesOf(name), 0);
   if (blocks > 0 && bavail * blockBytes < neededBytes) return false;
   if (files > 0 && ffree < BALLAST_PARTS + missing.length) return false;
   if (held === null) await mkdir(folder);
   for (const name of missing) await write(join(folder, name), bytesOf(name));
   // statfs does not show a quota, so only a write proves that the space is available.
-  if (mustSpare) await write(join(folder, PROBE), total);
+  if (mustProveMargin) await write(join(folder, PROBE), marginBytes);
   await rm(join(folder, PROBE), { force: true });
   return true;
 }

@@ -66,8 +66,10 @@ export class Snapshotting {
     const install = async (): Promise<boolean> => {
       const base = await this.parts.snapshots.takenBase();
       const index = base?.outline.lastIndex ?? -1;
-      if (index < this.parts.log.base.index || index > this.parts.files.hardState.commit) return false;
-      if ((await this.parts.checksumAt(index)) !== base?.running) return false;
+      const endsInCommittedLog = index >= this.parts.log.base.index && index <= this.parts.files.hardState.commit;
+      if (!endsInCommittedLog) return false;
+      const hasSameHistory = (await this.parts.checksumAt(index)) === base?.running;
+      if (!hasSameHistory) return false;
       // A base must be the end of a segment.
       await this.parts.dropping.split(index);
       await this.changes.changeSmallFiles(what, async (files) => {

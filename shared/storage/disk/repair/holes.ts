@@ -65,7 +65,7 @@ interface HoleParts extends StoreParts {
 export class Holes {
   /** The holes in ascending order. Dropped holes stay here until `open` removes them. */
   private known: OpenHole[] = [];
-  /** The last call of `confirm`. The calls run one at a time. */
+  /** The last call of `findNewHoles`. The calls run one at a time. */
   private isolating: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly parts: HoleParts) {}
@@ -188,7 +188,8 @@ export class Holes {
    * worth repeating, because that hole is gone or has changed.
    */
   async awaitRepair(indexes: readonly number[]): Promise<boolean> {
-    const hole = this.at(indexes.find((index) => this.at(index) !== undefined) ?? 0);
+    const damagedIndex = indexes.find((index) => this.at(index) !== undefined);
+    const hole = damagedIndex === undefined ? undefined : this.at(damagedIndex);
     if (hole === undefined) return true;
     const { repairWaitMs } = this.parts;
     if (repairWaitMs === 0) return false;
@@ -216,7 +217,7 @@ export class Holes {
     // queue.
     const { generation } = segment;
     const done = this.isolating.then(() =>
-      segment.generation === generation ? this.confirm(segment, source) : undefined,
+      segment.generation === generation ? this.findNewHoles(segment, source) : undefined,
     );
     this.isolating = done.catch(() => undefined);
     await done;
@@ -312,7 +313,7 @@ export class Holes {
    * truncated, split or dropped meanwhile. A concurrent patch is harmless, because the search skips the known
    * holes.
    */
-  private async confirm(segment: Segment, source: SegmentFiles): Promise<void> {
+  private async findNewHoles(segment: Segment, source: SegmentFiles): Promise<void> {
     const { log, openSegments, files, invalidateReads } = this.parts;
     const { generation } = segment;
     const reading = source.withSegment(segment, (file) => this.newIn(segment, file));
@@ -323,12 +324,12 @@ export class Holes {
     invalidateReads();
     const { commit } = files.hardState;
     const holes = found.filter((range, at) => isHole(range, { commit, otherHoles: this.open.length + at }));
-    const other = found.find((range) => !holes.includes(range));
+    const nonHole = found.find((range) => !holes.includes(range));
     this.add(holes);
-    if (other === undefined) return;
+    if (nonHole === undefined) return;
     // The bytes are read again to name the cause. If the sector is erratic, this read may find no fault.
-    const end = scanBuffer(await this.bytesOf({ ...other, segment }), other.before, () => false);
-    throw new DamagedFrame(openSegments.pathOf(segment), end.stop === 'bad' ? end : other.before);
+    const end = scanBuffer(await this.bytesOf({ ...nonHole, segment }), nonHole.before, () => false);
+    throw new DamagedFrame(openSegments.pathOf(segment), end.stop === 'bad' ? end : nonHole.before);
   }
 
   /** Returns the ranges of synced frames from `start` on that lie outside the known holes. */

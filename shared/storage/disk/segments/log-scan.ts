@@ -127,10 +127,10 @@ export class LogScan {
   async run(): Promise<this> {
     const files = [...this.params.sizes];
     for (const [at, [name, size]] of files.entries()) {
-      const next = files[at + 1]?.[0];
+      const nextName = files[at + 1]?.[0];
       const scan = async (file: OpenFile): Promise<boolean> => {
-        const segment = this.segments[at] ?? (await this.addSegment(file, name, size, next));
-        return segment !== null && this.scanFrames(file, segment, Math.max(size, segment.end), next);
+        const segment = this.segments[at] ?? (await this.addSegment(file, name, size, nextName));
+        return segment !== null && this.scanFrames(file, segment, Math.max(size, segment.end), nextName);
       };
       const isCovered = at < this.segments.length - 1;
       if (!isCovered && !(await withFileNamed(this.params, name, scan))) break;
@@ -144,7 +144,7 @@ export class LogScan {
    * the scan. The scan can do without the header, because the file name and the preceding records hold the
    * same information.
    */
-  private async addSegment(file: OpenFile, name: string, size: number, next?: string): Promise<Segment | null> {
+  private async addSegment(file: OpenFile, name: string, size: number, nextName?: string): Promise<Segment | null> {
     const { base, outline, synced, commit, storeId } = this.params;
     const { lastIndex } = outline;
     const { running } = this.segments.at(-1) ?? base;
@@ -160,7 +160,8 @@ export class LogScan {
       // A crash during the creation of the last segment leaves a short or unwritten header. That is a torn
       // write, unless the segment should hold synced or committed records.
       const isUnwritten = size < header.length || (size === header.length && hasUnwrittenSector(header, 0));
-      if (isUnwritten && next === undefined && Math.max(synced.index, commit) <= lastIndex) this.tornBytes = size;
+      const shouldHoldRecords = Math.max(synced.index, commit) > lastIndex;
+      if (isUnwritten && nextName === undefined && !shouldHoldRecords) this.tornBytes = size;
       else if (!this.reportFault('damaged-header', name, 0, headerFault(header, 0))) return null;
     } else {
       // `add` returns the set, whose first element is the id in the first intact header.
@@ -173,7 +174,7 @@ export class LogScan {
   }
 
   /** Reads the frames after the end of `segment`. Resolves with false when a fault ends the scan. */
-  private async scanFrames(file: OpenFile, segment: Segment, size: number, next?: string): Promise<boolean> {
+  private async scanFrames(file: OpenFile, segment: Segment, size: number, nextName?: string): Promise<boolean> {
     const { outline, onChunk, onHole } = this.params;
     const { bytesBefore, bytesTotal } = this;
     const visit = (frame: Frame): boolean => this.takeFrame(frame, segment);
@@ -182,7 +183,7 @@ export class LogScan {
     // A frame that seems to reach past the end of the file (`short`) may be a hole too. Its header may come
     // from a sector that the disk has written to the wrong place.
     while (end.stop === 'bad' || end.stop === 'short') {
-      const hole = await this.skipHole(file, end, await this.endOf(segment, size, next));
+      const hole = await this.skipHole(file, end, await this.endOf(segment, size, nextName));
       if (hole === null) break;
       segment.addPoint(hole.after);
       onHole?.(hole, segment);
@@ -192,7 +193,7 @@ export class LogScan {
     if (end.stop === 'enough') return false;
     segment.endAt(end);
     // Only the last segment can end with a torn write or with unused space.
-    if (end.stop === 'end' || (next === undefined && (await this.isUnfinished(file, end, size)))) return true;
+    if (end.stop === 'end' || (nextName === undefined && (await this.isUnfinished(file, end, size)))) return true;
     return this.reportFault('records', segment.name, end.offset, end.fault || 'the file ends inside it');
   }
 
@@ -246,16 +247,18 @@ export class LogScan {
   /**
    * Returns where a segment should end, according to the start of the next segment or else the synced marker.
    */
-  private async endOf({ firstIndex }: Segment, size: number, next?: string): Promise<SegmentEnd> {
+  private async endOf({ firstIndex }: Segment, size: number, nextName?: string): Promise<SegmentEnd> {
     const { synced, outline } = this.params;
-    const isMarked = synced.segment === firstIndex && synced.index > outline.lastIndex && synced.offset <= size;
-    if (next === undefined) return isMarked ? synced : { index: Number.POSITIVE_INFINITY, offset: size };
+    // The marker helps only if it points into the part of this file that is yet to be scanned.
+    const isMarkerAhead = synced.segment === firstIndex && synced.index > outline.lastIndex && synced.offset <= size;
+    if (nextName === undefined) return isMarkerAhead ? synced : { index: Number.POSITIVE_INFINITY, offset: size };
     const length = SEGMENT_HEADER_BYTES + FRAME_HEADER_BYTES;
-    const bytes = await withFileNamed(this.params, next, (file) => readRange(file, 0, length));
-    const index = (firstIndexOf(next) as number) - 1;
+    const bytes = await withFileNamed(this.params, nextName, (file) => readRange(file, 0, length));
+    const index = (firstIndexOf(nextName) as number) - 1;
     const start = decodeSegmentHeader(bytes);
     const frame = new Frame();
-    if (start?.firstIndex !== index + 1) return isMarked && synced.index === index ? synced : { index, offset: size };
+    const isNextHeaderValid = start?.firstIndex === index + 1;
+    if (!isNextHeaderValid) return isMarkerAhead && synced.index === index ? synced : { index, offset: size };
     const isInPlace = readFrameHeader(bytes, SEGMENT_HEADER_BYTES, frame) && frame.index === index + 1;
     return { index, offset: size, running: start.running, seq: isInPlace ? seqBefore(frame) : undefined };
   }

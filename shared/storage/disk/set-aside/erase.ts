@@ -67,21 +67,23 @@ export async function eraseUpTo(folder: StoreLocation, seq: number, mustFree = f
  * are erased too, unless it is certain that they hold only entries above `seq`.
  */
 function boundaryOf({ name, bytes }: LoadedSegment, seq: number): Boundary | null {
-  let before: { readonly offset: number; readonly running: number; readonly seq: number } | null = null;
+  let erasedEnd: { readonly offset: number; readonly running: number; readonly seq: number } | null = null;
   for (const [frame] of framesOf(bytes)) {
     if (frame.seq <= seq) {
-      before = { offset: frame.offset + frame.size, running: frame.running, seq: frame.seq };
+      erasedEnd = { offset: frame.offset + frame.size, running: frame.running, seq: frame.seq };
       continue;
     }
     // This is the first frame to keep. Any damage between the entry `seq` and this frame is kept too.
-    if (before?.seq === seq) return { ...before, firstSeq: seq + 1 };
+    if (erasedEnd?.seq === seq) return { ...erasedEnd, firstSeq: seq + 1 };
     // This is a lower bound for the segment's first seq: it assumes that every record before the frame was an
     // entry. A frame with index 0 is a stub, which carries the seq before the kept entries.
     const firstSeq = frame.index === 0 ? frame.seq + 1 : frame.seq - (frame.index - (firstIndexOf(name) ?? 0));
-    if (before === null && firstSeq > seq) return { offset: SEGMENT_HEADER_BYTES, running: 0, firstSeq };
+    if (erasedEnd === null && firstSeq > seq) return { offset: SEGMENT_HEADER_BYTES, running: 0, firstSeq };
     return { offset: frame.offset, running: frame.runningBefore, firstSeq: frame.seq };
   }
-  return before?.seq === seq && !isZero(bytes.subarray(before.offset)) ? { ...before, firstSeq: seq + 1 } : null;
+  if (erasedEnd?.seq !== seq) return null;
+  const isFollowedByDamage = !isZero(bytes.subarray(erasedEnd.offset));
+  return isFollowedByDamage ? { ...erasedEnd, firstSeq: seq + 1 } : null;
 }
 
 /** Writes a stub in front of the boundary, and erases the segment's bytes before the stub. */
