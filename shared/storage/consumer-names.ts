@@ -11,8 +11,8 @@ import { type ConsumerInput, consumerInputIn } from '#protocol/consumer-input';
 import { entryWithoutHeadersOf, type LogRecord } from '#protocol/record';
 
 /**
- * The maximum number of names, which equals the master's limit on leases. The names take up to 1.5 MB of the
- * checkpoint.
+ * The maximum number of names, which equals the number of consumer leases that a master can track. The names
+ * take up to 1.5 MB of the checkpoint.
  */
 export const CONSUMER_NAMES_MAX = 10_000;
 /**

@@ -39,7 +39,9 @@ interface StateAtPoint {
   readonly trim: TrimControl | null;
   /** The seq of the last restored entry. */
   readonly last: number;
-  /** True if the restore also applies the trims after the point. A restore that erases entries does so. */
+  /**
+   * True if the entries that were trimmed after the point stay trimmed, as in a restore that erases entries.
+   */
   readonly keepsTrims: boolean;
 }
 

@@ -26,8 +26,8 @@ export interface RecordSink {
 }
 
 /**
- * Divides the records of a chain of backups into those before and after the point. It must see all records, in
- * order.
+ * Divides the records of a chain of backups into those before and after the point. It must see all records,
+ * in order.
  */
 export class RestorePoint {
   /** The control records that are held back, because no record so far shows that they precede the point. */

@@ -91,8 +91,9 @@ export interface DiskOptions {
 
 /**
  * The log ends inside an atomic append, because a repair by a release up to 0.5.0 has set aside only the end
- * of that append. An elected master truncates an incomplete append, so the rest would be deleted. This error
- * starts a new repair, which sets aside the records after `keptIndex` too.
+ * of that append. An elected master truncates an incomplete append, so the first records of the append would
+ * be deleted. This error starts a new repair, which sets those records aside too. `keptIndex` is the last
+ * record before the append.
  */
 export class TornUnit extends StorageError {
   constructor(readonly keptIndex: number) {

@@ -11,9 +11,10 @@
  * (indexes/key-index.ts).
  *
  * Invariants:
- * 1. The *appended* view (outline, tail cache, indexes) changes within the call. Only the indexing of a large
- *    unit is deferred (indexes/index-backlog.ts). The *durable* view (segments) follows through the writer's
- *    queue. If the disk refuses a group, the appended view is rolled back to the durable view.
+ * 1. An append or a truncation updates the *appended* view (outline, tail cache, indexes) synchronously. Only
+ *    the indexing of a large unit is deferred (indexes/index-backlog.ts). The *durable* view (segments)
+ *    follows through the writer's queue. If the disk refuses a group, the appended view is rolled back to the
+ *    durable view.
  * 2. The tail cache holds every record that is not durable.
  * 3. base ≤ saved commit index ≤ durable index. Committed records are never truncated, and only committed
  *    records are dropped or patched. A segment is split only to drop committed records, but the split may
@@ -145,8 +146,8 @@ export class DiskLogStore implements LogStore {
     this.mayBootstrap = parts.mayBootstrap;
     this.outline = parts.outline;
     this.consumers = parts.indexes.consumers;
-    // The bytes of a search for names count towards the next checkpoint, like appended bytes. The checkpoint
-    // spares the next start that search.
+    // Searching the log for consumer names is work that a checkpoint spares the next start. So the bytes that
+    // the search reads count towards the next checkpoint, like appended bytes.
     this.consumers.onSearched = (bytes) => parts.checkpoints.note(bytes);
     const cache = new TailCache(parts.cacheBytes, parts.outline.lastIndex);
     const isClosing = (): boolean => this.closing !== null;
@@ -274,8 +275,7 @@ export class DiskLogStore implements LogStore {
 
   async saveHardState(hardState: HardState): Promise<void> {
     const check = () => checkExtends(this.hardState.identity, hardState.identity);
-    // A save that only advances the commit index over entries can wait for free space, so it must not spend
-    // the ballast.
+    // A save that only commits further entries can wait for free space, so it must not spend the ballast.
     const isEssential = () => !differsInEntriesOnly(this.hardState, hardState, this.outline);
     const save = async (files: StoreFiles): Promise<void> => {
       await files.save(hardState, this.outline.controlCountAt(hardState.commit));
@@ -329,12 +329,12 @@ export class DiskLogStore implements LogStore {
       throw new Error(`record ${index} is to be dropped, and only ${commit} are known to be committed`);
     const what = 'the beginning of the log could not be removed';
     const drop = () => this.changes.orFault(what, () => this.dropping.dropUpTo(index, isExact));
-    // On a full disk, a drop normally frees one part of the ballast for each retry. An exact drop that
-    // removes records frees the whole ballast at once.
+    // On a full disk, a drop normally frees one part of the ballast for each retry. An *exact* drop, which
+    // may have to split a segment, frees the whole ballast at once if it has records to remove.
     await this.parts.space.spend(drop, isExact && index > this.baseIndex);
   }
 
-  /** Tries an exact drop, and ignores a transient fault. */
+  /** Tries to drop all records up to `index`, and ignores a transient fault. */
   async tryDrop(index: number): Promise<void> {
     await this.dropUpTo(index, true).catch((error: unknown) => {
       if (!isTransient(error)) throw error;

@@ -120,13 +120,13 @@ export interface EncodedGroup {
   /** The running CRC after the last record. */
   readonly running: number;
   /**
-   * The candidates for read points: the first frame, a frame after every `POINT_SPACING_BYTES`, and every
-   * frame of at least that size.
+   * The frames that are offered to the segment's sparse index (read-points.ts): the first frame, a frame
+   * after every `POINT_SPACING_BYTES`, and every frame of at least that size.
    */
   readonly points: readonly FramePoint[];
 }
 
-/** The distance between read points. A long log uses a larger distance (read-points.ts). */
+/** The distance between the frames in a segment's sparse index. A long log uses a larger distance. */
 export const POINT_SPACING_BYTES = 2 * 1024;
 
 /** Records and their kinds: `kinds[n]` is the `FrameKind` of `records[n]`. */

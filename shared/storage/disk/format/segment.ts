@@ -7,8 +7,9 @@
  *      0  "RLOGSEG1"     8  store id, 16 characters     24  u48 first index     30  u16 0
  *     32  u32 running CRC before the first record     36  u32 CRC-32 of the 36 bytes before
  *
- * In memory, a `Segment` holds the position of its end, and the points at which a read can start
- * (read-points.ts).
+ * In memory, a `Segment` holds the position of its end and its *read points*: a sparse index of the frames at
+ * which a read can start (read-points.ts). Where read points are missing, a read first *searches* the file
+ * for a frame header near its record (frame-search.ts).
  */
 import { crc32 } from 'node:zlib';
 import { partitionPoint } from '#protocol/partition-point';
@@ -98,8 +99,8 @@ export class Segment {
   /** The running CRC up to `lastIndex`. */
   running: number;
   /**
-   * The end of the part in which read points may be far apart. Either the open has skipped that part because
-   * a checkpoint covers it, or `forgetPoints` has discarded its points. Null if the open or the scrub has
+   * Read points may be missing before this position. Either the open has skipped those frames because a
+   * checkpoint covers them, or `forgetPoints` has discarded their points. Null if the open or the scrub has
    * read all frames.
    */
   unread: ScanPosition | null = null;
@@ -222,7 +223,10 @@ export class Segment {
     return { position, end: points.offsetAt(next), lastIndex: points.indexAt(next) };
   }
 
-  /** Returns the nearest read point at or before the frame of `index`. */
+  /**
+   * Returns the nearest read point at or before the frame of `index`. An index below the segment's first,
+   * such as 0, yields the start of the segment.
+   */
   positionBefore(index: number): ScanPosition {
     return this.spanOf(index).position;
   }

@@ -37,7 +37,7 @@ export interface Ballast {
    * many bytes as the whole ballast has, and one inode for each part. Resolves with false if the disk lacks
    * the space. Other errors are ignored, so it never rejects.
    *
-   * @param mustProveMargin checks the margin even if no file is missing, and confirms its bytes by a test write
+   * @param mustProveMargin checks the margin even if no file is missing, and tests its bytes by writing them
    */
   hold(mustProveMargin: boolean): Promise<boolean>;
   /** Removes up to this many parts. Resolves with false if nothing was removed, and never rejects. */

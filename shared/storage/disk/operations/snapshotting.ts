@@ -48,9 +48,9 @@ export class Snapshotting {
 
   async installSnapshot(): Promise<void> {
     const { location, setAside } = this.parts;
-    // The installation is refused until the unpacked snapshot fits on the disk. A running node can make space
-    // by pruning the set-aside folders. The next open could not, because it cannot tell which of their
-    // records exist elsewhere.
+    // If the unpacked snapshot does not fit on the disk, pruning the set-aside folders may make space. Only a
+    // running node can prune them, because the next open cannot tell which of their records exist elsewhere.
+    // So while such folders exist, the installation is refused until the snapshot fits.
     if (!setAside.isEmpty)
       await this.changes.orFault('the snapshot cannot be unpacked', () =>
         checkSpaceToUnpack(location, this.parts.log.bytes),

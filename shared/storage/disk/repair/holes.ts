@@ -26,8 +26,9 @@ import type { Between, Pace, SegmentFiles } from '../segments/verifier';
 import type { StoreParts } from '../store-parts';
 
 /**
- * The most retries of a read that finds damage where the second read in `isolate` finds none. After these
- * retries the read fails with `damaged`, and the store must be reopened.
+ * The maximum number of retries of a read that keeps failing. On an erratic disk, a read may meet damage that
+ * `isolate` then cannot find, so no hole is recorded. After these retries the read fails with `damaged`, and
+ * the store must be reopened.
  */
 export const REREADS_MAX = 8;
 
@@ -40,7 +41,10 @@ export interface OpenHole extends DamagedRange {
    * the hole. It is absent until the record before the hole has been read.
    */
   keptIndex?: number;
-  /** The hole includes intact frames that lie at the wrong offset, so it must not be narrowed again. */
+  /**
+   * The hole includes intact frames that the disk has written to the wrong offset. A repair normally takes
+   * intact frames out of a hole, but must not do so here.
+   */
   isWidened?: true;
   /**
    * The two holes from which this hole was joined, because they share an unreadable sector. The copy of the
@@ -213,8 +217,8 @@ export class Holes {
     if (!(error instanceof DamagedFrame)) throw error;
     const segment = log.all.find((each) => openSegments.pathOf(each) === error.path);
     if (segment === undefined) return;
-    // The generation changes if the segment is truncated, split or searched while this call waits in the
-    // queue.
+    // The call is skipped if the segment's generation changes while it waits in the queue. The segment has
+    // then been truncated or split, or an earlier call has already checked it.
     const { generation } = segment;
     const done = this.isolating.then(() =>
       segment.generation === generation ? this.findNewHoles(segment, source) : undefined,

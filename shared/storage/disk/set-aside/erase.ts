@@ -2,13 +2,13 @@
  * Erases the entries up to a seq from a set-aside folder, including damaged frames. A purge needs that, and
  * so does a node that is short of space.
  *
- * A file that holds only such entries is removed. In a file that also holds later entries, the erased bytes
- * are overwritten with zeros, which needs no free space:
+ * The folder holds each segment in one or more files, its *parts* (parts.ts). A file that holds only entries
+ * to erase is removed. In a file that also holds later entries, the erased bytes are overwritten with zeros,
+ * which needs no free space.
  *
- *     a stub is synced in front of the first kept byte ─▶ everything before the stub is removed or zeroed
- *
- * The stub (frames.ts) carries the checksum that the first kept frame is verified with. It is written first,
- * so that the kept frames can still be verified after a crash. Each step can be repeated.
+ * A frame is verified with the running CRC of the previous frame. So the last erased bytes are replaced by a
+ * *stub*: an empty frame that carries this CRC (frames.ts). The stub is synced before the bytes in front of
+ * it are erased, so that the kept frames can still be verified after a crash. Each step can be repeated.
  */
 import { join } from 'node:path';
 import type { StoreLocation } from '../format/files';
