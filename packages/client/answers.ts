@@ -125,13 +125,13 @@ export interface BulkReceipt {
    * release.
    */
   readonly epoch?: number;
-  /** The time of the entries, in ISO 8601. Only receipts of an `update` or of a writer can have it. */
+  /** The time of the entries, in ISO 8601. Only receipts from `update()` or a `Writer` can have it. */
   readonly ts?: string;
-  /** The resume token of the last entry. Only receipts of an `update` or of a writer can have it. */
+  /** The resume token of the last entry. Only receipts from `update()` or a `Writer` can have it. */
   readonly token?: string;
   /**
    * The value to which the master has set the entries' header `rlog-writer`, according to the caller's grant.
-   * Null means that the master has removed that header. Only receipts of an `update` or of a writer can have
+   * Null means that the master has removed that header. Only receipts from `update()` or a `Writer` can have
    * this member.
    */
   readonly writer?: string | null;

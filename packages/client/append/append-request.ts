@@ -62,7 +62,10 @@ export class AppendRequest {
   isForwarded = false;
   /** Whether the master has refused a later request because this request had not arrived. */
   wasOvertaken = false;
-  /** The time before which the request is not hedged, because it has waited behind another request. */
+  /**
+   * The time before which the request is not hedged. The request has waited behind an earlier request, so its
+   * silence so far does not suggest that it was lost.
+   */
   excusedUntil = 0;
   /** The time at which the winning copy was sent, or null if no copy has won. */
   replacedAt: number | null = null;
@@ -169,9 +172,9 @@ export class AppendRequest {
     // All appends have been answered, and only the end of the original's response is missing.
     if (this.answered === this.appends.length) return { graceMs: GRACE_MS.none, take: () => spec.baseUrl ?? '' };
     const sentAt = nodes.clock.now();
-    // The master may have refused a line of the original because its condition failed, and stored the later
-    // lines. If the condition holds by now, the copy would store that line after them, against the call
-    // order.
+    // A copy must not append if the master may have refused one line of the original for a failed condition,
+    // and stored the later lines. If the condition holds by now, the copy would store the refused line after
+    // those lines, against the call order.
     const hasSeveral = this.appends.length > 1 || this.first.lineCount > 1;
     const mayAppend = this.linesRead === 0 && !(hasSeveral && this.mayHaveCondition);
     for (const { call } of this.appends) call.hedged();
@@ -238,8 +241,8 @@ export class AppendRequest {
     // An infinite or huge `leftMs` means that there is in effect no deadline.
     const hasOneDeadline =
       leftMs > Number.MAX_SAFE_INTEGER / 2 || this.appends.every((append) => this.deadlineOffsetMs(append) === 0);
-    // If the deadlines differ, each line gets its own timeout. A line that timed out before its deadline
-    // would be resent, and all later requests with it.
+    // If the deadlines differ, each line gets its own timeout. With a shared timeout, a line could time out
+    // before its call's deadline. The appender would then resend that line and all later requests.
     const timed = (append: PendingAppend): string =>
       `{"timeoutMs":${Math.max(0, Math.ceil(leftMs) + this.deadlineOffsetMs(append))},${append.line.slice(1)}`;
     const lines = (): string => this.appends.map(hasOneDeadline ? ({ line }) => line : timed).join('\n');

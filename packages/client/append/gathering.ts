@@ -3,11 +3,14 @@
  * request has, and whether it may overlap the requests in flight. A request that may not overlap is *held*:
  * it waits for a short time for those requests to end.
  *
- * A small bulk append that shares a request travels as one line (`atomic=lines`). A request that overlaps
- * another has that form too, unless it is one large bulk append. A master of an earlier release refuses such
- * a request as a whole. That is intended, because this master must neither split a bulk append nor store a
- * request that has overtaken another. For a while after the refusal, each bulk append is sent alone, and
- * every request is held.
+ * Two kinds of request have the form `atomic=lines`:
+ *
+ * - A request in which a small bulk append travels as one line, beside other appends.
+ * - A request that overlaps another, unless it is one large bulk append.
+ *
+ * A master of an earlier release refuses that form. The refusal is intended, because such a master might
+ * otherwise split a bulk append, or store a request that has overtaken another. For a while after the
+ * refusal, each bulk append is sent alone, and every request is held.
  */
 
 import { RefusedError, type RlogError } from '../errors';

@@ -251,6 +251,7 @@ export class PendingAppend {
     return isBulk && Math.abs(this.deadline - other.deadline) <= DEADLINES_APART_MS_MAX;
   }
 
+  /** Returns whether the options have the same write concern as this call. */
   waitsLike({ w }: AppendOptions): boolean {
     return this.content.options.w === w;
   }

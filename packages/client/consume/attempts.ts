@@ -2,7 +2,8 @@
  * Calls a consumer's handler until it succeeds, with exponential backoff and as often as `retry` allows.
  *
  * To *park* an entry is to give up on it: handling.ts then commits what `retry.park` returns in place of the
- * handler's output.
+ * handler's output. To find the entries that fail, the consumer *halves* a failed batch and handles each half
+ * separately. A single entry or atomic append is not *divisible*.
  */
 import { pause } from '../transport/retries';
 import type { Batch, Signals } from './consumer-run';
@@ -28,8 +29,8 @@ export interface AttemptParts extends Pick<Signals, 'closed' | 'activity'> {
   readonly aborted: AbortSignal;
   readonly warnings: FailureWarnings;
   /**
-   * Returns whether the consumer is stopping, in which case nothing is parked. `closed` cannot tell that,
-   * because it also aborts when a concurrent call fails, and this call may then still be parked.
+   * Returns whether the consumer is stopping, in which case nothing is parked. This differs from `closed`,
+   * which also aborts when a concurrent call fails. Such a failure does not prevent parking.
    */
   readonly isStopping: () => boolean;
 }
@@ -43,7 +44,7 @@ export interface AttemptParts extends Pick<Signals, 'closed' | 'activity'> {
  */
 export type Attempted<Output> = { readonly output: Output } | { readonly toPark: unknown } | 'abandoned';
 
-/** The `sequel` in the warning about a failure that happens while the consumer shuts down. */
+/** The words with which a warning says that a failed call was not retried, because the consumer is ending. */
 export const IS_ENDING = 'made no further attempt';
 
 /**

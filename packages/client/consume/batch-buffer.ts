@@ -1,6 +1,8 @@
 /**
- * Collects the steps (see steps.ts) of the next batch while the handler is busy. `ConsumerRun` has one task
- * that calls `put` and one that calls `take`, so each side has at most one waiter.
+ * Collects the steps of the next batch while the handler is busy. A *step* is one entry, one atomic append,
+ * or a range of the log without input (see steps.ts).
+ *
+ * `ConsumerRun` has one task that calls `put` and one that calls `take`, so each side has at most one waiter.
  */
 import { pause } from '../transport/retries';
 import type { Step } from './steps';
@@ -12,9 +14,7 @@ import type { Step } from './steps';
 const LENGTH_MAX = 4 * 2 ** 20;
 
 export class BatchBuffer {
-  /**
-   * The buffered steps. A step without entries is merged into its neighbour, so it can only be here alone.
-   */
+  /** The buffered steps. A step without entries is merged into its neighbour, if it has one. */
   private readonly steps: Step[] = [];
   /** The number of buffered entries. */
   private count = 0;

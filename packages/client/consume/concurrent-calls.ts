@@ -2,9 +2,9 @@
  * Implements the option `concurrency`: calls a consumer's handler once for each step of a batch, several at a
  * time. A step is one entry or one atomic append (see steps.ts).
  *
- * The outputs are cached until they are committed, so halving a batch repeats no call. When a stop or a
- * failure leaves a batch unfinished, halving is also how the run finds the finished steps at its start, and
- * commits them.
+ * The run (consumer-run.ts) may *halve* a batch, which means that it passes the batch again in two halves.
+ * When a stop or a failure leaves a batch unfinished, the run thus finds the finished steps at its start, and
+ * commits them. The outputs are cached until they are committed, so halving repeats no call.
  *
  * After a failure, the running calls get half of `stopTimeoutMs`, and are then aborted. The other half is
  * left for the commit. An aborted call may have returned before its work was done, so its result is
@@ -17,9 +17,7 @@ import type { Batch, Handled } from './consumer-run';
 import type { Step } from './steps';
 import { inStreamOrder, streamsOf } from './stream-order';
 
-/**
- * The lines to commit. If there are none, it is the batch's outcome instead, such as `unsaved` or `halve`.
- */
+/** The lines to commit, or the outcome of the batch if there is nothing to commit. */
 export type Produced = readonly BulkLine[] | Handled;
 
 export class ConcurrentCalls {

@@ -1,6 +1,7 @@
 /**
- * Lets a standby consumer wait until it gets the lease. Meanwhile it checks that the log keeps its history,
- * so that the standby does not take over in a log that was replaced or restored.
+ * Lets a standby consumer wait until it gets the *lease*, which the active instance renews at the master
+ * while it is alive (lease.ts). Meanwhile the standby checks that the log keeps its history, so that it does
+ * not take over in a log that was replaced or restored.
  */
 import { isRefusal, RlogError, TimeoutError } from '../errors';
 import type { StreamLog } from '../streams/stream-log';
@@ -13,7 +14,7 @@ import type { Stored } from './start';
 
 /**
  * A standby reads the stored position at this interval, and remembers its resume token. If a restore discards
- * a position entry, the standby thus notices that, unless the entry was newer than its last read.
+ * a position that the standby has read, the next read fails. The loss of a newer position goes unnoticed.
  */
 const OBSERVE_INTERVAL_MS = 5_000;
 

@@ -1,6 +1,6 @@
 /**
  * Schedules the steps of a batch under `concurrency`: several run at once, but those of one stream run in
- * order.
+ * order. A step is one entry or one atomic append (see steps.ts).
  */
 import type { Step } from './steps';
 

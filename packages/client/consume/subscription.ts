@@ -5,8 +5,8 @@
  *
  * The tokens that it hands out have the form `RESUME_TOKEN@DIGEST`. The digest identifies the input (see
  * input.ts); a subscription of the whole log has no such suffix. After `allowWiderInput`, the digests of the
- * earlier inputs follow, each after a `_`. The application's previous release can then still continue from
- * these tokens.
+ * earlier inputs follow, each after a `_`. An application that is rolled back to an earlier input thus finds
+ * its own digest in the token, and can continue.
  */
 import type { Entry } from '../answers';
 import { ConsumerError } from '../errors';

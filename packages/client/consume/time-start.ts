@@ -8,8 +8,9 @@ import { extentOf } from './steps';
  * Returns the resume token just before the first entry from `time` on, or null if input from that time on may
  * have been trimmed.
  *
- * It opens a tail only for its start token, which a node sends without scanning for a match. The result is
- * linearizable, because that node must hold the commit that the master has just confirmed.
+ * The function first reads the commit linearizably. It then opens a tail at a node that holds that commit, so
+ * the result is linearizable too. It needs only the tail's start token, which a node sends without scanning
+ * for a match.
  * @throws RlogError, or the signal's reason
  */
 export async function tokenAtTime(

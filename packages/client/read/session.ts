@@ -107,8 +107,8 @@ export class Session {
       }
     } catch (error) {
       if (isRefusal(error, 'other-history')) this.recordLoss(Number(error.problem.seq), writes);
-      // A read without a start is refused if the entry that the session saw last was trimmed. It is then
-      // repeated from the first retained entry.
+      // The session sends its furthest entry as `minSeq`. If that entry was trimmed, a node refuses an
+      // ascending read that names no start. The read is then repeated from the first retained entry.
       const isFromFirst =
         (options.from ?? options.fromTime ?? options.stream) === undefined && options.order !== 'desc';
       if (hasBegun || !isFromFirst || !isRefusal(error, 'trimmed')) throw error;

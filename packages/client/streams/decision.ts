@@ -72,6 +72,7 @@ export function decisionOf(
   const firstInReadStream = entries.find(({ stream = '' }) => versions.has(stream));
   const carrier = firstInReadStream ?? (entries[0] as NewEntry);
   const { headers } = carrier;
+  // Invalid headers are left as they are, so that the append still rejects them.
   if (firstInReadStream === undefined && isIdGiven && membersFault({ headers }) === null)
     Object.assign(carrier, { headers: { ...headers, [UPDATE_OF]: [...versions.keys()][0] } });
   const prefix = entries.length > 1 ? `u_${randomName()}` : '';

@@ -169,6 +169,7 @@ export class Folds<State> {
       const at = Number(headers.get('Rlog-Commit'));
       if (done === 0 && headers.get('Rlog-Role') === 'master')
         this.masterEnd = { epoch: Number(headers.get('Rlog-Epoch')), head: Number(headers.get('Rlog-Head')) };
+      // The first response has fixed the commit, so the later requests need not be linearizable.
       params = { source: 'master', at };
       held = headers.get('Rlog-Position');
       // The tokens are recorded first, because any further read must belong to the same history as all these
@@ -258,6 +259,8 @@ export class Folds<State> {
 
 /** Stores the state that `evolve` has returned for the entry with this version. */
 export function advance<State>(fold: Fold<State>, state: State, version: number): void {
+  // `evolve` may have changed a snapshot's state in place, which must then not be reused with its old
+  // version.
   if (state === fold.state) recordFolded(state, version);
   fold.state = state;
 }

@@ -44,8 +44,8 @@ let last: { readonly slots: readonly unknown[]; readonly dispatch: Dispatch } = 
 };
 
 /**
- * Returns the way in which requests must be sent. The same object is returned until the dispatcher changes,
- * so the change persists if choice.ts sets `through` to `fetch`.
+ * Returns the way in which requests must be sent. The result is cached until the dispatcher changes.
+ * choice.ts may set `through` to `fetch` in the cached object, which then applies to later requests too.
  */
 export function globalDispatch(): Dispatch {
   if (SLOTS.some((slot, at) => Reflect.get(globalThis, slot) !== last.slots[at])) {

@@ -5,7 +5,9 @@
  * A request costs a node work even if the client abandons it, so copies can keep an overload alive. A request
  * therefore gets a copy only with *evidence* that the copy will be served sooner: a node that would do the
  * work has promptly answered a probe that was sent after the request. An overloaded node answers probes late
- * too, so it gives no evidence. The exception is a rare blind copy: see `requestForBlindCopy`.
+ * too, so it gives no evidence.
+ *
+ * As a rare exception, a *blind* copy is sent without evidence: see `requestForBlindCopy`.
  */
 
 import type { Cluster, ProbeTiming } from './cluster';
@@ -16,9 +18,6 @@ import { ROUTINE_PROBE_INTERVAL_MS, UNRESPONSIVE_AFTER_MS, type Waiting } from '
 /**
  * On a slow link no answer is prompt. So a probe's answer is also evidence once the request has been silent
  * this many times as long as the probe took.
- *
- * Without evidence, append/appender.ts also multiplies by this factor the time after which it counts a
- * request as lost.
  */
 export const SLOW_LINK_FACTOR = 10;
 /** A request gets a blind copy only after this much silence, because most stalls end sooner. */
@@ -88,8 +87,9 @@ export function lastSentAt({ since, copies }: Waiting): number {
  * `BLIND_COPY_INTERVAL_MS`. A copy that wins refunds the budget.
  *
  * The copy is reserved for the request that is most likely lost, even if that request is not yet due for it.
- * Otherwise, calls that rightly wait for an absent member would take the copy, and each of them would make a
- * lost append wait for another interval. Among equally ranked requests, the longest silence wins.
+ * Otherwise an older call that merely waits for an absent member, such as one with `w: 'all'`, would spend
+ * the budget. A lost append would then wait a whole interval for each such call. Among equally ranked
+ * requests, the longest silence wins.
  */
 export function requestForBlindCopy(cluster: Cluster, forMaster: readonly Waiting[], now: number): Waiting | null {
   if (now - cluster.blindCopyAt < BLIND_COPY_INTERVAL_MS) return null;
@@ -108,8 +108,9 @@ function goesBefore(request: Waiting, other: Waiting): boolean {
 }
 
 /**
- * Returns the request's `WAIT_RANK`, of which the lowest gets the blind copy. A request whose earlier copy
- * has not helped is assumed to wait for a member. Otherwise it would take all further blind copies too.
+ * Returns the request's `WAIT_RANK`. The request with the lowest rank gets the blind copy. If an earlier copy
+ * has not helped, the request is assumed to wait for a member, and gets the highest rank. Otherwise it would
+ * take all further blind copies too.
  */
 function blindCopyRankOf({ waitRank = WAIT_RANK.none, copies }: Waiting): number {
   return (copies?.count ?? 0) > 0 ? WAIT_RANK.usual : waitRank;

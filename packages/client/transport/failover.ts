@@ -27,8 +27,8 @@ import {
 } from './waiting';
 
 /**
- * A `Search` in progress. Its candidates are probed until one of them ranks as `Infinity`, or until the time
- * `endsAt()`, which may change as the answers arrive.
+ * A search for the best node for a read. Its candidates are probed until one of them is ideal (its rank is
+ * `Infinity`), or until the time `endsAt()`, which may change as the answers arrive.
  */
 export interface RunningSearch extends Search {
   endsAt(): number;
@@ -69,8 +69,9 @@ export function decide(
   waiting: readonly (Waiting | RunningSearch)[],
   { now, connectionsMax }: { readonly now: number; readonly connectionsMax: number },
 ): Decision[] {
-  // The appender resends only after all of its requests have ended. So once one request for the master leaves
-  // an address, the later requests for the master at that address leave with it.
+  // Once one request for the master leaves an address, the later requests for the master at that address
+  // leave with it. They would otherwise delay the retry, because the appender resends only after all of its
+  // requests have ended.
   const formerMasters = new Map<string, MovedError>();
   const forMaster = waiting.filter((each): each is Waiting => 'needs' in each && each.needs === 'master');
   const times: Times = {

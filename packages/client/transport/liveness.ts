@@ -1,7 +1,7 @@
 /**
- * Watches all waiting requests and running searches of a client, and carries out what failover.ts decides for
- * them. The policy runs on one shared timer, and again whenever one of its probes ends. nodes.ts defines the
- * terms.
+ * Watches a client's waiting requests and its *searches* for the best node for a read, and carries out what
+ * failover.ts decides for them. The policy runs on one shared timer, and again whenever one of its probes
+ * ends. nodes.ts defines the terms.
  *
  * While nothing waits, no timer runs and the probes are aborted, so an idle client lets its process exit.
  * Only `probeBypassedMaster` may delay the exit, by up to `PROBE_MS_MAX`.
@@ -77,9 +77,11 @@ export class Liveness {
   }
 
   /**
-   * Probes a master that the client has failed to reach, and to which a secondary forwards its requests. Once
-   * the master answers, later calls go to it directly again, so no call has to test that path itself. The
-   * probe needs a new connection and usually takes longer than the forwarded call, so it may outlive that
+   * Probes the master if the client has failed to reach it directly, and sends its requests through a
+   * secondary instead. Once the master answers, later calls go to it directly again, so no call has to test
+   * that path itself.
+   *
+   * The probe needs a new connection and usually takes longer than the forwarded call, so it may outlive that
    * call.
    */
   private probeBypassedMaster(now: number): void {

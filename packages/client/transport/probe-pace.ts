@@ -77,7 +77,7 @@ function backoffMs(cluster: Cluster, url: string, { request, isAboutToFail }: Ov
   const silentMs = cluster.silentMs(url, now);
   if (silentMs > 0) return Math.max(delayMs, isAboutToFail ? 0 : silentMs / 2);
 
-  // A request that is about to fail skips a backoff that stems from a probe before its own wait.
+  // A request that is about to fail skips the backoff if the address was not probed since its wait began.
   const isUnprobedDuringWait = cluster.unprobedMs(url, now) > now - request.since;
   if (isAboutToFail && isUnprobedDuringWait) return 0;
 
