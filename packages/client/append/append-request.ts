@@ -116,14 +116,14 @@ export class AppendRequest {
         mayCopy,
         send: async (spec, original) => {
           const reply = await nodes.send(spec, original);
-          const take = this.takerOf(reply, nodes, tell);
-          const takeLine = (line: string): boolean => {
+          const deliver = this.beginResponse(reply, nodes, tell);
+          const onLine = (line: string): boolean => {
             if (original.signal.aborted) return false;
             this.linesRead += 1;
-            return this.skims(line) || take(outcomeOf(reply.parse(line), reply.baseUrl));
+            return this.acknowledgeUnparsed(line) || deliver(outcomeOf(reply.parse(line), reply.baseUrl));
           };
-          if (this.form === 'true') take(outcomeOf(await bulkAnswerOf(reply), reply.baseUrl));
-          else await reply.eachLine(takeLine);
+          if (this.form === 'true') deliver(outcomeOf(await bulkAnswerOf(reply), reply.baseUrl));
+          else await reply.eachLine(onLine);
           return reply.baseUrl;
         },
         copy: (spec, copy) => this.copy(spec, copy, nodes, producer).catch((error: unknown) => this.failedCopy(error)),
@@ -142,7 +142,7 @@ export class AppendRequest {
    * Records the headers of a response, and returns a function that passes the outcome of the next line to its
    * append. That function returns false if the request is aborted, or if all appends have been answered.
    */
-  private takerOf(
+  private beginResponse(
     { baseUrl, headers }: Reply,
     { lastWrite }: Nodes,
     tell: Producer['tell'],
@@ -180,19 +180,23 @@ export class AppendRequest {
     for (const { call } of this.appends) call.hedged();
     const reply = await nodes.send({ ...spec, headers: { ...spec.headers, ...producer.orderOfCopy(mayAppend) } }, copy);
     const lines: Outcome[] = [];
+    const collect = (line: string): boolean => {
+      lines.push(outcomeOf(reply.parse(line), reply.baseUrl));
+      return true;
+    };
     if (this.form === 'true') lines.push(outcomeOf(await bulkAnswerOf(reply), reply.baseUrl));
-    else await reply.eachLine((line) => lines.push(outcomeOf(reply.parse(line), reply.baseUrl)) > 0);
-    const open = lines.slice(this.linesRead);
-    const [first = cutOffError(reply.baseUrl, new Error('the answer lacks lines'))] = open;
+    else await reply.eachLine(collect);
+    const unread = lines.slice(this.linesRead);
+    const [first = cutOffError(reply.baseUrl, new Error('the answer lacks lines'))] = unread;
     if (isTransient(first)) throw first;
-    const isNew = open.every((line) => !(line instanceof RlogError || line.repeated));
-    const graceIfNotNewMs = open.some(isTransient) ? GRACE_MS.long : GRACE_MS.short;
+    const isNew = unread.every((line) => !(line instanceof RlogError || line.repeated));
+    const graceIfNotNewMs = unread.some(isTransient) ? GRACE_MS.long : GRACE_MS.short;
     return {
       graceMs: isNew ? GRACE_MS.none : graceIfNotNewMs,
       take: () => {
-        const take = this.takerOf(reply, nodes, producer.tell);
+        const deliver = this.beginResponse(reply, nodes, producer.tell);
         this.replacedAt = sentAt;
-        for (const line of lines.slice(this.linesRead)) if (isTransient(line) || !take(line)) break;
+        for (const line of lines.slice(this.linesRead)) if (isTransient(line) || !deliver(line)) break;
         if (this.answered === this.appends.length) return reply.baseUrl;
         return Promise.reject(new MovedError('the master has only a part of the request'));
       },
@@ -229,9 +233,9 @@ export class AppendRequest {
     return { ...entries, id: ids[0], acks: [], repeated: true } as Receipt | BulkReceipt;
   }
 
-  /** Returns whether the next append has accepted this line of the response without parsing it. */
-  private skims(line: string): boolean {
-    return this.appends[this.answered]?.skims(line) === true;
+  /** Offers a line of the response to the next append. Returns false if the line must be parsed. */
+  private acknowledgeUnparsed(line: string): boolean {
+    return this.appends[this.answered]?.acknowledgeUnparsed(line) === true;
   }
 
   private spec(order: OrderHeaders): RequestSpec {

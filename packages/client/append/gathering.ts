@@ -77,7 +77,7 @@ export class Gathering {
   countOf(queue: readonly PendingAppend[], mayBeOverlapped: boolean): number {
     const first = queue[0] as PendingAppend;
     const { takesLines } = this;
-    if (!this.isLine(first, takesLines)) return 1;
+    if (!this.canTravelAsLine(first, takesLines)) return 1;
     const lengthMax = this.size.lengthMax / (mayBeOverlapped ? OVERLAP_SIZE_DIVISOR : 1);
     if (!first.fitInto(lengthMax, LINES_MAX)) return 1;
     let length = 0;
@@ -88,7 +88,7 @@ export class Gathering {
       length += append.length + 1;
       lines += append.lineCount;
       const isFull = !holds.add(append.content.holds) || !isWhole || lines > LINES_MAX || length > lengthMax;
-      return at > 0 && (isFull || !this.isLine(append, takesLines) || !append.canShareWith(first));
+      return at > 0 && (isFull || !this.canTravelAsLine(append, takesLines) || !append.canShareWith(first));
     });
     return end < 0 ? queue.length : end;
   }
@@ -97,7 +97,7 @@ export class Gathering {
     const [first] = appends;
     const hasBulk = appends.some(({ content }) => content.isBulk);
     if (hasBulk && appends.length > 1) return 'lines';
-    if (isOverlapping && this.takesLines && this.isLine(first, true)) return 'lines';
+    if (isOverlapping && this.takesLines && this.canTravelAsLine(first, true)) return 'lines';
     return hasBulk ? 'true' : 'false';
   }
 
@@ -109,11 +109,16 @@ export class Gathering {
   mayOverlap(queue: readonly PendingAppend[], inFlight: readonly AppendRequest[], last: AppendRequest): boolean {
     if (inFlight.length >= this.window) return false;
     const next = queue[0] as PendingAppend;
-    const count = Math.max(OVERLAP_SIZE_DIVISOR, inFlight.length + 1);
-    if (count > OVERLAPPING_REQUESTS_MAX || last.length * count > this.size.lengthMax || !this.isLine(next, true))
-      return false;
-    const sent = inFlight.reduce((sum, { appends }) => sum + appends.length, 0);
-    return sent <= OVERLAPPED_CALLS_MAX || !next.canShareWith(last.first) || this.countOf(queue, true) < queue.length;
+    // The overlapping requests share the size limit equally, and `last` must fit into its share.
+    const shares = Math.max(OVERLAP_SIZE_DIVISOR, inFlight.length + 1);
+    const isLastTooLarge = last.length * shares > this.size.lengthMax;
+    if (shares > OVERLAPPING_REQUESTS_MAX || isLastTooLarge || !this.canTravelAsLine(next, true)) return false;
+    const callsInFlight = inFlight.reduce((sum, { appends }) => sum + appends.length, 0);
+    return (
+      callsInFlight <= OVERLAPPED_CALLS_MAX ||
+      !next.canShareWith(last.first) ||
+      this.countOf(queue, true) < queue.length
+    );
   }
 
   /**
@@ -141,7 +146,7 @@ export class Gathering {
   /**
    * Returns whether the append can travel in lines beside other appends, instead of needing a whole request.
    */
-  private isLine({ content }: PendingAppend, takesLines: boolean): boolean {
+  private canTravelAsLine({ content }: PendingAppend, takesLines: boolean): boolean {
     if (!content.isBulk) return true;
     return (
       takesLines &&

@@ -193,8 +193,12 @@ export class PendingAppend {
     if (this.lineCount === 1 || (rest.length < lengthMax && this.lineCount <= linesMax)) return true;
     let end = rest.indexOf('\n');
     let count = 1;
-    for (let next = rest.indexOf('\n', end + 1); next >= 0 && next < lengthMax && count < linesMax; count += 1)
-      [end, next] = [next, rest.indexOf('\n', next + 1)];
+    let nextEnd = rest.indexOf('\n', end + 1);
+    while (nextEnd >= 0 && nextEnd < lengthMax && count < linesMax) {
+      end = nextEnd;
+      count += 1;
+      nextEnd = rest.indexOf('\n', end + 1);
+    }
     this.offered = rest.slice(0, end);
     this.lineCount = count;
     return false;
@@ -210,7 +214,7 @@ export class PendingAppend {
    * sending the lines. Returns false if the answer must be parsed and passed to `take`: it is the call's last
    * answer in this request, it is not a new entry's receipt, or an earlier line has failed.
    */
-  skims(answer: string): boolean {
+  acknowledgeUnparsed(answer: string): boolean {
     const { attempt } = this;
     if (attempt.error !== null || attempt.answers + 1 >= this.lineCount || !answer.endsWith(CREATED)) return false;
     attempt.answers += 1;

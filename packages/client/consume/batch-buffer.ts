@@ -42,7 +42,8 @@ export class BatchBuffer {
     const length = entries.reduce((sum, { message }) => sum + message.length, 0);
     const fits = this.count + entries.length <= this.countMax && this.length + length <= LENGTH_MAX;
     if (this.count > 0 && entries.length > 0 && !fits) await this.waitForWake('put');
-    const last = this.count === 0 || entries.length === 0 ? this.steps.pop() : undefined;
+    const isEitherEmpty = this.count === 0 || entries.length === 0;
+    const last = isEitherEmpty ? this.steps.pop() : undefined;
     this.steps.push(last === undefined ? step : joined(last, step));
     this.count += entries.length;
     this.length += length;

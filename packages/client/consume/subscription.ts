@@ -134,8 +134,9 @@ export class Subscription {
     const { input, options, after } = this;
     const own = digestOf(input);
     const digests = after === resumePoint ? [own] : after.slice(resumePoint.length + 1).split('_');
-    const skipsRemoved = `skips the entries after ${Number.parseInt(resumePoint, 10)} that the input of its token has and ${inputJson(input)} has not`;
-    if (digests.indexOf(own) > 0) warn('', options, skipsRemoved);
+    const skipWarning = `skips the entries after ${Number.parseInt(resumePoint, 10)} that the input of its token has and ${inputJson(input)} has not`;
+    const isEarlierInput = digests.indexOf(own) > 0;
+    if (isEarlierInput) warn('', options, skipWarning);
     if (!digests.includes(own)) {
       const missing = `its token is of another stream, prefix or types, so entries of ${inputJson(input)} up to ${Number.parseInt(resumePoint, 10)} may be missing`;
       const remedy =

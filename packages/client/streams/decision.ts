@@ -70,13 +70,14 @@ export function decisionOf(
   if (entries.length === 0 && lines.length > 0) throw new TypeError('decide returned only checks, which guard nothing');
   if (entries.length === 0) return { lines: [], entries, isChecked: false };
   const firstInReadStream = entries.find(({ stream = '' }) => versions.has(stream));
-  const carrier = firstInReadStream ?? (entries[0] as NewEntry);
-  const { headers } = carrier;
+  const idEntry = firstInReadStream ?? (entries[0] as NewEntry);
+  const { headers } = idEntry;
   // Invalid headers are left as they are, so that the append still rejects them.
   if (firstInReadStream === undefined && isIdGiven && membersFault({ headers }) === null)
-    Object.assign(carrier, { headers: { ...headers, [UPDATE_OF]: [...versions.keys()][0] } });
-  const prefix = entries.length > 1 ? `u_${randomName()}` : '';
-  for (const [at, entry] of entries.entries()) Object.assign(entry, { id: entry === carrier ? id : `${prefix}_${at}` });
+    Object.assign(idEntry, { headers: { ...headers, [UPDATE_OF]: [...versions.keys()][0] } });
+  const idPrefix = entries.length > 1 ? `u_${randomName()}` : '';
+  for (const [at, entry] of entries.entries())
+    Object.assign(entry, { id: entry === idEntry ? id : `${idPrefix}_${at}` });
   if (allowUnchecked) return { lines, entries, isChecked: unchecked.size === 0 };
   for (const [stream, expectedVersion] of unchecked) lines.push({ stream, expectedVersion, check: true });
   return { lines, entries, isChecked: true };

@@ -183,13 +183,14 @@ export class Folds<State> {
         await this.foldIn(fold, page.entries, onEntry);
         // A page may be incomplete. Further pages are requested while they bring entries, and an ordinary
         // read gets the rest.
-        for (let { length } = page.entries; length > 0 && fold.version < page.version; ) {
+        let hasProgressed = page.entries.length > 0;
+        while (hasProgressed && fold.version < page.version) {
           const start = { stream: fold.stream, fromVersion: fold.version + 1, holds: holdsOf(fold, held) };
           const more = await this.log.pages([start], params, this.bounds.request());
           if (more instanceof SilenceError) this.silence = more;
           const entries = more instanceof SilenceError ? [] : (more?.pages[0]?.entries ?? []);
           await this.foldIn(fold, entries, onEntry);
-          ({ length } = entries);
+          hasProgressed = entries.length > 0;
         }
         if (fold.version < page.version)
           await this.readStream(fold, page.token === null ? at : seqOf(page.token), onEntry);

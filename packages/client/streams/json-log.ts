@@ -167,8 +167,11 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     const given = options as ConsumeOptions;
     const park = options?.retry?.park;
     if (park !== undefined) checkRetry(given.retry as RetryOptions);
-    const mapped = park && { ...given, retry: { ...given.retry, park: this.onValues(park, 'park', true) } };
-    return this.client.consume(name, mapped ?? given, this.onValues(handler, 'a handler'));
+    const withWrappedPark = park && {
+      ...given,
+      retry: { ...given.retry, park: this.onValues(park, 'park', { takesUnknown: true }) },
+    };
+    return this.client.consume(name, withWrappedPark ?? given, this.onValues(handler, 'a handler'));
   }
 
   /** Starts a subscription whose handler gets entries with a `value`. See `RlogClient.subscribe`. */
@@ -196,13 +199,13 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
   private onValues<Context>(
     callback: (entries: readonly never[], context: Context) => HandlerOutput<Line | NewEntry>,
     name: string,
-    takesUnknown = false,
+    { takesUnknown = false }: { readonly takesUnknown?: boolean } = {},
   ): (entries: readonly Entry[], context: Context) => HandlerOutput<NewEntry> {
-    return async (entries, context) =>
-      this.codec.encode(
-        outputOf<Line | NewEntry>(await callback(await this.decoded(entries, takesUnknown), context), name),
-        true,
-      );
+    return async (entries, context) => {
+      const output = await callback(await this.decoded(entries, takesUnknown), context);
+      const takesText = true;
+      return this.codec.encode(outputOf<Line | NewEntry>(output, name), takesText);
+    };
   }
 
   private async *valuesOf(entries: AsyncIterable<Entry>): AsyncGenerator<Read, void> {

@@ -86,7 +86,8 @@ export function decide(
   const hasConnectionsForCopies = 2 * waiting.length < connectionsMax;
 
   return waiting.map((each) => {
-    if ('among' in each) return decideSearch(cluster, each, now);
+    const isSearch = 'among' in each;
+    if (isSearch) return decideSearch(cluster, each, now);
     const { baseUrl, needs, remedy } = each;
     const earlierMove = needs === 'master' ? formerMasters.get(baseUrl) : undefined;
     if (earlierMove !== undefined) return { end: earlierMove };

@@ -99,13 +99,20 @@ function ownProbe(cluster: Cluster, overdue: Overdue, { newestAt }: Times): Prob
   // copy. So probes open their own connection, until a probe that was sent after the newest request is
   // answered.
   const lastAnswered = cluster.timingOf(baseUrl, needs === 'master' ? 'master' : 'any');
-  const isAlone = (lastAnswered?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
+  const needsOwnConnection = (lastAnswered?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
 
   // A load balancer may have given the last probe to a frozen node. An unanswered probe is therefore repeated
   // without waiting for its timeout, normally when a copy of the request would be due.
   const repeatMs = isAtSecondary || isAboutToFail ? PROMPT_RESPONSE_MS_MAX : Math.min(silenceMsMax, PROBE_MS_MAX);
 
-  return { url: baseUrl, subject: 'life', since, everyMs: normalIntervalMs(request), repeatMs, isAlone };
+  return {
+    url: baseUrl,
+    subject: 'life',
+    since,
+    everyMs: normalIntervalMs(request),
+    repeatMs,
+    isAlone: needsOwnConnection,
+  };
 }
 
 /** Returns the probe of an address other than the request's own. */
