@@ -2,7 +2,7 @@
  * Calls a consumer's handler until it succeeds, with exponential backoff and as often as `retry` allows.
  *
  * To *park* an entry is to give up on it: handling.ts then commits what `retry.park` returns in place of the
- * handler's output. To find the entries that fail, the consumer *halves* a failed batch and handles each half
+ * handler's output. To find the entries to park, the consumer *halves* a failed batch and handles each half
  * separately. A single entry or atomic append is not *divisible*.
  */
 import { pause } from '../transport/retries';

@@ -77,9 +77,8 @@ export class Liveness {
   }
 
   /**
-   * Probes the master if the client has failed to reach it directly, and sends its requests through a
-   * secondary instead. Once the master answers, later calls go to it directly again, so no call has to test
-   * that path itself.
+   * Probes the master while the client, having failed to reach it, sends requests through a secondary. Once
+   * the master answers, later calls go to it directly again, so no call has to test that path itself.
    *
    * The probe needs a new connection and usually takes longer than the forwarded call, so it may outlive that
    * call.
