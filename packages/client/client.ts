@@ -328,8 +328,8 @@ export class RlogClient {
   async get(entry: EntryRef, options: CallOptions = {}): Promise<Entry | null> {
     const { timeoutMs } = checked('get', options, CALL);
     if (typeof entry === 'object') return this.session().get(entry, options);
-    // A 404 from a stale node is a reason to ask another node. The router must therefore see the 404 as a
-    // response, and only afterwards does it become an error.
+    // The router asks another node if a stale node answers 404. `expectedStatus` lets the router see that
+    // response, and the 404 becomes an error only after the router has accepted it.
     const routed = this.router.routeRead((spec, attempt) => this.nodes.exchange(spec, attempt), timeoutMs);
     const exchange: Exchange = async (spec, attempt) => {
       const reply = await routed({ ...spec, expectedStatus: 404 }, attempt);
@@ -352,6 +352,8 @@ export class RlogClient {
     const exchange = holding(this.nodes, [position].filter(hasIdentity));
     try {
       const replication = await this.nodes.json<Replication>(spec, { ...call, wait: 'unbounded', exchange });
+      // Once the caller knows that the entry is committed or lost, a later append that gets the same seq does
+      // not make that seq ambiguous.
       if (replication.committed) this.own.markReported(position);
       return replication;
     } catch (error) {
@@ -475,6 +477,7 @@ export class RlogClient {
     }
   }
 
+  /** Returns a read from a node whose log holds the `required` positions and the resume tokens `holds`. */
   private rangeOf(options: RangeOptions, required: readonly Position[], holds?: readonly string[]): RangeRead {
     const { minSeq } = checked('read', options, READ);
     const asked = minSeq === undefined ? [] : [this.own.positionOf(minSeq)];

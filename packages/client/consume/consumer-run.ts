@@ -1,6 +1,7 @@
 /**
- * Runs the main loop of a consumer or a subscription: reads steps (see steps.ts), and passes them in batches
- * to a `Sink`, which calls the user's handler. A *run* lasts from one start to a stop or a failure:
+ * Runs the main loop of a consumer or a subscription. The loop reads *steps*, and passes them in batches to a
+ * `Sink`, which calls the user's handler. A step is one entry, one atomic append, or a range of the log
+ * without input (steps.ts). A *run* lasts from one start to a stop or a failure:
  *
  *     starting   the sink is ready → running
  *     running    `stop`, or the failure of one of several concurrent calls → closing
@@ -244,8 +245,8 @@ export class ConsumerRun {
 
 /**
  * Returns the error for a batch that has outlasted `stopTimeoutMs`.
- * @param outage why the log is unavailable, if it is. A consumer then cannot commit its batch, whatever its
- * options. A subscription does not need the log to finish a batch.
+ * @param name the consumer's name, or '' for a subscription
+ * @param outage why the log is unavailable, or undefined if it is available
  */
 function stopTimeout(name: string, ms: number, outage: Error | undefined): ConsumerError {
   const late = `its last batch was not finished ${ms} ms after the stop, and may be handled again`;

@@ -1,6 +1,6 @@
 /**
- * Emits rate-limited warnings when a handler fails but `done` will not report the error, for example because
- * the call is retried.
+ * Emits rate-limited warnings about the failures of a handler that the consumer's `done` promise will not
+ * report, for example because the call is retried.
  */
 import type { Entry } from '../answers';
 import { warnQuietly } from './run-options';

@@ -19,8 +19,8 @@ interface HandlerCall {
   /** When this signal aborts, the signal that the handler has received aborts too. */
   readonly failed: AbortSignal;
   /**
-   * An error of this call is not retried or parked. The handler's signal then aborts too, to cancel any work
-   * that the handler has left running.
+   * Whether this is the last attempt, and there is no `park`. If such a call fails, the handler's signal
+   * aborts, to cancel any work that the handler has left running.
    */
   readonly isLast?: boolean;
 }

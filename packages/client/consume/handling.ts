@@ -190,6 +190,7 @@ export class Handling {
     for (let attempt = 1; ; attempt += 1) {
       const output = await produce(attempt > 1);
       failed.throwIfAborted();
+      // A string is the batch's outcome, such as `unsaved`, and means that there are no lines to commit.
       if (typeof output === 'string') return output;
       const repeatedConflict = ownConflicts.repeatedBy(output);
       if (repeatedConflict !== null) throw new Unfit(repeatedConflict);
@@ -267,6 +268,7 @@ export class Handling {
     return lines.map((line, at) => (isCheck(line) ? line : { ...copyOf(line), id: `${prefix}-${at}` }));
   }
 
+  /** Validates a callback's result. Returns its lines, or `unsaved` if it has none. */
   private linesOf(output: Awaited<HandlerOutput<NewEntry>>, callback: string): Produced {
     const { name } = this.options;
     const lines: readonly BulkLine[] = outputOf<NewEntry>(output, callback);

@@ -38,8 +38,10 @@ export class Lease {
 
   /**
    * Asks for the lease, and resolves with true if it is granted because no other instance holds it.
-   * @param hasNeverRun no instance can have held the lease at an earlier master, so a new master need not
-   * wait for a renewal before it grants the lease
+   *
+   * A new master denies a `claim` at first, so that a holder from before the failover can renew its lease.
+   * @param hasNeverRun whether the consumer has never run. No such holder exists then, so the request uses
+   * the mode `renew`, which avoids that delay.
    * @throws RlogError
    */
   async claim(hasNeverRun: boolean, signal: AbortSignal): Promise<boolean> {

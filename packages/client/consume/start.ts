@@ -72,8 +72,8 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   const narrower = position >= from && !isOldest && !covers(stored, input) ? message : undefined;
   if (narrower !== undefined && !(allowWiderInput && covers(input, stored)))
     throw otherInput(name, input, { message, position });
-  // `wider` needs a message that is known to name the stored input. A client in another language may write
-  // any text, and a rewind after a trim may not have known the input.
+  // The message may not describe the stored input: a client in another language may write any text, and a
+  // rewind after a trim may not have known the input.
   const isNamed = entry !== undefined && message === inputJson(stored);
   const wider = isNamed && !covers(input, stored) ? message : undefined;
   // If the consumer's last entry has the very next seq after its position, start after that entry. Otherwise
@@ -130,6 +130,7 @@ export async function startOf(
     return { position: Math.max(position, startAt === 'now' ? end : first - 1), isOldest: startAt === 'oldest' };
   }
   try {
+    // The result of this read is not needed. The read only tests whether the input was trimmed.
     const next = log.range({ stream: input.stream, from: position + 1, limit: 1, linearizable: true, signal });
     if (isNew) for await (const _ of next.batches()) break;
   } catch (error) {

@@ -138,6 +138,7 @@ export function explainOldNode(error: unknown): never {
   );
   const takesOnePrefix = faults.some(({ path, message }) => path === 'prefix' && message === 'must be given once');
   if (unknown.length === 0 && !takesOnePrefix) throw error;
+  // The client itself adds `partial` to a filtered read, so the message does not name that parameter.
   const names = unknown.map(({ path }) => path).filter((path) => path !== 'partial');
   if (takesOnePrefix) names.push('several prefixes');
   throw outdatedError(error, `support ${names.join(', ')}`);

@@ -9,7 +9,7 @@ import type { Nodes } from '../transport/nodes';
 
 /**
  * The entry, or why there is none to show. `foreign` means that the caller's grant may not read it. Null
- * means that the log has no such id, or has forgotten it (`ID_RETENTION`).
+ * means that the log has no such id, or that the id has expired under the nodes' setting `ID_RETENTION`.
  */
 export type FoundId = Entry | 'trimmed' | 'foreign' | null;
 

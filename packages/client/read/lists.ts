@@ -42,8 +42,8 @@ export const STREAMS: Names<StreamsOptions> = { ...CONSUMERS, prefix: true, limi
 const PAGE = { first: 100, later: 2_000 };
 
 /**
- * A node's search for consumers counts as stalled after this many answers without progress, half a second
- * apart.
+ * A node may have to scan its log to rebuild the list of consumers. The scan counts as stalled after this
+ * many answers without progress, half a second apart.
  */
 const STALLED_ANSWERS = 20;
 
@@ -69,9 +69,11 @@ export async function* streamsOf(
   try {
     const query = { prefix, limit: Math.min(left, PAGE.first) };
     let page = await firstPage<StreamInfo>(router, { path: '/streams', query }, { ...options, iteration });
+    // Every later page shows the log as it was at this commit.
     const at = numberIn(page.reply, 'Rlog-Commit');
     const exchange = resuming(router, page.reply.headers.get('Rlog-Position'));
     for (;;) {
+      // The seq at which the next page begins, or 0 after the last page.
       const from = numberIn(page.reply, 'Rlog-Next');
       for (const item of page.items) {
         if (signal?.aborted) throw abortedError(signal, false);

@@ -285,8 +285,9 @@ export class RangeRead {
     const { router, progress } = this;
     const { nodes } = router;
     if (progress === null) {
-      // A bare seq in `holds` makes a stale node refuse instead of wait. That helps only if there are other
-      // nodes.
+      // These positions go into the query parameter `holds`. A position with only a seq adds nothing to
+      // `minSeq`, except that a stale node then refuses the read instead of waiting. That helps only if there
+      // are other nodes to try.
       const holds = this.required.filter(
         (each) => hasIdentity(each) || (each.seq > 0 && nodes.cluster.known.length > 1),
       );

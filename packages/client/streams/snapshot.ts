@@ -51,6 +51,7 @@ export function snapshotsIn<State>(start: Start<State>, streams: readonly string
     if (!streams.includes(stream)) throw new TypeError(`start names "${stream}", which is not one of streams`);
     if (snapshot === undefined || snapshot === null) continue;
     const { state, version, token: given = null } = snapshot;
+    // A subscription's token also names its input, which a snapshot does not need.
     const token = typeof given === 'string' ? withoutInput(given) : given;
     const refuse = (need: string): never => {
       throw new TypeError(`the snapshot of "${stream}" needs ${need}`);

@@ -7,9 +7,9 @@
  */
 
 /**
- * Resolves when an update and all updates before it have ended their turns, with true if the log was found
- * unavailable. If an earlier update has found that, the promise does not wait for this update's own turn to
- * end.
+ * Resolves when the updates that are queued behind an update may begin. Normally that is when the update and
+ * all earlier ones have ended their turns, and the value is false. As soon as one of these turns ends with an
+ * outage (see `Turn.end`), the later turns are not awaited, and the value is true.
  */
 type Ended = Promise<boolean>;
 

@@ -1,8 +1,9 @@
 /**
  * Builds the result of an update (update.ts), whose states include the entries that the update has appended.
  *
- * If the caller has not passed `start` and `evolve` is synchronous, those entries are folded only when the
- * states are first accessed. A program that never asks for the states thus sees no further call of `evolve`.
+ * Those entries are folded at once if `evolve` is async, or if the caller has passed `start` (`keepsStates`).
+ * Otherwise they are folded only when the states are first accessed. A program that never asks for the states
+ * thus sees no further call of `evolve`.
  *
  * If folding fails, the access to the states throws. The update itself must not reject, because it is stored.
  */

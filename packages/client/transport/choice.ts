@@ -35,6 +35,7 @@ export function transportOf(given?: typeof fetch): Transport {
     if (!hasBuiltinFetch()) return byFetch(url, request);
     const dispatch = globalDispatch();
     const { through } = dispatch;
+    // `none` means that there is no global dispatcher yet, and `default` that it is Node's built-in Agent.
     if (through === 'none') return byNode(url, request);
     if (through === 'fetch') return byFetch(url, request);
     // Here `through` is a `Transport`, which sends through an Agent of the undici package.
@@ -53,9 +54,9 @@ export function transportOf(given?: typeof fetch): Transport {
 }
 
 /**
- * Returns a function that emulates `isFresh` for `fetch` and undici, whose connection pools the client cannot
- * empty. For a while, the function adds `Connection: close` to every request to the host, which drains the
- * pool.
+ * Returns a function that adapts a request for `fetch` or undici. A request with `isFresh` asks to replace
+ * the pooled connections to its host, but the client cannot empty their pools. For a while, the function
+ * therefore adds `Connection: close` to every request to that host, which drains the pool.
  */
 function drainer(): (url: string, request: TransportRequest) => TransportRequest {
   const drainEnds = new Map<string, number>();

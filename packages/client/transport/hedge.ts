@@ -61,8 +61,8 @@ export interface Sender<Result> {
 }
 
 /**
- * Returns the limits for a request's wait at a silent address. A request that names its node does not wait
- * out the call's retry budget there, because the next attempt may pick another node.
+ * Returns the limits for a request's wait at a silent address. A request that is pinned by `baseUrl` gets no
+ * `retries`, so it does not wait out the call's retry budget there. The next attempt may pick another node.
  */
 export function waitLimitsOf({ baseUrl }: RequestSpec, attempt: Attempt): Waiting['attempt'] {
   return baseUrl === undefined ? attempt : { moves: attempt.moves, retries: null };
@@ -140,6 +140,7 @@ export class Hedge<Result> implements Waiting {
     this.copies.count += 1;
     this.copies.lastAt = this.clock.now();
     attempt.isHedged = true;
+    // A copy to the original's address needs a new connection, so that a load balancer can pick another node.
     void sender.copy({ ...spec, baseUrl, isFresh: baseUrl === this.baseUrl }, copy).then((answer) => {
       if (answer === null || copy.signal.aborted) return copy.abort();
       const win = (): unknown => this.declareWinner(copy) && this.resolve(answer.take());

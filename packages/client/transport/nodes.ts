@@ -67,7 +67,9 @@ import type { ResponseHeaders, Transport, TransportRequest, TransportResponse } 
 import { UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
 
 const REDIRECTS_MAX = 5;
-/** A read that returns no entries. The `positions` probe sends it to get the head and commit headers. */
+/**
+ * A read that returns no entries. It serves as the probe for a node's head and commit, which `/livez` omits.
+ */
 const EMPTY_READ = { path: '/messages', query: { from: Number.MAX_SAFE_INTEGER } };
 /**
  * The tolerated silence of a write, after which it may get its first copy. Slow responses and moves extend
@@ -233,8 +235,9 @@ export class Nodes {
           if (effect === 'once') {
             const probed = await this.exchange({ path: '/livez', isForMaster: true }, attempt);
             await probed.discard();
-            // If a master without a quorum has answered, `send` has moved it to the end of the order. But the
-            // other nodes may all be down. So a retry is pinned to the node that has answered.
+            // A retry is pinned to the node that has just answered. If that node is a stale master, `send`
+            // has moved it to the end of the addresses to try, and the request would go to nodes that may all
+            // be down.
             if (isRetry) spec = { ...spec, baseUrl: probed.baseUrl };
           }
           call.sent(attempt);

@@ -76,12 +76,13 @@ export class Prober {
     attempt.signal.addEventListener('abort', () => this.clock.clearTimer(timer));
     void this.send(url, subject, attempt, { isFresh, isAlone })
       .catch((error: unknown) => {
+        // A probe that `abandon` has aborted says nothing about the node.
         if (!this.inFlight.has(attempt)) return;
         this.cluster.record(url, null, now);
         const silence = this.cluster.silenceAt(url);
         if (silence !== undefined) silence.failure = attempt.signal.aborted ? null : networkFailureOf(error);
-        // The delay rises only if the probe has timed out and no later probe was answered. Neither a refused
-        // connection nor one lost probe among answered probes is a sign of load.
+        // Raise the address's estimated response time only if the probe has timed out and no later probe was
+        // answered. Neither a refused connection nor one lost probe among answered probes is a sign of load.
         if (attempt.signal.aborted && this.cluster.stateOf(url, 'life', now) === null)
           this.cluster.recordDelay(url, this.clock.now());
       })

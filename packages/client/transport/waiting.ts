@@ -27,7 +27,10 @@ export interface Waiting {
   /** The *tolerated silence*, after which the remedy may be applied. */
   readonly silenceMsMax: number;
   readonly attempt: Pick<Attempt, 'moves' | 'retries'>;
-  /** How likely the request is to wait for a member, as one of `WAIT_RANK`. */
+  /**
+   * How likely it is that the request is not lost, but silent because its answer needs a node that is down.
+   * The value is one of `WAIT_RANK` (request-spec.ts).
+   */
   readonly waitRank?: number;
   /**
    * The number of copies so far, the time of the latest copy, and the estimated time to upload the request's
@@ -61,8 +64,9 @@ export function suspectedSince(cluster: Cluster, { baseUrl, since, needs }: Wait
 }
 
 /**
- * Whether a node's staleness makes it unfit for a request. A lagging node is unfit only for reads that any
- * node could serve, because it still forwards requests to the master.
+ * Whether a node's staleness makes it unfit for a request. A node that is merely `lagging` still forwards
+ * requests to the master, so it is unfit only for reads that any node could serve.
+ * @param stale the node's `Rlog-Stale` header. It is null or undefined if the node is not known to be stale.
  */
 export function isUnfit(stale: string | null | undefined, needs: Waiting['needs']): boolean {
   return typeof stale === 'string' && (needs === 'any' || stale !== 'lagging');
