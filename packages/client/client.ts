@@ -316,7 +316,9 @@ export class RlogClient {
     const { strict = false } = checked('events', options, { strict: true });
     if (typeof strict !== 'boolean') throw new TypeError(`strict must be true or false, not ${String(strict)}`);
     const parse = schemas === undefined && !strict ? null : eventParserOf(schemas ?? {});
-    return new ValueLog(this, this.viewParts, new ValueCodec(parse, true, strict ? Object.keys(schemas ?? {}) : null));
+    const requiresType = true;
+    const allowedTypes = strict ? Object.keys(schemas ?? {}) : null;
+    return new ValueLog(this, this.viewParts, new ValueCodec(parse, requiresType, allowedTypes));
   }
 
   /**
@@ -464,9 +466,8 @@ export class RlogClient {
   ): AsyncGenerator<Entry, void> {
     try {
       const read = this.rangeOf(options, required);
-      for await (const batch of read.canGather
-        ? await read.gather(this.gathered, iteration)
-        : read.batches(iteration)) {
+      const batches = read.canGather ? await read.gather(this.gathered, iteration) : read.batches(iteration);
+      for await (const batch of batches) {
         for (const entry of batch) {
           if (options.signal?.aborted) throw abortedError(options.signal, false);
           yield entry;

@@ -138,7 +138,9 @@ export class ConsumerRun {
 
   private async work(start: (signals: Signals) => Promise<Sink>): Promise<void> {
     const closed = this.closer.signal;
-    const failUnlessClosed = (error: unknown): undefined => void (closed.aborted || this.fail(error));
+    const failUnlessClosed = (error: unknown): undefined => {
+      if (!closed.aborted) this.fail(error);
+    };
     const { activity } = this;
     const failAfterBatch = (error: unknown): void => this.failAfterBatch(error);
     const sink = await start({ closed, failed: this.failer.signal, failAfterBatch, activity }).catch(failUnlessClosed);
@@ -214,7 +216,8 @@ export class ConsumerRun {
       return (await this.process(steps.slice(0, half), sink)) && this.process(steps.slice(half), sink);
     }
     this.last = last;
-    this.isUnsaved ||= last.lastInput > this.saved;
+    const hasPassedOrdinaryEntry = last.lastInput > this.saved;
+    this.isUnsaved ||= hasPassedOrdinaryEntry;
     if (handled === 'saved') this.recordSaved(last);
     if (!this.isUnsaved) this.job.reach(last.seq);
     return true;
@@ -250,10 +253,15 @@ export class ConsumerRun {
  */
 function stopTimeout(name: string, ms: number, outage: Error | undefined): ConsumerError {
   const late = `its last batch was not finished ${ms} ms after the stop, and may be handled again`;
-  const sooner = name === '' ? 'lower batchSize' : 'lower batchSize, set concurrency so that a stop ends at an entry,';
+  const isSubscription = name === '';
+  const advice = isSubscription
+    ? 'lower batchSize'
+    : 'lower batchSize, set concurrency so that a stop ends at an entry,';
+  // During an outage, no option helps a consumer to commit its batch. A subscription does not need the log to
+  // finish a batch.
   const detail =
-    outage === undefined || name === ''
-      ? `${late}: ${sooner} or raise stopTimeoutMs. (A handler that waits for stop() or caughtUp() never finishes.)`
+    outage === undefined || isSubscription
+      ? `${late}: ${advice} or raise stopTimeoutMs. (A handler that waits for stop() or caughtUp() never finishes.)`
       : `${late}; the log is unavailable (${outage.message}): start it again when the log is back`;
   return new ConsumerError(name, 'stop-timeout', detail);
 }

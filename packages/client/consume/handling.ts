@@ -146,10 +146,10 @@ export class Handling {
   async handle(batch: Batch): Promise<Handled> {
     const { entries, isDivisible, last } = batch;
     const { name, retry, attempts = ATTEMPTS } = this.options;
-    const parks = retry?.park !== undefined;
+    const canPark = retry?.park !== undefined;
     // The outputs of concurrent calls can conflict with each other, and then succeed only in separate
     // commits. With `park`, halving finds the entry whose output conflicts.
-    const halvesAtConflict = isDivisible && (parks || this.calls !== null);
+    const halvesAtConflict = isDivisible && (canPark || this.calls !== null);
     const produce = (isRetry: boolean): Promise<Produced> =>
       this.calls?.outputFor(batch, isRetry) ?? this.outputFor(batch, this.signals.failed);
     let failure: unknown;
@@ -158,9 +158,9 @@ export class Handling {
     } catch (error) {
       if (!(error instanceof Unfit)) throw error;
       failure = error.cause;
-      if (!parks && !halvesAtConflict && failure instanceof ConflictError) throw failure;
+      if (!canPark && !halvesAtConflict && failure instanceof ConflictError) throw failure;
       if (isDivisible) return 'halve';
-      if (!parks) throw error.explained(name, `the output for entry ${entries.at(-1)?.seq}`);
+      if (!canPark) throw error.explained(name, `the output for entry ${entries.at(-1)?.seq}`);
       if (this.parkedSteps.has(last)) throw error.explained(name, `what park returns for entry ${entries.at(-1)?.seq}`);
     }
     this.warnings.defer({ entries, error: failure, sequel: CALLED_PARK });
@@ -236,6 +236,7 @@ export class Handling {
     const { options, warnings } = this;
     const { handler } = options;
     const { closed, activity } = this.signals;
+    // `closed` also aborts when a concurrent call fails, which is not a stop.
     const isStopping = (): boolean => closed.aborted && this.calls?.hasFailed !== true;
     const parts = { closed, aborted, activity, warnings, isStopping };
     const result = await attempted((signal) => handler([...batch.entries], { signal }), batch, options, parts);
@@ -257,8 +258,8 @@ export class Handling {
     const { name, retry } = this.options;
     const parkers = /^parked\.([\w.]+)-/.exec(entries[0]?.id ?? '')?.[1]?.split('.') ?? [];
     const hasParkedBefore = parkers.includes(digestOf(name));
-    const isFinal = hasParkedBefore && (isWholeLog(this.options) || parkers.length === PARKERS_MAX);
-    const lines = isFinal ? null : this.linesOf(await retry?.park?.(entries, error), 'park');
+    const mustSkip = hasParkedBefore && (isWholeLog(this.options) || parkers.length === PARKERS_MAX);
+    const lines = mustSkip ? null : this.linesOf(await retry?.park?.(entries, error), 'park');
     if (typeof lines === 'string') return lines;
     if (lines === null || (hasParkedBefore && contentOf(lines) === contentOf(entries))) {
       warn(name, this.options, `passes over entry ${entries[0]?.seq}, which it has parked and which has failed again`);
@@ -272,8 +273,8 @@ export class Handling {
   private linesOf(output: Awaited<HandlerOutput<NewEntry>>, callback: string): Produced {
     const { name } = this.options;
     const lines: readonly BulkLine[] = outputOf<NewEntry>(output, callback);
-    if (!lines.some((line) => line.stream === name || ('id' in line && line.id !== undefined)))
-      return lines.length === 0 ? 'unsaved' : lines;
+    const hasInvalidLine = lines.some((line) => line.stream === name || ('id' in line && line.id !== undefined));
+    if (!hasInvalidLine) return lines.length === 0 ? 'unsaved' : lines;
     throw new Unfit(
       new TypeError(`the output of consumer "${name}" must have no id, and must not go to its own stream`),
     );

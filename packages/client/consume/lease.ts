@@ -57,7 +57,7 @@ export class Lease {
    * Takes the lease from any holder. A failed request is ignored, because a consumer works without the lease.
    */
   async take(signal: AbortSignal): Promise<void> {
-    await this.ask('take', signal, RENEW_INTERVAL_MS).catch(ignoreRlogError);
+    await this.ask('take', signal, RENEW_INTERVAL_MS).catch(returnRlogError);
   }
 
   /** Renews the lease until the signal aborts, and then releases it. Failed requests are ignored. */
@@ -65,13 +65,13 @@ export class Lease {
     let waitMs = RENEW_INTERVAL_MS;
     for (await pause(waitMs, signal); !signal.aborted; await pause(waitMs, signal)) {
       const beganAt = performance.now();
-      const outcome = await this.ask('renew', signal).catch(ignoreRlogError);
+      const outcome = await this.ask('renew', signal).catch(returnRlogError);
       waitMs = isRefusal(outcome, 'not-found')
         ? UPGRADE_CHECK_INTERVAL_MS
         : Math.max(0, beganAt + RENEW_INTERVAL_MS - performance.now());
     }
     const spec = { method: 'DELETE', path: this.path, query: { holder: this.holder }, isForMaster: true } as const;
-    await this.nodes.json({ ...spec, isIdempotent: true }, { timeoutMs: CLAIM_INTERVAL_MS }).catch(ignoreRlogError);
+    await this.nodes.json({ ...spec, isIdempotent: true }, { timeoutMs: CLAIM_INTERVAL_MS }).catch(returnRlogError);
   }
 
   private async ask(mode: 'claim' | 'renew' | 'take', signal: AbortSignal, timeoutMs?: number): Promise<boolean> {
@@ -82,7 +82,7 @@ export class Lease {
   }
 }
 
-function ignoreRlogError(error: unknown): RlogError {
+function returnRlogError(error: unknown): RlogError {
   if (error instanceof RlogError) return error;
   throw error;
 }

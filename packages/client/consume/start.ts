@@ -69,18 +69,20 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   const { message = '{}' } = entry ?? {};
   const stored = inputOfMessage(message);
   const isOldest = hasOldestStart(message);
-  const narrower = position >= from && !isOldest && !covers(stored, input) ? message : undefined;
-  if (narrower !== undefined && !(allowWiderInput && covers(input, stored)))
+  const resumesAtStoredPosition = position >= from && !isOldest;
+  const wouldSkipAddedInput = resumesAtStoredPosition && !covers(stored, input);
+  const narrower = wouldSkipAddedInput ? message : undefined;
+  if (wouldSkipAddedInput && !(allowWiderInput && covers(input, stored)))
     throw otherInput(name, input, { message, position });
   // The message may not describe the stored input: a client in another language may write any text, and a
   // rewind after a trim may not have known the input.
-  const isNamed = entry !== undefined && message === inputJson(stored);
-  const wider = isNamed && !covers(input, stored) ? message : undefined;
+  const isStoredInputKnown = entry !== undefined && message === inputJson(stored);
+  const wider = isStoredInputKnown && !covers(input, stored) ? message : undefined;
   // If the consumer's last entry has the very next seq after its position, start after that entry. Otherwise
   // a trim of that entry would look like lost input, because nodes of earlier releases do not say that they
   // trimmed only a position entry.
-  const isBeforeOwn = isWholeLog(input) && version > 0 && position === seq - 1;
-  return { info, token, position: Math.max(isBeforeOwn ? seq : position, from - 1), isOldest, narrower, wider };
+  const isOwnEntryNext = isWholeLog(input) && version > 0 && position === seq - 1;
+  return { info, token, position: Math.max(isOwnEntryNext ? seq : position, from - 1), isOldest, narrower, wider };
 }
 
 /**

@@ -98,7 +98,8 @@ export async function* streamsOf(
 export async function consumersOf(router: ReadRouter, options: Located<ConsumersOptions>): Promise<ConsumerInfo[]> {
   const deadline = performance.now() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
   let { timeoutMs } = options;
-  let last = { left: 0, answers: 0 };
+  let previousLeft = 0;
+  let answersWithSameLeft = 0;
   for (;;) {
     // A node that is searching answers after half a second, which paces this loop.
     const { items, reply } = await firstPage<ConsumerInfo>(router, { path: '/consumers' }, { ...options, timeoutMs });
@@ -107,8 +108,9 @@ export async function consumersOf(router: ReadRouter, options: Located<Consumers
     if (incomplete !== 'rebuilding')
       throw new RlogError(`the log has more consumers than a node lists; GET /consumers shows ${items.length}`, false);
     const left = entriesLeft(reply);
-    last = { left, answers: left === last.left ? last.answers + 1 : 1 };
-    if (last.answers === STALLED_ANSWERS) {
+    answersWithSameLeft = left === previousLeft ? answersWithSameLeft + 1 : 1;
+    previousLeft = left;
+    if (answersWithSameLeft === STALLED_ANSWERS) {
       // Every node passes a linearizable request on to the master.
       const remedy = `try another node${options.linearizable ? ', without linearizable' : ''}`;
       throw new UnreachableError(`${reply.baseUrl} makes no progress in its search for consumers; ${remedy}`, false);

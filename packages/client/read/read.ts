@@ -155,8 +155,11 @@ export class RangeRead {
   get canGather(): boolean {
     const { stream, order = 'asc', from, fromTime, limit, linearizable = false } = this.options;
     const isToEnd = stream !== undefined && order === 'asc' && (from ?? fromTime ?? limit) === undefined;
-    const isPlain = typeof linearizable === 'boolean' && this.required.length + this.holds.length === 0;
-    return isToEnd && isPlain && this.committed === true && !isFiltering(this.options);
+    const isLinearizableValid = typeof linearizable === 'boolean';
+    const requiresNoPosition = this.required.length + this.holds.length === 0;
+    return (
+      isToEnd && isLinearizableValid && requiresNoPosition && this.committed === true && !isFiltering(this.options)
+    );
   }
 
   /**
@@ -173,7 +176,8 @@ export class RangeRead {
     const answer = await reads.readStream({ stream, fromVersion }, { source, timeoutMs }, this.options, iteration);
     if (answer instanceof SilenceError) this.silence = answer;
     const page = answer instanceof SilenceError ? null : answer?.pages[0];
-    if (page && fromVersion + page.entries.length > page.version) return [page.entries];
+    const reachesStreamEnd = page && fromVersion + page.entries.length > page.version;
+    if (reachesStreamEnd) return [page.entries];
     this.timeoutMs = timeoutMs && Math.max(0, timeoutMs - Math.floor(performance.now() - since));
     if (!page?.token || page.entries.length === 0) return this.batches(iteration);
     const { version, token, entries } = page;
@@ -288,11 +292,11 @@ export class RangeRead {
       // These positions go into the query parameter `holds`. A position with only a seq adds nothing to
       // `minSeq`, except that a stale node then refuses the read instead of waiting. That helps only if there
       // are other nodes to try.
-      const holds = this.required.filter(
+      const positions = this.required.filter(
         (each) => hasIdentity(each) || (each.seq > 0 && nodes.cluster.known.length > 1),
       );
       return router
-        .routeRead(holding(nodes, holds, ...this.holds), this.timeoutMs)(spec, attempt)
+        .routeRead(holding(nodes, positions, ...this.holds), this.timeoutMs)(spec, attempt)
         .catch(explainOldNode);
     }
     try {
@@ -325,8 +329,9 @@ export class RangeRead {
   /** Returns the entries up to the first one that does not continue the read, and records them as yielded. */
   private takeNext(entries: readonly Entry[], range: Range): readonly Entry[] {
     const { progress, step, count } = this;
-    const asked = step === 1 ? this.options.fromVersion : undefined;
-    const firstVersion = progress === null ? (asked ?? entries[0]?.version ?? 0) : progress.version + step;
+    const requestedVersion = step === 1 ? this.options.fromVersion : undefined;
+    const firstVersion = progress === null ? (requestedVersion ?? entries[0]?.version ?? 0) : progress.version + step;
+    // The seqs of a stream have gaps, so its entries are checked by version.
     const isNext = ({ seq, version }: Entry, at: number): boolean =>
       range.from === null ? version === firstVersion + step * at : seq === range.from + step * (count + at);
     const end = entries.findIndex((entry, at) => count + at === range.count || !isNext(entry, at));

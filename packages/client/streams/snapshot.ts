@@ -30,13 +30,13 @@ export type Start<State> = Readonly<Record<string, Snapshot<State> | null | unde
  * The snapshot states that could not be copied, each with the version to which `evolve` may have changed it
  * in place. Reusing such a state with its old version would fold the same entries twice.
  */
-const shared = new WeakMap<object, number>();
+const uncopiedStates = new WeakMap<object, number>();
 
 /**
  * Notes that `evolve` has returned the state that it was given, and so may have changed that state in place.
  */
 export function recordFolded(state: unknown, version: number): void {
-  if (shared.has(state as object)) shared.set(state as object, version);
+  if (uncopiedStates.has(state as object)) uncopiedStates.set(state as object, version);
 }
 
 /**
@@ -62,12 +62,12 @@ export function snapshotsIn<State>(start: Start<State>, streams: readonly string
       refuse('the token that update returned with it, or none');
     const copy = copyOf(state, new Map()) as State;
     if (copy === state && typeof state === 'object' && state !== null) {
-      const reached = shared.get(state) ?? version;
+      const reached = uncopiedStates.get(state) ?? version;
       if (reached > version)
         refuse(
           `a state of version ${version}, but evolve has since changed this one, which cannot be copied, to ${reached}`,
         );
-      shared.set(state, version);
+      uncopiedStates.set(state, version);
     }
     if ('state' in snapshot) snapshots.set(stream, { state: copy, version, token });
     else if (version > 0) refuse('a state');

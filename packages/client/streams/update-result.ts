@@ -84,7 +84,7 @@ export async function appendedResult<State>(
   const last = { seq: receipt.last, epoch: receipt.epoch };
   const token = receipt.token ?? deriveToken(last, parseToken(folds.token ?? ''))?.text ?? folds.token;
   const byStream = new Map(folds.all.map((fold) => [fold.stream, fold]));
-  const own = entries.flatMap((entry, at) => {
+  const toFold = entries.flatMap((entry, at) => {
     const fold = byStream.get(entry.stream ?? '');
     if (fold === undefined) return [];
     fold.version += 1;
@@ -92,7 +92,7 @@ export async function appendedResult<State>(
     return [{ fold, entry: storedEntry(entry, { at, version: fold.version }, receipt) }];
   });
   const pending: { fold: Fold<State>; entry: Entry }[] = [];
-  let finish = (): void => {
+  let foldPending = (): void => {
     for (const { fold, entry } of pending) {
       const next = evolve(fold.state, entry);
       if (!isThenable(next)) advance(fold, next, entry.version ?? 0);
@@ -100,34 +100,34 @@ export async function appendedResult<State>(
     }
   };
   try {
-    const decoding = mapInOrder(own, ({ entry }) => decode(entry));
+    const decoding = mapInOrder(toFold, ({ entry }) => decode(entry));
     const decoded = isThenable(decoding) ? await bounds.callback(decoding) : decoding;
-    for (const [at, { fold }] of own.entries()) pending.push({ fold, entry: withGuardedTs(decoded[at] as Entry) });
+    for (const [at, { fold }] of toFold.entries()) pending.push({ fold, entry: withGuardedTs(decoded[at] as Entry) });
     if (folds.isAsync || keepsStates)
       for (const { fold, entry } of pending.splice(0)) {
         const next = evolve(fold.state, entry);
         advance(fold, isThenable(next) ? await bounds.callback(next) : next, entry.version ?? 0);
       }
   } catch (error) {
-    finish = () => {
+    foldPending = () => {
       throw error;
     };
   }
-  return withStates(summary, folds, finish);
+  return withStates(summary, folds, foldPending);
 }
 
 /**
  * Builds a result whose `states` and `snapshots` are computed at their first access.
- * @param finish folds the entries that the states still lack. It is called at most once.
+ * @param foldPending folds the entries that the states still lack. It is called at most once.
  */
-function withStates<State>(summary: UpdateSummary, folds: Folds<State>, finish: () => void): UpdateResult<State> {
+function withStates<State>(summary: UpdateSummary, folds: Folds<State>, foldPending: () => void): UpdateResult<State> {
   const byStream = <T>(pick: (fold: Fold<State>) => T): Record<string, T> =>
     Object.fromEntries(folds.all.map((fold) => [fold.stream, pick(fold)]));
   let outcome: Pick<UpdateResult<State>, 'states' | 'snapshots'> | RlogError | undefined;
   const folded = (): Exclude<typeof outcome, RlogError | undefined> => {
     try {
       if (outcome === undefined) {
-        finish();
+        foldPending();
         const snapshots = byStream(({ state, version, token }) => ({ state, version, token }));
         outcome = { states: byStream(({ state }) => state), snapshots };
       }

@@ -76,6 +76,8 @@ const EMPTY_READ = { path: '/messages', query: { from: Number.MAX_SAFE_INTEGER }
  * it. A read tolerates less, because its copy costs less.
  */
 const WRITE_SILENCE_MS_MAX = 1_000;
+/** The weight of the newest response time in the moving averages `usualMs`. */
+const SAMPLE_WEIGHT = 1 / 8;
 
 interface NodesOptions {
   /** The listed addresses, without a trailing slash. */
@@ -269,10 +271,10 @@ export class Nodes {
           if (isNodeSpecific(error) || triesNext) this.recordFailure(attempt);
           const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
+          const toleratedSilenceMs = UNRESPONSIVE_AFTER_MS * 2 ** moves;
           // A tail that has stayed open for twice its tolerated silence must have received keep-alives. Those
           // count as progress, as items do.
-          const gotKeepAlives =
-            tailingSince !== null && this.clock.now() - tailingSince > 2 * UNRESPONSIVE_AFTER_MS * 2 ** moves;
+          const gotKeepAlives = tailingSince !== null && this.clock.now() - tailingSince > 2 * toleratedSilenceMs;
           if (gotKeepAlives) moves = 0;
           else moves += Number(error instanceof MovedError);
           attempt = new Attempt(moves, retries);
@@ -309,8 +311,8 @@ export class Nodes {
     const sender = spec === given ? givenSender : reauthorizing(givenSender, (copy) => this.authorized(given, copy));
     const kind = mayWait(spec) ? 'waiting' : 'prompt';
     const wasAborted = attempt.signal.aborted;
-    const leastMs = effectOf(spec) === 'read' ? PROMPT_RESPONSE_MS_MAX : WRITE_SILENCE_MS_MAX;
-    const silenceMsMax = Math.max(leastMs, RESPONSE_TIME_FACTOR * usualMs[kind]) * 2 ** attempt.moves;
+    const silenceFloorMs = effectOf(spec) === 'read' ? PROMPT_RESPONSE_MS_MAX : WRITE_SILENCE_MS_MAX;
+    const silenceMsMax = Math.max(silenceFloorMs, RESPONSE_TIME_FACTOR * usualMs[kind]) * 2 ** attempt.moves;
     const hedge = new Hedge({ spec, attempt, sender }, needsOf(spec), silenceMsMax, this.clock);
     const sentAt = hedge.since;
     const unwatch = this.liveness.watch(hedge);
@@ -320,13 +322,16 @@ export class Nodes {
       // probe. A later search for a current node then does not wait for that node.
       if (hedge.hasCopyWon && kind === 'prompt') cluster.record(hedge.baseUrl, null, sentAt);
       if (hedge.hasCopyWon) cluster.recordCopyWon(attempt.route.at(-1) ?? '');
-      else usualMs[kind] += (Math.min(this.clock.now() - sentAt, WRITE_SILENCE_MS_MAX) - usualMs[kind]) / 8;
+      else {
+        const sampleMs = Math.min(this.clock.now() - sentAt, WRITE_SILENCE_MS_MAX);
+        usualMs[kind] += (sampleMs - usualMs[kind]) * SAMPLE_WEIGHT;
+      }
       return result;
     } catch (error) {
       const now = this.clock.now();
       const wasAbandoned = attempt.signal.aborted && !wasAborted;
-      if (wasAbandoned && spec.baseUrl === undefined)
-        cluster.recordUnanswered(hedge.baseUrl, now, kind === 'prompt' && now - sentAt >= SUSPECT_AFTER_MS_MIN);
+      const wasOverdue = kind === 'prompt' && now - sentAt >= SUSPECT_AFTER_MS_MIN;
+      if (wasAbandoned && spec.baseUrl === undefined) cluster.recordUnanswered(hedge.baseUrl, now, wasOverdue);
       throw error;
     } finally {
       unwatch();

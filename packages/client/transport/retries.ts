@@ -105,7 +105,7 @@ export class Retries {
   silence: SilenceError | null = null;
   private failures = 0;
   /** The number of failures in this series that have led to an exponential backoff. */
-  private lateFailures = 0;
+  private backoffs = 0;
   private seriesBeganAt = 0;
   private lastFailureAt = Number.NEGATIVE_INFINITY;
   /** The time at which the call began. A silence counts against the budget from this time at the earliest. */
@@ -145,7 +145,7 @@ export class Retries {
     const beginsSeries = failedAt - this.lastFailureAt > gapMsMax;
     if (beginsSeries) {
       this.failures = 0;
-      this.lateFailures = 0;
+      this.backoffs = 0;
       this.seriesBeganAt = failedAt;
       this.silence = null;
     }
@@ -191,8 +191,10 @@ export class Retries {
     const immediateTries = this.nodes > 1 ? this.nodes : SOLE_ADDRESS_TRIES;
     if (tries + 1 < immediateTries) return 0;
     const endsAt = since + Math.min(this.budgetMs, ROTATION.lastsMs);
-    const isRotating = this.token.mayRotate || (this.token.wasAccepted && this.nodes === 1);
-    return isRotating && now + ROTATION.pauseMs <= endsAt ? ROTATION.pauseMs : null;
+    // Behind a load balancer, another node may still accept a token that has worked before.
+    const wasAcceptedAtSoleAddress = this.token.wasAccepted && this.nodes === 1;
+    const mayBeRotating = this.token.mayRotate || wasAcceptedAtSoleAddress;
+    return mayBeRotating && now + ROTATION.pauseMs <= endsAt ? ROTATION.pauseMs : null;
   }
 
   private roundPauseMs(): number {
@@ -200,8 +202,8 @@ export class Retries {
   }
 
   private backOffMs(): number {
-    this.lateFailures += 1;
-    return jittered(Math.min(BACKOFF_MS.base * 2 ** this.lateFailures, BACKOFF_MS.max));
+    this.backoffs += 1;
+    return jittered(Math.min(BACKOFF_MS.base * 2 ** this.backoffs, BACKOFF_MS.max));
   }
 
   /**
