@@ -7,9 +7,11 @@
  */
 
 /**
- * Resolves when the updates that are queued behind an update may begin. Normally that is when the update and
- * all earlier ones have ended their turns, and the value is false. As soon as one of these turns ends with an
- * outage (see `Turn.end`), the later turns are not awaited, and the value is true.
+ * Resolves when the updates that are queued behind an update may begin. The value is true if that update or
+ * an earlier one has found the log unavailable (see `Turn.end`).
+ *
+ * Normally the promise waits for the turns of all these updates to end. After an earlier update has reported
+ * an outage, it does not wait for this update's own turn.
  */
 type Ended = Promise<boolean>;
 

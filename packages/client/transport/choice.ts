@@ -55,8 +55,8 @@ export function transportOf(given?: typeof fetch): Transport {
 
 /**
  * Returns a function that adapts a request for `fetch` or undici. A request with `isFresh` asks to replace
- * the pooled connections to its host, but the client cannot empty their pools. For a while, the function
- * therefore adds `Connection: close` to every request to that host, which drains the pool.
+ * the pooled connections to its host, but the client cannot empty the pool of `fetch` or undici. For a while,
+ * the function therefore adds `Connection: close` to every request to that host, which drains the pool.
  */
 function drainer(): (url: string, request: TransportRequest) => TransportRequest {
   const drainEnds = new Map<string, number>();
