@@ -93,9 +93,10 @@ export class Appender {
    *
    * - `ids`, `calls` and `requests` are the last numbers that were given out.
    * - `lastOriginal` is the number of the newest request that is not a copy.
-   * - `overdue` counts the requests that were given up as lost since the last delivery. Each doubles the
-   *   silence that is tolerated.
-   * - `atFailure` is the value of `requests` at the last failure that was counted against a node.
+   * - `overdue` counts the requests that were given up as lost since a request last got through. Each of them
+   *   doubles the time that a request may stay silent.
+   * - `atFailure` is the value of `requests` when a failure was last counted against a node. Failures of the
+   *   requests up to this number are not counted again.
    */
   private readonly counts = { ids: 0, calls: 0, requests: 0, lastOriginal: 0, overdue: 0, atFailure: 0 };
   private lastResult: 'none' | 'delivered' | 'failed' = 'none';
@@ -109,16 +110,17 @@ export class Appender {
   /** The end of the backoff after a failure. No request leaves before this time. */
   private pausedUntil = 0;
   /**
-   * The number of the request whose failure has set `pausedUntil`. Only a request's oldest call sets the
-   * backoff. If all its calls did, they would together pause after each node instead of once per round of the
-   * nodes, and would find a new master late.
+   * The number of the request whose failure has set `pausedUntil`. Only the oldest call of that request sets
+   * the backoff. A call pauses once per round of the nodes, but different calls are at different points of
+   * their rounds. If every call could set the backoff, the appender would pause after each node, and would
+   * find a new master late.
    */
   private pausedBy: number | null = null;
   private isAdvanceScheduled = false;
   private timer: Timer | undefined;
   /**
-   * The number of the last call that may still be stored, and the error for all later calls. It is null until
-   * a call of a fail-stop appender fails.
+   * After a call of a fail-stop appender has failed, `order` is the number of the last call that may still be
+   * stored, and `error` is the error for all later calls. The field is null before that.
    */
   private stop: { readonly order: number; readonly error: RlogError } | null = null;
   /** The newest entry that was acknowledged. Only a fail-stop appender tracks it. */
@@ -323,9 +325,11 @@ export class Appender {
    * Returns the time at which the hold of `next` behind the request `last` ends.
    *
    * The hold begins at the latest when `last` was sent. If `next` was already waiting behind an earlier
-   * request in flight, that time counts too, so a call is held once and not once for each blocked request
-   * before it. The time does not count shortly after a failure or while the window is 1 or less, because
-   * requests may then overtake each other.
+   * request in flight, that time counts too. A call is thus held once, and not once for each blocked request
+   * before it.
+   *
+   * The earlier time does not count while requests may overtake each other. That is the case shortly after a
+   * failure, and while `gathering.window` allows no overlap.
    */
   private heldUntil(last: AppendRequest, next: PendingAppend): number {
     const [oldest = last] = this.inFlight;
@@ -398,6 +402,7 @@ export class Appender {
       if (!(outcome instanceof RlogError)) return this.succeed(append, outcome, request);
       append.call.returned(outcome);
       if (request.isRefusedForOthers(append, outcome)) {
+        // The refusal may concern another call's resume token, so this call is sent again without that call.
         append.isSuspect = true;
         return;
       }
@@ -513,6 +518,7 @@ export class Appender {
   private recordFailure(error: RlogError, request: AppendRequest, after: AppendRequest | undefined): void {
     this.lastResult = 'failed';
     this.failedAt = this.nodes.clock.now();
+    // The client has abandoned the request without knowing a better node, so the request counts as lost.
     if (error instanceof MovedError && error.to === null) this.counts.overdue += 1;
     if (isOutOfOrder(error)) return after && this.recallOverdue(after);
     if (error instanceof UnreachableError && error.stored !== false) this.gathering.size.recordLost(request.length);

@@ -8,6 +8,7 @@ import type { Names } from '../options';
 import { type BulkLine, isCheck } from './check-lines';
 import type { AppendOptions, BulkOptions, NewEntry } from './pending-append';
 
+/** The names of the options that `appendMany` accepts. `APPEND` has those of `append`. */
 export const BULK: Names<BulkOptions> = { signal: true, timeoutMs: true, w: true, expectedSeq: true };
 export const APPEND: Names<AppendOptions> = {
   ...BULK,
@@ -19,6 +20,7 @@ export const APPEND: Names<AppendOptions> = {
   position: true,
 };
 
+/** The members that a line can have. */
 const FIELDS = ['message', 'id', 'stream', 'type', 'headers', 'expectedVersion', 'position', 'check'] as const;
 /**
  * The members that must not be null. The master treats null as absent, so the append would lose its

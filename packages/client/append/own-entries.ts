@@ -17,7 +17,10 @@ const GENERATION_SIZE = 65_536;
 interface OwnEntry extends Position {
   /** Whether `waitFor` has told the caller that the entry is committed or lost. */
   isReported: boolean;
-  /** Whether an earlier append had the same seq, and its caller may still ask for it. */
+  /**
+   * Whether another append got the same seq earlier, and `waitFor` has not reported that append's entry. A
+   * bare seq could then mean either entry.
+   */
   readonly isAmbiguous: boolean;
 }
 

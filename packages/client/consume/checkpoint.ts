@@ -26,7 +26,7 @@ export interface Acquired {
   readonly seq: number;
   /**
    * The entry's resume token, or else its position as text. The instance's tails require a log that holds
-   * this entry, so that they notice another history.
+   * this entry, so that they notice if the log was replaced, restored or forced.
    */
   readonly anchor: string;
   /**
@@ -81,15 +81,16 @@ export class Checkpoint {
         return { seq: own.seq, anchor: (await readEntry(log, own, signal)).token ?? positionText(own), isOldest };
       } catch (error) {
         if (isRefusal(error, 'position-ahead') && position + 1 === options.from) {
-          // A consumer that has a position ignores `startAt: 'now'`, so the advice names a seq.
+          // The advice names a seq. `startAt: 'now'` would not help a consumer that has a stored position,
+          // because such a consumer ignores that option.
           const detail = `{ from: ${options.from} } is beyond the end of the log; to skip all that it has, lower it to ${Number(error.problem.commit) + 1}`;
           throw new RefusedError({ ...error.problem, detail });
         }
         if (!(error instanceof ConflictError) || attempt === ATTEMPTS) throw explained(name, error);
       }
-      // A busy instance may commit between every read and write of this loop, so an unconditional entry stops
-      // it. A stream without a position gets no fence entry, because `inspect` takes a stream with entries
-      // but no position for an ordinary stream.
+      // A busy instance may commit between every read and write of this loop. An unconditional fence entry
+      // stops that instance. The fence must not be the stream's first entry, because `inspect` would then
+      // refuse the stream as an ordinary one, which has entries but no position.
       if (attempt % CONFLICTS_BEFORE_FENCE !== 0 || info.position === null) await backOff(attempt, signal);
       else await log.appendMany([{ stream: name, type: FENCE_TYPE, message }], this.durably(signal));
     }

@@ -3,7 +3,8 @@
  * Implements `consume()`: runs a handler over committed entries, and commits its output together with the new
  * position.
  *
- * An instance is either active or a standby:
+ * An instance is either active or a standby. The active instance renews a *lease* at the master, by which
+ * standbys know that it is alive (lease.ts).
  *
  *     standby   no other instance holds the lease → active
  *     active    `stop` or a failure → ended

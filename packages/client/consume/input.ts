@@ -47,6 +47,7 @@ export function isInput({ position, type }: Entry): boolean {
 export function inputIn({ stream, prefix, types }: Input): Input {
   if (stream !== undefined) checkStreamName(stream);
   const { prefix: given = [] } = filterQuery({ prefix, types });
+  // A prefix that begins with another prefix of the list adds no stream, so it is dropped.
   const prefixes = given.filter((each) => !given.some((other) => other !== each && each.startsWith(other))).sort();
   return { stream, prefix: prefixes.length > 1 ? prefixes : prefixes[0], types: types && [...new Set(types)].sort() };
 }

@@ -21,7 +21,8 @@ export interface Step {
   readonly seq: number;
   readonly token: string;
   /**
-   * The highest seq passed that is not bookkeeping, whether or not it matches the input; 0 if there is none.
+   * The seq of the newest entry that the tail has scanned, not counting bookkeeping. That entry need not
+   * match the input. The value is 0 if the step reports no such entry.
    */
   readonly lastInput: number;
 }
@@ -93,8 +94,8 @@ async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): A
   const onResume = (): void => {
     maySkipTrimmed = false;
   };
-  // A filtered tail must leave out bookkeeping. A position entry that matched the filter would hide the
-  // progress over the entries before it.
+  // A filtered tail must leave out bookkeeping. If a position entry matched the filter, the node would send
+  // that entry instead of a progress event. The reader would then not learn that it has passed other entries.
   const positions = isWholeLog(input) || isPlainStream(input) ? undefined : false;
   try {
     for await (const event of log.tail(
@@ -126,7 +127,8 @@ export function explained(name: string, error: unknown): unknown {
 }
 
 export function otherHistory(name: string): ConsumerError {
-  // A consumer's position was replaced with the log, but a subscription's token would be refused again.
+  // A consumer can simply start again, because its position is stored in the log and was replaced with it. A
+  // subscription keeps its token elsewhere, and the log would refuse that token again.
   const how = name === '' ? ' without its token: from the beginning, or after the last seq that both logs share' : '';
   const detail = `the log was replaced, restored or forced; check what was derived from it, then start again${how}`;
   return new ConsumerError(name, 'other-history', detail);

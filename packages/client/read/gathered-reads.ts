@@ -30,9 +30,9 @@ import { type PageParams, PagesRequest, type StreamPage, type StreamStart } from
  */
 const HEDGE_INTERVAL_MS = 1_000;
 /**
- * A shared request gives up on a silent node this long before its retry budget (`retryMs`) is spent. A read
- * of `update()` times out after the same time by default. If that timeout came first, the read would start
- * over.
+ * A shared request gives up on a silent node this long before its retry budget (`retryMs`) is spent. By
+ * default, a read of `update()` has a timeout of `retryMs` too. If that timeout came first, the caller would
+ * get null instead of the `SilenceError`, and its ordinary read would begin with a full budget.
  */
 const RETRY_BUDGET_MARGIN_MS = 100;
 /**
@@ -164,8 +164,8 @@ export class GatheredReads {
     this.open.clear();
     for (const shared of this.unsent.splice(0)) {
       const [first] = shared.callers.keys();
-      // A lone caller that has already fetched a token stays here, because an ordinary read would call the
-      // token function again.
+      // A lone caller that has already fetched a bearer token keeps the shared request, because an ordinary
+      // read would call the application's token function again.
       const isOrdinary =
         shared.callers.size === 1 && first?.prefersOrdinary && shared.request.params.token === undefined;
       if (first === undefined || isOrdinary) tellAll(shared, null);

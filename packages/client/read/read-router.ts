@@ -104,8 +104,8 @@ export class ReadRouter {
       cluster.stateOf(url, 'positions', since - FAILED_PROBE_EXPIRY_MS) === null;
     const unheard = (): string[] =>
       search.among.filter((url) => cluster.stateOf(url, 'positions', since) === undefined);
-    // The search ends once every candidate has answered or failed. It is brief if only those are missing
-    // whose last probe has failed.
+    // The search ends once every candidate has answered or failed. If all the missing candidates have also
+    // failed their last probe, the search waits only briefly for them.
     const waitMs = (): number => (unheard().every(hasFailed) ? Math.min(SUSPECT_AFTER_MS_MIN, withinMs) : withinMs);
     const endsAt = (): number => (unheard().length === 0 ? since : since + waitMs());
     const better = await liveness.seek({ ...search, endsAt }, signal);
@@ -158,8 +158,8 @@ interface Stale {
 
 /** Returns the search for a node to read from in place of a stale one. */
 export function currentNode(cluster: Cluster, { baseUrl, stale, served }: Stale, since: number): Search {
-  // A node's uncommitted entries together count as half an entry, because the master may have committed them
-  // without announcing that.
+  // Nodes are ranked by their commit. Of two nodes with the same commit, a node that also holds uncommitted
+  // entries ranks higher, because the master may have committed them without announcing that.
   const heldBy = ({ head, commit }: NodeState): number => (head > commit ? commit + 0.5 : commit);
   // A lagging node is left only for a node in `urls`. A client that lists only that node has chosen to see
   // its lag.

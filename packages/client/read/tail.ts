@@ -166,6 +166,7 @@ async function* follow(
   const { committed = stream !== undefined || prefix !== undefined } = options;
   checkStart(options);
   const fromTime = options.fromTime?.toISOString();
+  // Release 0.1.0 silently ignores these parameters and `fromTime`. Its responses lack `Rlog-First`.
   const newerParameters = { ...filterQuery(options), ...(fromVersion !== undefined && { fromVersion }) };
   let token = after === undefined ? null : withoutInput(String(after));
   // If the requested start is beyond the commit, the node sends the commit's token as the start token. A
@@ -206,6 +207,7 @@ async function* follow(
     const tailContact = contact && new TailContact(reply, contact, headOf);
     return eventsOf(reply, (stale) => router.leave(reply.baseUrl, stale, { signal }), tailContact);
   };
+  // A node may hold the request until it has the anchor's entry. If that wait times out, the tail asks again.
   const call = { signal, iteration, exchange, wait: anchor ? 'unbounded' : undefined } as const;
   try {
     for (;;) {

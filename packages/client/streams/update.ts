@@ -1,11 +1,12 @@
 /**
  * Implements `update`: it reads streams, calls `decide`, and appends only if the streams are unchanged. After
- * a conflict, it reads the new entries and decides again (optimistic concurrency control).
+ * a conflict, it reads the new entries and decides again (optimistic concurrency control). One client's
+ * updates of a stream take *turns*, so that they do not conflict with each other (stream-turns.ts).
  *
  * The first read is not linearizable, because an append that passes its conditions proves that the read was
- * current. A decision may lack that proof: it appends nothing, throws, is refused, or leaves a stream
- * unchecked. A linearizable read then confirms the states, and the decision is dropped if that read finds
- * more entries.
+ * current. That proof is missing if `decide` throws or returns nothing, if the append is refused, or if it
+ * does not check every stream. A linearizable read then confirms the states, and the decision is dropped if
+ * that read finds more entries.
  *
  * In every attempt, one entry carries the update's id. If an attempt was stored but its response was lost,
  * the next read finds that entry, or the next append fails on the id. However, the reads miss an entry that
@@ -96,8 +97,8 @@ const UPDATE: Names<Options<unknown>> = {
 };
 
 /**
- * If a callback takes longer than this, the update ends its turn (stream-turns.ts). The callback may itself
- * be waiting for an update of the same stream, which would otherwise be a deadlock.
+ * If a callback takes longer than this, the update ends its turn. The callback may itself be waiting for an
+ * update of the same stream, which would otherwise be a deadlock.
  */
 const CALLBACK_MS_MAX = 1_000;
 
@@ -167,8 +168,8 @@ export class Update<State> {
     try {
       await folds.begin();
       if (turn.begun !== null) await log.wait(turn.begun, this.call);
-      // The turn ends after the usual timeout, so that later updates need not wait out this update's longer
-      // deadline.
+      // After the usual timeout, the turn ends as in an outage, so all waiting updates begin. They would
+      // otherwise have to wait out this update's longer deadline.
       if ((timeoutMs ?? 0) > log.requestTimeoutMs) timer = setTimeout(() => turn.end(true), log.requestTimeoutMs);
       await folds.load();
       return await this.attempt();
@@ -242,8 +243,8 @@ export class Update<State> {
    */
   private async isOwn(found: FoundId, isErasedRetry = false): Promise<boolean> {
     const { streams, snapshots } = this.folding;
-    // An entry that was trimmed can belong to these streams only if a snapshot covers it. Otherwise the reads
-    // would have failed.
+    // If the entry was trimmed, its stream is unknown. It can be in one of `streams` only if a snapshot let
+    // the reads skip it, because a read of a trimmed entry would have failed.
     const mayBeCovered = [...snapshots.values()].some(({ version }) => version > 0);
     // A generated id cannot belong to another append.
     const isCertain = isErasedRetry || this.options.id === undefined;

@@ -1,7 +1,8 @@
 import type { Retries } from './retries';
 
 /**
- * One attempt of a call. Aborting the attempt closes its connections. nodes.ts defines the terms.
+ * One attempt of a call, which may be retried with further attempts. Aborting an attempt closes its
+ * connections.
  *
  * hedge.ts gives the original request and each copy a child `Attempt`, called a *branch*, so that the loser
  * can be aborted alone.
@@ -30,8 +31,9 @@ export class Attempt extends AbortController {
   private branches: readonly Attempt[] = [];
 
   /**
-   * @param moves the number of times that a `MovedError` has ended an attempt since the call's last progress.
-   * Each such move doubles the tolerated silence, because the network path may simply be slow.
+   * @param moves the number of attempts since the call's last progress that the client has abandoned in order
+   * to send the request again (`MovedError`). Each of them doubles the tolerated silence, because the network
+   * path may simply be slow.
    * @param retries the call's retry budget. A request stays open at a silent address until that budget is
    * spent. With null, the request fails there after `UNRESPONSIVE_AFTER_MS`.
    */

@@ -1,8 +1,10 @@
 /**
  * Keeps the client's table of the cluster: what each address last answered, how quickly it answers, and
  * whether it is silent. nodes.ts and prober.ts record responses and failures here, and `pick` chooses the
- * address for a request. The table does no I/O and reads no clock, so all times are arguments. nodes.ts
- * defines the terms.
+ * address for a request. The table does no I/O and reads no clock, so all times are arguments.
+ *
+ * An *address* is the base URL of a node or a load balancer. It is *listed* if it is one of the client's
+ * `urls`. A node is *current* if it is not stale.
  *
  * The addresses have an order, which begins as that of `urls`. A request goes to the first address, unless it
  * needs the master and a master is known. An address that fails moves to the end, so n failures in a row try
@@ -125,7 +127,10 @@ export class Cluster {
    * master answered. The two can differ behind a load balancer.
    */
   private readonly timings = new Map<string, { any?: ProbeTiming; master?: ProbeTiming }>();
-  /** The time of the last blind copy (evidence.ts). It is reset when any copy wins. */
+  /**
+   * The time of the last *blind* copy: a hedge that was sent although no probe showed that it would be served
+   * sooner (evidence.ts). The time is reset when any copy wins.
+   */
   blindCopyAt: number = Number.NEGATIVE_INFINITY;
   /** The *delay* of each address, which is an estimate of its response time. See `recordDelay`. */
   private readonly delays = new Map<string, number>();

@@ -61,6 +61,8 @@ class Endpoint {
     isAlone,
   }: TransportRequest): Promise<TransportResponse> {
     const { host, hostname, port, path } = this.parts;
+    // Without idle connections in the pool, the request opens a new one. With `isAlone`, it bypasses the
+    // pool.
     if (isFresh && !isAlone) this.closeIdle();
     // A new Agent gives the request its own connection. `agent: false` would instantiate the class of the
     // application's global agent, which may be a proxy agent.

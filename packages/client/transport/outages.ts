@@ -92,8 +92,9 @@ export class Contact {
   }
 
   /**
-   * Reports a failed attempt. A move is no failure. A refusal that every node would give counts as an answer,
-   * because the call has reached the log.
+   * Reports a failed attempt. A `MovedError` is no failure, because the client itself has ended the attempt
+   * to send the request again. A refusal that every node would give counts as an answer, because the call has
+   * reached the log.
    */
   recordFailure(error: RlogError): void {
     if (error instanceof MovedError) this.expectAnswer();

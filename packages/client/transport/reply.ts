@@ -8,7 +8,8 @@ import { Clock } from './clock';
 import type { ResponseHeaders, TransportResponse } from './transport';
 
 /**
- * Puts one read of the body under the failover policy, which calls `onLost` if it gives up on the node.
+ * Has the failover policy (failover.ts) watch the node while the client waits for the next bytes of a body.
+ * The policy calls `onLost` if it gives up on the node.
  * @returns a function that ends the watch
  */
 export type Watch = (onLost: (error: RlogError) => void) => () => void;

@@ -48,8 +48,9 @@ export function mayWait({ isForMaster, query: { minSeq, at, holds = '' } = {}, h
 }
 
 /**
- * Ranks how likely it is that a silent request is not lost, but waits for an absent member. evidence.ts gives
- * the blind copy to the request with the lowest rank.
+ * Ranks how likely it is that a silent request is not lost, but waits for an absent member. The client may
+ * only rarely hedge a request without evidence that the copy will help (evidence.ts). It then chooses the
+ * request with the lowest rank.
  */
 export const WAIT_RANK = {
   /** A healthy master answers the request at once. */
