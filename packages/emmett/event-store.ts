@@ -148,14 +148,14 @@ class Store implements RlogEventStore {
       if (kind !== 'wrong-expected-version') throw error;
       // Emmett retries the command after its own conflict error. That is safe only if no earlier attempt of
       // this append is stored, and none can still be stored.
-      const isLost =
+      const isCertainlyUnstored =
         stored === false || (await this.isTaken(stream, (expectedVersion ?? 0) + 1, ids).catch(() => false));
-      if (!isLost) throw error;
+      if (!isCertainlyUnstored) throw error;
       throw new ExpectedVersionConflictError(BigInt(version), expected ?? NO_CONCURRENCY_CHECK);
     });
-    const known = expectedVersion === undefined ? receipt.versions?.[stream] : expectedVersion + lines.length;
+    const knownVersion = expectedVersion === undefined ? receipt.versions?.[stream] : expectedVersion + lines.length;
     // A master of an earlier release does not report the version, so the last entry is read back.
-    const version = known ?? (await client.get(receipt, { timeoutMs }))?.version;
+    const version = knownVersion ?? (await client.get(receipt, { timeoutMs }))?.version;
     if (version === undefined) throw new Error(`the events are stored in "${stream}", but their version is unknown`);
     return appended({ version, seq: receipt.last }, version === lines.length);
   }
@@ -190,10 +190,12 @@ class Store implements RlogEventStore {
       reached += 1;
     }
     const received = reached - first + 1;
-    const hasSeenEnd = received < count && (received > 0 || first === 1);
+    const hasEndedEarly = received < count;
+    // An empty read that starts after version 1 does not show where the stream ends.
+    const hasSeenEnd = hasEndedEarly && (received > 0 || first === 1);
     const latest = hasSeenEnd ? reached : await this.versionOf(stream);
     // If the read reached the end of the stream, entries that were appended after the read do not count.
-    const current = BigInt(received < count ? Math.min(latest, reached) : latest);
+    const current = BigInt(hasEndedEarly ? Math.min(latest, reached) : latest);
     assertExpectedVersionMatchesCurrent(current, expectedStreamVersion, 0n);
     return { current, reached: BigInt(Math.min(reached, latest)) };
   }

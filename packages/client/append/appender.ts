@@ -129,7 +129,7 @@ export class Appender {
    * The resume token of the newest acknowledged entry whose token is known. Only a fail-stop appender tracks
    * it.
    */
-  private held: ParsedToken | undefined;
+  private newestToken: ParsedToken | undefined;
 
   constructor(
     private readonly nodes: Nodes,
@@ -160,11 +160,11 @@ export class Appender {
     if (lines.length === 0) return this.appendNothing(options);
     const { body, ids, hasGivenId } = this.encode(lines);
     const content = { body, isBulk: true, count: lines.length, options: { ...options }, holds };
-    const checks = ids.length < lines.length ? lines : [];
+    const hasChecks = ids.length < lines.length;
     return this.enqueue(content, ids, hasGivenId).receipt.then(
       (receipt) => ({ ...receipt, id: ids.at(-1) }) as BulkReceipt,
       (error: unknown) => {
-        throw lacksChecks(error, checks) ? withUpgradeAdvice(error) : error;
+        throw hasChecks && lacksChecks(error, lines) ? withUpgradeAdvice(error) : error;
       },
     );
   }
@@ -177,8 +177,8 @@ export class Appender {
     if (entries.some(isCheck)) throw new TypeError('appendEach takes no check: it guards the entries of an appendMany');
     const { body, ids, hasGivenId } = this.encode(entries);
     const content = { body, isBulk: false, count: ids.length, options: { ...options } };
-    const lines = this.enqueue(content, ids, hasGivenId);
-    return lines.receipt.then(() => lines.summary);
+    const append = this.enqueue(content, ids, hasGivenId);
+    return append.receipt.then(() => append.summary);
   }
 
   /**
@@ -238,7 +238,8 @@ export class Appender {
     if (append.isSettled) return;
     append.fail(error);
     this.needsPruning = true;
-    if (!this.isFailStop || (this.stop !== null && this.stop.order < append.order)) return;
+    const hasStoppedEarlier = this.stop !== null && this.stop.order < append.order;
+    if (!this.isFailStop || hasStoppedEarlier) return;
     this.stop = { order: append.order, error: stoppedBy(error) };
   }
 
@@ -281,7 +282,7 @@ export class Appender {
     if (stop !== null) for (const append of this.queue) if (append.order > stop.order) this.fail(append, stop.error);
     if (this.needsPruning) this.queue = this.queue.filter(({ isSettled }) => !isSettled);
     this.needsPruning = false;
-    this.recall(({ appends, answered }) => answered < appends.length && appends.every(({ isSettled }) => isSettled));
+    this.recall(isAbandoned);
   }
 
   /** The last request whose calls may still have to be sent again. */
@@ -419,11 +420,12 @@ export class Appender {
       mayCopy: () => this.oldestLike(request) === request && this.nodes.clock.now() >= request.excusedUntil,
       orderOfCopy: (mayAppend) => this.orderOfCopy(request, after, mayAppend),
     });
-    for (const { newest } of request.appends) this.follow(newest, request);
+    for (const { newest } of request.appends) this.recordAcknowledged(newest, request);
     // If the request was recalled meanwhile, its calls have already been queued again.
     if (!this.inFlight.includes(request)) return;
     const unanswered = request.appends.slice(request.answered);
-    if (this.gathering.learnFrom(failure, request)) {
+    const needsOtherSizeOrForm = this.gathering.learnFrom(failure, request);
+    if (needsOtherSizeOrForm) {
       this.failedAt = this.nodes.clock.now();
       for (const { call } of unanswered) call.returned(failure);
     } else if (failure !== null) for (const append of unanswered) tell(append, failure);
@@ -463,7 +465,7 @@ export class Appender {
     if (after !== undefined) parts.push(`after=${after}`);
     else if (this.isFailStop) parts.push('failStop=true');
     const holds = new Holds();
-    holds.add(this.held);
+    holds.add(this.newestToken);
     for (const { content } of appends) holds.add(content.holds);
     const { tokens } = holds;
     // A master of an earlier release ignores `Rlog-Holds`, and compares only this seq and epoch.
@@ -475,7 +477,7 @@ export class Appender {
 
   private succeed(append: PendingAppend, receipt: Receipt | BulkReceipt, request: AppendRequest): void {
     append.succeed(receipt);
-    this.follow(receipt, request);
+    this.recordAcknowledged(receipt, request);
     if (this.lastResult !== 'failed') return;
     // The outage is over for the calls that wait behind this one, too.
     this.lastResult = 'none';
@@ -486,15 +488,19 @@ export class Appender {
    * Records an acknowledged entry of a fail-stop appender. Later requests name the newest such entry, so only
    * a log that holds it accepts them.
    */
-  private follow(receipt: Receipt | BulkReceipt | null, { head }: AppendRequest): void {
+  private recordAcknowledged(receipt: Receipt | BulkReceipt | null, { head: masterToken }: AppendRequest): void {
     if (!this.isFailStop || receipt?.epoch === undefined) return;
     const position = this.own.positionOf(receipt);
     if (position.seq <= (this.newest?.seq ?? 0)) return;
     this.newest = position;
-    // A repeated entry may belong to an earlier epoch than `head`, and then its token cannot be derived. The
-    // previous token stays in that case. If there is none, a token with seq 0 at least names the log.
-    this.held =
-      deriveToken(position, head) ?? this.held ?? deriveToken({ seq: 0, epoch: head?.epoch }, head) ?? undefined;
+    // The entry's token is derived from the token of the master's last entry. That fails for a repeated entry
+    // of an earlier epoch, and the previous token then stays. If there is none, a token with seq 0 at least
+    // names the log.
+    this.newestToken =
+      deriveToken(position, masterToken) ??
+      this.newestToken ??
+      deriveToken({ seq: 0, epoch: masterToken?.epoch }, masterToken) ??
+      undefined;
   }
 
   /** Fails the append if it may not be retried, and otherwise starts the backoff before the next request. */
@@ -504,7 +510,8 @@ export class Appender {
     const now = this.nodes.clock.now();
     if (pauseMs === null) return this.fail(append, error);
     // A node's timeout that came before this call's deadline is no reason to delay the other calls.
-    if (this.pausedUntil > now || error instanceof TimeoutError || this.pausedBy === number) return;
+    if (error instanceof TimeoutError) return;
+    if (this.pausedUntil > now || this.pausedBy === number) return;
     this.pausedUntil = now + pauseMs;
     this.pausedBy = number;
   }
@@ -520,7 +527,10 @@ export class Appender {
     this.failedAt = this.nodes.clock.now();
     // The client has abandoned the request without knowing a better node, so the request counts as lost.
     if (error instanceof MovedError && error.to === null) this.counts.overdue += 1;
-    if (isOutOfOrder(error)) return after && this.recallOverdue(after);
+    if (isOutOfOrder(error)) {
+      if (after !== undefined) this.recallOverdue(after);
+      return;
+    }
     if (error instanceof UnreachableError && error.stored !== false) this.gathering.size.recordLost(request.length);
     // Requests that fail together count once.
     if (request.number <= this.counts.atFailure) return;
@@ -561,6 +571,11 @@ export class Appender {
 function stoppedBy(cause: unknown): AbortedError {
   const reason = cause instanceof Error ? cause.message : String(cause);
   return new AbortedError(`an earlier append of this writer failed: ${reason}`, false, { cause });
+}
+
+/** Whether the request still awaits answers, although all its calls have ended, for example by a timeout. */
+function isAbandoned({ appends, answered }: AppendRequest): boolean {
+  return answered < appends.length && appends.every(({ isSettled }) => isSettled);
 }
 
 function isOutOfOrder(error: RlogError): boolean {

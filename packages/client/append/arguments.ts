@@ -70,8 +70,9 @@ export function membersFault(members: object): string | null {
   for (const name in members) {
     const value = (members as Record<string, unknown>)[name];
     if (value === undefined) continue;
-    if (typeof value === 'number' ? !Number.isFinite(value) : value === null && GUARDS.has(name))
-      return `${name} must not be ${value}`;
+    const becomesNull = typeof value === 'number' && !Number.isFinite(value);
+    const isNullGuard = value === null && GUARDS.has(name);
+    if (becomesNull || isNullGuard) return `${name} must not be ${value}`;
     if (name === 'headers' && isRecord(value)) {
       const [header, text] = Object.entries(value).find(([, each]) => !isScalar(each)) ?? [];
       if (header !== undefined) return `header ${header} must be a string, not ${kindOf(text)}`;

@@ -69,15 +69,15 @@ export class Checkpoint {
     const { log, name, input, options, message } = this;
     for (let attempt = 1; ; attempt += 1) {
       const stored = await this.inspect(signal);
-      const { info, token, narrower, wider } = stored;
+      const { info, token, narrower: narrowerInput, wider: widerInput } = stored;
       const { position, isOldest } = await startOf({ log, name, input, options }, stored, signal);
       this.version = info.version;
       try {
         const own = await this.write([], position, signal, token);
-        const skipsAdded = `skips the entries up to ${position} that its input ${message} has and ${narrower} had not`;
-        if (narrower !== undefined) warn(name, options, skipsAdded);
-        const skipsRemoved = `skips the entries after ${position} that its former input ${wider} has and ${message} has not`;
-        if (wider !== undefined) warn(name, options, skipsRemoved);
+        const widenedWarning = `skips the entries up to ${position} that its input ${message} has and ${narrowerInput} had not`;
+        if (narrowerInput !== undefined) warn(name, options, widenedWarning);
+        const narrowedWarning = `skips the entries after ${position} that its former input ${widerInput} has and ${message} has not`;
+        if (widerInput !== undefined) warn(name, options, narrowedWarning);
         return { seq: own.seq, anchor: (await readEntry(log, own, signal)).token ?? positionText(own), isOldest };
       } catch (error) {
         if (isRefusal(error, 'position-ahead') && position + 1 === options.from) {
@@ -91,8 +91,9 @@ export class Checkpoint {
       // A busy instance may commit between every read and write of this loop. An unconditional fence entry
       // stops that instance. The fence must not be the stream's first entry, because `inspect` would then
       // refuse the stream as an ordinary one, which has entries but no position.
-      if (attempt % CONFLICTS_BEFORE_FENCE !== 0 || info.position === null) await backOff(attempt, signal);
-      else await log.appendMany([{ stream: name, type: FENCE_TYPE, message }], this.durably(signal));
+      const needsFence = attempt % CONFLICTS_BEFORE_FENCE === 0 && info.position !== null;
+      if (needsFence) await log.appendMany([{ stream: name, type: FENCE_TYPE, message }], this.durably(signal));
+      else await backOff(attempt, signal);
     }
   }
 

@@ -60,6 +60,9 @@ export interface ConsumeOptions<Retry = RetryOptions> extends StartOptions {
 export type ConsumeArguments<Handle, Retry = RetryOptions> =
   [handler: Handle] | [options: ConsumeOptions<Retry>, handler: Handle];
 
+/** The argument with which `Job.reach` forgets the progress so far. */
+const UNKNOWN_PROGRESS = -1;
+
 const CONSUME: Names<ConsumeOptions> = {
   ...RUN,
   from: true,
@@ -166,11 +169,12 @@ export class Consumer {
       // forever. So an instance that was repeatedly fenced before it committed a batch gives way: it waits
       // for twice the time that it spent on that batch.
       const { firstBatch, checkpoint } = this;
-      const wastedMs = firstBatch?.position === checkpoint.position ? performance.now() - firstBatch.at : 0;
+      const isFirstBatchUncommitted = firstBatch !== undefined && firstBatch.position === checkpoint.position;
+      const wastedMs = isFirstBatchUncommitted ? performance.now() - firstBatch.at : 0;
       fruitlessTurns = wastedMs > 0 ? fruitlessTurns + 1 : 0;
       this.firstBatch = undefined;
       this.checkpoint = this.newCheckpoint();
-      job.reach(-1);
+      job.reach(UNKNOWN_PROGRESS);
       job.tracker.enter('standby');
       await pause(CLAIM_INTERVAL_MS + (fruitlessTurns > 1 ? 2 * wastedMs : 0), job.stopping);
     }
@@ -199,7 +203,7 @@ export class Consumer {
    */
   private async verify(call: CallOptions): Promise<void> {
     const { checkpoint } = this;
-    if ((await checkpoint.isRewound(call)) && checkpoint === this.checkpoint) this.job.reach(-1);
+    if ((await checkpoint.isRewound(call)) && checkpoint === this.checkpoint) this.job.reach(UNKNOWN_PROGRESS);
   }
 
   private async beActive(): Promise<void> {

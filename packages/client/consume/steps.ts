@@ -73,7 +73,8 @@ export async function* stepsOf(log: StreamLog, source: Source, signal: AbortSign
     if (open.length > 0 && seq > unitEnd) yield close();
     open.push(entry);
     token = event.token;
-    unitEnd = part === undefined ? seq : seq + part[1] - part[0];
+    const [numberInUnit, unitSize] = part ?? [1, 1];
+    unitEnd = seq + unitSize - numberInUnit;
     if (isPlainStream(input) && seq < unitEnd && seq > streamEnd)
       streamEnd = (await log.streamInfo(input.stream, { minSeq: entry, signal, timeoutMs: log.requestTimeoutMs })).seq;
     if (seq === unitEnd || seq === streamEnd) yield close();
@@ -108,10 +109,13 @@ async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): A
         seq = event.type === 'entry' ? event.entry.seq : event.seq;
         maySkipTrimmed = false;
         yield event;
-      } else if (event.reason !== 'trimmed') throw otherHistory(name);
-      else if (!maySkipTrimmed && (event.lastInput ?? event.from - 1) > seq)
-        throw trimmed(name, name !== '' || seq > 0);
-      else if (isToken(event.token)) yield { type: 'progress', seq: event.from - 1, input: 0, token: event.token };
+        continue;
+      }
+      if (event.reason !== 'trimmed') throw otherHistory(name);
+      const lastTrimmedInput = event.lastInput ?? event.from - 1;
+      const hasPosition = name !== '' || seq > 0;
+      if (!maySkipTrimmed && lastTrimmedInput > seq) throw trimmed(name, hasPosition);
+      if (isToken(event.token)) yield { type: 'progress', seq: event.from - 1, input: 0, token: event.token };
     }
   } catch (error) {
     throw explained(name, error);
@@ -169,5 +173,6 @@ export function isInputTrimmed(error: unknown, { stream }: Input, position: numb
   if (stream === undefined && isRefusal(error, 'not-permitted')) return false;
   if (!isRefusal(error, 'trimmed')) throw error;
   const { first, lastInput = Number(first) - 1 } = error.problem;
+  // For a read of one stream, the refusal itself means that entries of that stream were trimmed.
   return stream !== undefined || position < Number(lastInput);
 }

@@ -132,7 +132,9 @@ export class GatheredReads {
       const caller: Caller = { starts: starts.slice(0, count), prefersOrdinary, sharing: [], tell };
       const timer = timeoutMs < TIMER_MS_MAX ? setTimeout(tell, timeoutMs, null) : undefined;
       const unwatch = signal && whenAborted(signal, () => tell(null));
-      const enter = (given: PageParams): unknown => isTold || join(this.sharedFor(caller, given), caller);
+      const enter = (given: PageParams): void => {
+        if (!isTold) join(this.sharedFor(caller, given), caller);
+      };
       // The bearer token is fetched here and not when the request is sent, because it may depend on the
       // caller's context.
       const token = this.router.nodes.currentToken();
@@ -151,7 +153,9 @@ export class GatheredReads {
     const last = this.open.get(key);
     if (last?.request.roomFor(starts) === starts.length) return last;
     const shared = newShared(params);
-    if (this.unsent.push(shared) === 1) void Promise.resolve(this.turnEnd).then(() => this.flush());
+    const isFlushScheduled = this.unsent.length > 0;
+    this.unsent.push(shared);
+    if (!isFlushScheduled) void Promise.resolve(this.turnEnd).then(() => this.flush());
     if (performance.now() >= this.aloneUntil) this.open.set(key, shared);
     return shared;
   }
@@ -181,7 +185,9 @@ export class GatheredReads {
     shared.attempt = attempt;
     let hasBegun = false;
     const hedge = (): void => {
-      if (!hasBegun && !attempt.isHedged) return;
+      // The transport hedges the shared request itself once a probe has been answered promptly.
+      const awaitsEvidence = !hasBegun && !attempt.isHedged;
+      if (awaitsEvidence) return;
       clearInterval(timer);
       this.hedge(shared, hasBegun);
     };

@@ -70,11 +70,11 @@ export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, attempt: At
   // the commit, which saves a search among the nodes.
   const awaitsCommit = write.state === 'new' && committed === true && minSeq === undefined;
   const query = { ...spec.query, minSeq: write.seq, timeoutMs: Math.floor(Math.min(WAIT_MS.master, withinMs)) };
-  const waited =
+  const replyAfterCommit =
     awaitsCommit && (baseUrl === write.baseUrl || cluster.leadership(baseUrl, since) !== null)
       ? await ways.routed({ ...spec, query }, attempt).catch((error: unknown) => ignoreErrorOfWait(error, write))
       : null;
-  const reply = waited ?? (await ways.routed(spec, attempt));
+  const reply = replyAfterCommit ?? (await ways.routed(spec, attempt));
   const judge = (state: NodeState, url: string): Coverage => coverageOf(state, url, write, committed === true);
   const served = judge(stateIn(reply.headers), reply.baseUrl);
   if (served.commit >= write.seq) write.state = 'committed';
@@ -91,9 +91,9 @@ export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, attempt: At
 function coverageOf(state: NodeState, url: string, write: Write, committed: boolean): Coverage {
   const { head, commit, epoch, stale } = state;
   // A node of an earlier epoch may have another entry with the seq.
-  const isOfItsEpoch = epoch >= write.epoch || url === write.baseUrl;
-  const isHeld = head >= write.seq && isOfItsEpoch;
-  const leads = isMaster(state) && isOfItsEpoch;
+  const isInWriteEpochOrLater = epoch >= write.epoch || url === write.baseUrl;
+  const isHeld = head >= write.seq && isInWriteEpochOrLater;
+  const leads = isMaster(state) && isInWriteEpochOrLater;
   const shows = commit >= write.seq || (!committed && isHeld);
   const hasLost = leads && stale === null && head < write.seq;
   return { ...state, shows, end: committed ? commit : head, isHeld, leads, hasLost };
@@ -128,7 +128,8 @@ async function betterNode(
   const rank: Search['rank'] = (state, url) => {
     const node = judge(state, url);
     if (decides(node)) return Number.POSITIVE_INFINITY;
-    return node.end > served.end && (node.shows || node.stale === null || served.stale !== null) ? node.end : null;
+    const isStalerThanServed = node.stale !== null && served.stale === null;
+    return node.end > served.end && (node.shows || !isStalerThanServed) ? node.end : null;
   };
   const seen = (): Coverage[] =>
     urls.flatMap((url) => {
@@ -152,7 +153,9 @@ async function betterNode(
  */
 function waitMsFor(seen: readonly Coverage[], listed: number): number {
   if (seen.some(({ leads }) => leads)) return WAIT_MS.master;
-  if (seen.length === listed && seen.every(({ stale }) => stale !== 'no-master')) return 0;
+  const listsOnlySecondaries = seen.length === listed && seen.every(({ stale }) => stale !== 'no-master');
+  // The caller always waits at least `WAIT_MS.secondaries`.
+  if (listsOnlySecondaries) return 0;
   const mayElectionCommit = 2 * seen.length >= listed && seen.some(({ isHeld }) => isHeld);
   return mayElectionCommit ? WAIT_MS.failover : WAIT_MS.master;
 }

@@ -46,7 +46,7 @@ interface Leaving {
 
 export class ReadRouter {
   private reconnecting: Promise<boolean> | null = null;
-  private reconnectsAt = 0;
+  private reconnectsPausedUntil = 0;
 
   constructor(readonly nodes: Nodes) {}
 
@@ -112,7 +112,7 @@ export class ReadRouter {
     // Count the silence as a failed probe, so that the next search waits only briefly for these nodes.
     if (clock.now() >= endsAt()) for (const url of unheard()) if (!hasFailed(url)) cluster.record(url, null, since);
     if (better !== null) cluster.prefer(better);
-    if (better !== null || signal?.aborted || clock.now() < this.reconnectsAt) return better !== null;
+    if (better !== null || signal?.aborted || clock.now() < this.reconnectsPausedUntil) return better !== null;
     this.reconnecting ??= this.reconnect(baseUrl, Math.min(withinMs / 2, RECONNECTS.withinMs)).finally(
       () => (this.reconnecting = null),
     );
@@ -143,7 +143,7 @@ export class ReadRouter {
       // current.
       if (state?.stale === null && state.role !== null) return true;
     }
-    this.reconnectsAt = clock.now() + RECONNECTS.pauseMs;
+    this.reconnectsPausedUntil = clock.now() + RECONNECTS.pauseMs;
     return false;
   }
 }

@@ -188,12 +188,12 @@ async function* follow(
   let baseUrl = '';
   const exchange = router.route((each, attempt) => nodes.exchange(each, attempt).catch(explainOldNode));
   const read = (reply: Reply, contact: Contact | undefined): AsyncIterable<TailEvent | TailProgress> => {
-    const isTimed = token === null && fromTime !== undefined;
-    const names = [...Object.keys(newerParameters), ...(isTimed ? ['fromTime'] : [])];
+    const startsAtTime = token === null && fromTime !== undefined;
+    const names = [...Object.keys(newerParameters), ...(startsAtTime ? ['fromTime'] : [])];
     if (names.length > 0 && !reply.headers.has('Rlog-First')) throw ignoredError(reply.baseUrl, names);
     // `headerIn` throws if the start token is missing, because a reconnect without it would resolve the time
     // again. Only a blank node, whose head is 0, has no token.
-    if (isTimed && reply.headers.get('Rlog-Head') !== '0') headerIn(reply, 'Rlog-Position');
+    if (startsAtTime && reply.headers.get('Rlog-Head') !== '0') headerIn(reply, 'Rlog-Position');
     // Some tails do not show every entry that their node receives, so `TailContact` must ask for the node's
     // head. The tail of a stream omits other streams, and a tail that starts beyond the head omits the
     // entries before its start.
@@ -201,7 +201,8 @@ async function* follow(
     const start = isToken(token ?? '') ? null : reply.headers.get('Rlog-Position');
     if (start !== null) onStart?.(start);
     token = start ?? token;
-    if (baseUrl !== '') onResume?.();
+    const isReconnect = baseUrl !== '';
+    if (isReconnect) onResume?.();
     baseUrl = reply.baseUrl;
     const headOf = omitsEntries ? () => router.headOf(reply.baseUrl, signal) : null;
     const tailContact = contact && new TailContact(reply, contact, headOf);

@@ -174,8 +174,10 @@ export class Update<State> {
       await folds.load();
       return await this.attempt();
     } catch (error) {
-      if (error instanceof RlogError)
-        turn.end(isRetriable(error) || (error instanceof TimeoutError && timeoutMs === undefined));
+      if (error instanceof RlogError) {
+        const isOutage = isRetriable(error) || (error instanceof TimeoutError && timeoutMs === undefined);
+        turn.end(isOutage);
+      }
       if (folds.hasOwnEntry) return unfoldedResult({ receipt: null, repeated: true, conflicts: this.conflicts }, error);
       if (!(error instanceof RlogError)) throw error;
       throw error.withStored(error.stored === false && this.mayBeStored ? 'unknown' : error.stored, [this.id]);
@@ -214,10 +216,10 @@ export class Update<State> {
         allowUnchecked,
       });
     } catch (error) {
-      if ((await this.wasOutdated()) || (this.mayBeStored && (await this.wasStored()))) return null;
+      if ((await this.refreshIfOutdated()) || (this.mayBeStored && (await this.wasStored()))) return null;
       throw error;
     }
-    if (!decision.isChecked && (await this.wasOutdated())) return null;
+    if (!decision.isChecked && (await this.refreshIfOutdated())) return null;
     return decision.lines.length === 0 && this.mayBeStored && (await this.wasStored()) ? null : decision;
   }
 
@@ -225,7 +227,7 @@ export class Update<State> {
    * Confirms the states with a linearizable read unless that was done before, and returns whether they
    * changed.
    */
-  private async wasOutdated(): Promise<boolean> {
+  private async refreshIfOutdated(): Promise<boolean> {
     return !this.folds.isConfirmed && (await this.folds.confirm()).hasChanged;
   }
 
@@ -245,11 +247,11 @@ export class Update<State> {
     const { streams, snapshots } = this.folding;
     // If the entry was trimmed, its stream is unknown. It can be in one of `streams` only if a snapshot let
     // the reads skip it, because a read of a trimmed entry would have failed.
-    const mayBeCovered = [...snapshots.values()].some(({ version }) => version > 0);
+    const mayBeInSnapshot = [...snapshots.values()].some(({ version }) => version > 0);
     // A generated id cannot belong to another append.
     const isCertain = isErasedRetry || this.options.id === undefined;
     if (found === null || (found === 'foreign' && !isCertain)) return false;
-    const isOfThisUpdate = isCertain || (typeof found === 'string' ? mayBeCovered : isUpdateOf(found, streams));
+    const isOfThisUpdate = isCertain || (typeof found === 'string' ? mayBeInSnapshot : isUpdateOf(found, streams));
     if (!isOfThisUpdate) return false;
     this.folds.hasOwnEntry = true;
     await this.folds.confirm();
@@ -282,7 +284,7 @@ export class Update<State> {
       this.mayBeStored ||= error instanceof RlogError && error.stored !== false;
       if (error instanceof ConflictError) await this.afterConflict(error, lines);
       else if (ID_REFUSALS.some((kind) => isRefusal(error, kind))) await this.afterKnownId(error);
-      else if (!isAboutLines(error) || !(await this.wasOutdated())) throw error;
+      else if (!isRefusalOfLines(error) || !(await this.refreshIfOutdated())) throw error;
       return null;
     }
   }
@@ -339,6 +341,6 @@ const ID_REFUSALS = ['id-conflict', 'ids-known', 'ids-expired'] as const;
 /**
  * Returns whether the master has refused the decision's lines for good, for example as invalid or too large.
  */
-function isAboutLines(error: unknown): boolean {
+function isRefusalOfLines(error: unknown): boolean {
   return error instanceof RefusedError && error.stored === false && error.status < 500 && !isRetriable(error);
 }

@@ -142,7 +142,7 @@ export class Call {
    * answer.
    */
   returned(error: RlogError | null): void {
-    if (this.isInFlight && error !== null && this.endsWait(error)) this.retries.recordServed(this.sentAt);
+    if (this.isInFlight && error !== null && this.endsServedWait(error)) this.retries.recordServed(this.sentAt);
     this.isInFlight = false;
     if (error !== null) this.contact?.recordFailure(error);
     this.mayBeStored ||= error === null || mayHaveStored(error);
@@ -204,10 +204,11 @@ export class Call {
    */
   causeOf(error: RlogError): RlogError {
     const { refusal } = this;
-    const { denial, silence, nodes } = this.retries;
+    // `denial` has the last 401, and `silence` is the error for the longest silence among the recent failures.
+    const { denial, silence, nodes: addressCount } = this.retries;
     if (denial !== null && isRetriable(error)) return denial.error;
     // A round tries each address once. A refusal from an earlier round may no longer be true.
-    const isOfThisRound = refusal !== null && refusal.failuresSince > 0 && refusal.failuresSince < nodes;
+    const isOfThisRound = refusal !== null && refusal.failuresSince > 0 && refusal.failuresSince < addressCount;
     const cause = isOfThisRound && error instanceof UnreachableError ? refusal.error : error;
     if (silence === null || !(isRetriable(cause) || cause instanceof TimeoutError)) return cause;
     return cause instanceof UnreachableError ? silence : copyOf(cause, `${cause.message}; ${silence.message}`);
@@ -223,7 +224,7 @@ export class Call {
    * Whether the error ends a wait that a node was serving normally: the node has reached its own time limit,
    * is shutting down, or was deposed. If such a wait has lasted long enough, it renews the retry budget.
    */
-  private endsWait(error: RlogError): boolean {
+  private endsServedWait(error: RlogError): boolean {
     if (!this.kind.isTimedByNode) return false;
     if (error instanceof RefusedError) return error.kind === 'shutting-down' || error.kind === 'deposed';
     // A write without a deadline must not renew its budget by timing out, or it could retry for ever.
@@ -249,8 +250,8 @@ export class Call {
     if (mayHaveStored(error)) return error.stored;
     if (this.mayBeStored) return 'unknown';
     if (this.kind.hasGivenId !== true) return false;
-    // An earlier call may have stored the caller's id, and only a node can rule that out. The refusal
-    // `ids-known` does not, because it means that a part of the bulk append is in the log.
+    // An earlier call may have stored the caller's id, and only a node can rule that out. A refusal without
+    // a `kind` comes from a proxy, and `ids-known` means that a part of the bulk append is in the log.
     const isVerdict = error instanceof RefusedError && error.kind !== '' && error.kind !== 'ids-known';
     return isVerdict ? error.stored : 'unknown';
   }

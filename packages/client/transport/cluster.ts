@@ -107,6 +107,11 @@ export function isMaster({ role, stale }: NodeState): boolean {
   return stale === 'no-quorum' || (role === 'master' && stale === null);
 }
 
+/** Whether a request that was sent at `askedAt` is at least as recent as the recorded one, if there is any. */
+function supersedes(askedAt: number, recorded: { readonly askedAt: number } | undefined): boolean {
+  return recorded === undefined || askedAt >= recorded.askedAt;
+}
+
 export class Cluster {
   /**
    * The addresses in the order in which they are tried: `urls`, and at most one unlisted master that a node
@@ -190,12 +195,10 @@ export class Cluster {
     const state = answered?.role === null ? { ...answered, role: row.life?.state?.role ?? null } : answered;
     this.rows.set(url, row);
     if (state !== null) this.recordAlive(url, state, askedAt);
-    else if (this.order[0] === url && askedAt >= (row.life?.askedAt ?? askedAt))
-      this.order = [...this.order.slice(1), url];
+    else if (this.order[0] === url && supersedes(askedAt, row.life)) this.order = [...this.order.slice(1), url];
     if (state?.stale) row.stale = { state, askedAt };
     const subjects: readonly Subject[] = state?.commit === UNKNOWN ? ['life'] : ['life', 'positions'];
-    for (const subject of subjects)
-      if (askedAt >= (row[subject]?.askedAt ?? askedAt)) row[subject] = { state, askedAt };
+    for (const subject of subjects) if (supersedes(askedAt, row[subject])) row[subject] = { state, askedAt };
   }
 
   private recordAlive(url: string, { role, stale, epoch }: NodeState, askedAt: number): void {
@@ -233,7 +236,7 @@ export class Cluster {
     const row = this.timings.get(url) ?? {};
     // Nodes up to 0.3.0 name no role, so every node but a declared secondary counts as the master.
     for (const by of role === 'secondary' ? (['any'] as const) : (['any', 'master'] as const))
-      if (timing.askedAt >= (row[by]?.askedAt ?? timing.askedAt)) row[by] = timing;
+      if (supersedes(timing.askedAt, row[by])) row[by] = timing;
     this.timings.set(url, row);
   }
 
@@ -280,7 +283,8 @@ export class Cluster {
    * request may be slow for a good reason, such as its write concern.
    */
   recordDelay(url: string, now: number, responseMs: number = PROBE_MS_MAX): void {
-    const ms = Math.min(Math.max(this.delayOf(url), this.silentMs(url, now)), responseMs, PROBE_MS_MAX);
+    const raisedMs = Math.max(this.delayOf(url), this.silentMs(url, now));
+    const ms = Math.min(raisedMs, responseMs, PROBE_MS_MAX);
     this.delaysAt = now;
     if (ms === this.delayOf(url) || !this.order.includes(url)) return;
     this.delays.set(url, ms);

@@ -93,8 +93,10 @@ class Endpoint {
 
   private closeIdle(): void {
     const { hostname, port } = this.parts;
+    // The agent's keys begin with `hostname:port:`. `port` is '' if the URL has the default port.
+    const keyPrefix = port === '' ? `${hostname}:` : `${hostname}:${port}:`;
     for (const [name, sockets = []] of Object.entries(this.agent.freeSockets))
-      if (name.startsWith(`${hostname}:${port && `${port}:`}`)) for (const socket of sockets) socket.destroy();
+      if (name.startsWith(keyPrefix)) for (const socket of sockets) socket.destroy();
   }
 }
 
