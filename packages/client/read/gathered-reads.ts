@@ -185,7 +185,7 @@ export class GatheredReads {
     shared.attempt = attempt;
     let hasBegun = false;
     const hedge = (): void => {
-      // The transport hedges the shared request itself once a probe has been answered promptly.
+      // `isHedged` shows that the transport has found a copy worth sending, usually after a prompt probe.
       const awaitsEvidence = !hasBegun && !attempt.isHedged;
       if (awaitsEvidence) return;
       clearInterval(timer);

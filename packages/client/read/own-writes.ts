@@ -154,7 +154,7 @@ async function betterNode(
 function waitMsFor(seen: readonly Coverage[], listed: number): number {
   if (seen.some(({ leads }) => leads)) return WAIT_MS.master;
   const listsOnlySecondaries = seen.length === listed && seen.every(({ stale }) => stale !== 'no-master');
-  // The caller always waits at least `WAIT_MS.secondaries`.
+  // `betterNode` raises this to `WAIT_MS.secondaries`.
   if (listsOnlySecondaries) return 0;
   const mayElectionCommit = 2 * seen.length >= listed && seen.some(({ isHeld }) => isHeld);
   return mayElectionCommit ? WAIT_MS.failover : WAIT_MS.master;

@@ -1,8 +1,7 @@
 import type { Retries } from './retries';
 
 /**
- * One attempt of a call, which may be retried with further attempts. Aborting an attempt closes its
- * connections.
+ * One attempt of a call. Each retry is a new attempt. Aborting an attempt closes its connections.
  *
  * hedge.ts gives the original request and each copy a child `Attempt`, called a *branch*, so that the loser
  * can be aborted alone.

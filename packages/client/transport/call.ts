@@ -204,7 +204,7 @@ export class Call {
    */
   causeOf(error: RlogError): RlogError {
     const { refusal } = this;
-    // `denial` has the last 401, and `silence` is the error for the longest silence among the recent failures.
+    // `denial` has the last 401, and `silence` is the error for the longest recent silence.
     const { denial, silence, nodes: addressCount } = this.retries;
     if (denial !== null && isRetriable(error)) return denial.error;
     // A round tries each address once. A refusal from an earlier round may no longer be true.
