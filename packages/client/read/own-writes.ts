@@ -91,9 +91,9 @@ export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, attempt: At
 function coverageOf(state: NodeState, url: string, write: Write, committed: boolean): Coverage {
   const { head, commit, epoch, stale } = state;
   // A node of an earlier epoch may have another entry with the seq.
-  const isInWriteEpochOrLater = epoch >= write.epoch || url === write.baseUrl;
-  const isHeld = head >= write.seq && isInWriteEpochOrLater;
-  const leads = isMaster(state) && isInWriteEpochOrLater;
+  const sharesHistory = epoch >= write.epoch || url === write.baseUrl;
+  const isHeld = head >= write.seq && sharesHistory;
+  const leads = isMaster(state) && sharesHistory;
   const shows = commit >= write.seq || (!committed && isHeld);
   const hasLost = leads && stale === null && head < write.seq;
   return { ...state, shows, end: committed ? commit : head, isHeld, leads, hasLost };
