@@ -261,13 +261,15 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     if (await this.parts.broker.declareLog()) this.dispatch({ type: 'declared' });
   }
 
-  private publish({ header, publish: { id: publish, records } }: Effect<'publish'>): void {
+  private publish({ header, publish: { id, records } }: Effect<'publish'>): void {
     this.batches.observe(entriesIn(records));
     this.parts.broker.publishEntries({ ...header, records }, this.persistence.isNeeded(performance.now())).then(
-      () => this.dispatch({ type: 'confirmed', publish }),
+      () => this.dispatch({ type: 'confirmed', publish: id }),
       (error: unknown) => {
         const isNacked = error instanceof AmqpError && error.code === 'nacked';
-        this.dispatch(isNacked ? { type: 'nacked', publish } : { type: 'unconfirmed', publish, random: Math.random() });
+        this.dispatch(
+          isNacked ? { type: 'nacked', publish: id } : { type: 'unconfirmed', publish: id, random: Math.random() },
+        );
       },
     );
   }

@@ -28,11 +28,11 @@ const REQUEST_TIMEOUT_MS = 30_000;
 const SLOW_REQUEST_MS = 2_000;
 /**
  * Acks are batched. A batch is sent when it has `ACKED_TOGETHER` deliveries, or after `ACK_DELAY_MS`. With a
- * small prefetch count, the batch shrinks to that count divided by `ACKED_SHARE`, so that the consumer does
- * not run dry.
+ * small prefetch count, the batch shrinks to that count divided by `ACK_BATCHES_PER_PREFETCH`, so that the
+ * consumer does not run dry.
  */
 export const ACKED_TOGETHER = 16;
-const ACKED_SHARE = 4;
+const ACK_BATCHES_PER_PREFETCH = 4;
 export const ACK_DELAY_MS = 50;
 
 /** Options of a new channel. */
@@ -174,7 +174,7 @@ export class AmqpChannel {
 
   /** Sets how many unsettled deliveries each later consumer may hold, 1 or more (basic.qos). */
   prefetch(count: number): Promise<void> {
-    this.ackedTogether = Math.min(ACKED_TOGETHER, Math.ceil(count / ACKED_SHARE));
+    this.ackedTogether = Math.min(ACKED_TOGETHER, Math.ceil(count / ACK_BATCHES_PER_PREFETCH));
     return this.request('prefetch', (reply) => this.raw().prefetch(count, false, reply));
   }
 
@@ -265,7 +265,7 @@ export class AmqpChannel {
    */
   requeue(delivery: Pick<ConsumeMessage, 'fields'>): void {
     this.settlements.forget(delivery.fields.deliveryTag);
-    this.answer(() => this.raw().nack(delivery as Message, false, true));
+    this.sendSettlement(() => this.raw().nack(delivery as Message, false, true));
   }
 
   /**
@@ -322,12 +322,12 @@ export class AmqpChannel {
     if (this.ackTimer !== null) clearTimeout(this.ackTimer);
     this.ackTimer = null;
     const { upTo, single } = this.settlements.take();
-    if (upTo > 0) this.answer(() => this.raw().ack(deliveryOf(upTo), true));
-    for (const tag of single) this.answer(() => this.raw().ack(deliveryOf(tag)));
+    if (upTo > 0) this.sendSettlement(() => this.raw().ack(deliveryOf(upTo), true));
+    for (const tag of single) this.sendSettlement(() => this.raw().ack(deliveryOf(tag)));
   }
 
-  /** Sends a settlement. A failure means only that the channel has ended. */
-  private answer(send: () => void): void {
+  /** A failure of `send` means only that the channel has ended. */
+  private sendSettlement(send: () => void): void {
     if (!this.isOpen) return;
     try {
       send();

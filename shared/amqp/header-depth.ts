@@ -58,7 +58,9 @@ export function limitHeaderDepth(): void {
       // Recovery is possible only for a complete content header that amqplib has already consumed. That frame
       // is decoded again without its headers.
       const raw = parseFrame(bytes);
-      if (raw === false || raw.type !== CONTENT_HEADER.type || this.unparsed.bytes === bytes) throw error;
+      const isContentHeader = raw !== false && raw.type === CONTENT_HEADER.type;
+      const isConsumed = this.unparsed.bytes !== bytes;
+      if (!isContentHeader || !isConsumed) throw error;
       const frame = decodeFrame({ ...raw, payload: withoutHeaders(raw.payload) });
       return { ...frame, fields: { ...frame.fields, headers: { [UNDECODABLE_HEADER]: '' } } };
     }
@@ -74,8 +76,11 @@ function isDeeper(value: unknown, levels: number): boolean {
 function withoutHeaders(payload: Buffer): Buffer {
   const flags = payload.readUInt16BE(CONTENT_HEADER.flagsAt);
   let at = CONTENT_HEADER.propertiesAt;
+  // Two optional strings precede the table. A string starts with a 1-byte length, and the table with a 4-byte
+  // length.
   for (const flag of [FLAGS.contentType, FLAGS.contentEncoding]) if (flags & flag) at += 1 + payload.readUInt8(at);
-  const shorter = Buffer.concat([payload.subarray(0, at), payload.subarray(at + 4 + payload.readUInt32BE(at))]);
+  const tableEnd = at + 4 + payload.readUInt32BE(at);
+  const shorter = Buffer.concat([payload.subarray(0, at), payload.subarray(tableEnd)]);
   shorter.writeUInt16BE(flags & ~FLAGS.headers, CONTENT_HEADER.flagsAt);
   return shorter;
 }

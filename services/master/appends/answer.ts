@@ -74,7 +74,8 @@ type Lines = readonly number[] | undefined;
  */
 export function problemOfOutcome(outcome: Failure, isCommitted: IsCommitted, lines?: Lines): Problem {
   if (isUnmetCondition(outcome)) return unmetConditionProblem(outcome, lines);
-  const bodyLines = lines && 'lines' in outcome ? outcome.lines.map((entry) => lines[entry - 1] ?? entry) : undefined;
+  const bodyLineOf = (entryNumber: number): number => lines?.[entryNumber - 1] ?? entryNumber;
+  const bodyLines = lines && 'lines' in outcome ? outcome.lines.map(bodyLineOf) : undefined;
   switch (outcome.outcome) {
     case 'unsatisfiable':
       return unsatisfiable(outcome);
@@ -111,8 +112,8 @@ export function messageTooLarge(bytes: number, bytesMax: number): Problem {
 }
 
 function tooLargeForBroker(bytesMax: number, lines: Lines): Problem {
-  const several = lines?.length === 1 ? '1 line' : `each of ${lines?.length} lines`;
-  const what = lines === undefined ? 'the entry' : several;
+  const whichLines = lines?.length === 1 ? '1 line' : `each of ${lines?.length} lines`;
+  const what = lines === undefined ? 'the entry' : whichLines;
   const detail = `${what} would make a message of more than ${bytesMax} bytes, the limit of the broker (max_message_size)`;
   return { kind: PROBLEM_KINDS.tooLarge, detail, members: { brokerBytesMax: bytesMax, ...(lines && { lines }) } };
 }

@@ -30,7 +30,7 @@ const LIMITS: ReadonlySet<string> = new Set([
  * The lowest harmless value of each limit. If a limit is set lower, a node that stalls for a few seconds can
  * exceed it. The times are in milliseconds, and are longer than every timeout of the protocol.
  */
-const GENEROUS: Readonly<Record<string, number>> = {
+const HARMLESS_MIN: Readonly<Record<string, number>> = {
   'max-length': 10_000,
   'max-length-bytes': 64 * 1024 * 1024,
   'message-ttl': 10_000,
@@ -122,7 +122,7 @@ function limitsIn(table: unknown): readonly Setting[] {
 }
 
 function isTight([name, value]: Setting): boolean {
-  return Number(value) < (GENEROUS[name] ?? Number.NEGATIVE_INFINITY);
+  return Number(value) < (HARMLESS_MIN[name] ?? Number.NEGATIVE_INFINITY);
 }
 
 /**
@@ -145,9 +145,11 @@ function settingsThatDrop(answer: QueueAnswer): readonly Setting[] {
   const effective = typeof answer.delivery_limit === 'number' ? { 'delivery-limit': answer.delivery_limit } : {};
   const settings = [answer.effective_policy_definition, answer.arguments, effective].flatMap(limitsIn);
   const overflows = settings.filter(([name]) => name === 'overflow');
-  const rejects = overflows.length > 0 && overflows.every(([, value]) => value === 'reject-publish');
-  return [...new Map(settings)].filter(([name]) => {
+  const rejectsWhenFull = overflows.length > 0 && overflows.every(([, value]) => value === 'reject-publish');
+  const lastByName = new Map(settings);
+  return [...lastByName].filter(([name]) => {
     if (name === 'delivery-limit') return answer.delivery_limit !== 'unlimited';
-    return name.startsWith('max-length') ? !rejects : name !== 'overflow';
+    if (name.startsWith('max-length')) return !rejectsWhenFull;
+    return name !== 'overflow';
   });
 }

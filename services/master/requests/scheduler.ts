@@ -72,13 +72,13 @@ interface Job {
   /** The jobs that wait for this one: for each of its keys, the next job with that key. */
   readonly successors: Job[];
   /** The number of this job's keys that earlier jobs still hold. The job can start when this is 0. */
-  heldKeys: number;
+  blockedKeys: number;
   /** True while the task waits for a promise that it has yielded. */
   isAwaiting: boolean;
 }
 
 function jobOf(task: Task, kind: Job['kind'], arrival = URGENT, keys: Job['keys'] = []): Job {
-  return { task, keys, arrival, kind, successors: [], heldKeys: 0, isAwaiting: false };
+  return { task, keys, arrival, kind, successors: [], blockedKeys: 0, isAwaiting: false };
 }
 
 export class Scheduler {
@@ -104,9 +104,9 @@ export class Scheduler {
       const predecessor = this.lastByKey.get(key);
       this.lastByKey.set(key, job);
       predecessor?.successors.push(job);
-      if (predecessor !== undefined) job.heldKeys += 1;
+      if (predecessor !== undefined) job.blockedKeys += 1;
     }
-    if (job.heldKeys === 0) this.short.push(job);
+    if (job.blockedKeys === 0) this.short.push(job);
     this.runShort();
   }
 
@@ -204,6 +204,6 @@ export class Scheduler {
   private end(job: Job): void {
     if (job.kind !== 'short') this.long = this.long.filter((other) => other !== job);
     for (const key of job.keys) if (this.lastByKey.get(key) === job) this.lastByKey.delete(key);
-    for (const successor of job.successors) if (--successor.heldKeys === 0) this.enqueue(successor);
+    for (const successor of job.successors) if (--successor.blockedKeys === 0) this.enqueue(successor);
   }
 }

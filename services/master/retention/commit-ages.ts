@@ -46,8 +46,8 @@ export class CommitAges {
       this.commits.push(commit);
       this.times.push(now);
     }
-    const young = this.times.findIndex((at) => now - at <= this.periodMs);
-    this.times.splice(0, young);
-    this.expired = this.commits.splice(0, young).at(-1) ?? this.expired;
+    const firstUnexpired = this.times.findIndex((at) => now - at <= this.periodMs);
+    this.times.splice(0, firstUnexpired);
+    this.expired = this.commits.splice(0, firstUnexpired).at(-1) ?? this.expired;
   }
 }

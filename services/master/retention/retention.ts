@@ -29,11 +29,11 @@ const RECORD_ENTRIES = 16_384;
 /** The fewest expired ids that justify an early trim record. They take 24 MB of index. */
 const EXPIRED_IDS_MIN = 1_000_000;
 /**
- * A purge is delayed by RETENTION_AGE / PURGE_SHARE, up to `PURGE_MS_MAX`, because it rewrites part of a file
- * on every node.
+ * A purge is delayed by RETENTION_AGE / PURGE_DELAY_DIVISOR, up to `PURGE_DELAY_MS_MAX`, because it rewrites
+ * part of a file on every node.
  */
-const PURGE_SHARE = 10;
-const PURGE_MS_MAX = 3_600_000;
+const PURGE_DELAY_DIVISOR = 10;
+const PURGE_DELAY_MS_MAX = 3_600_000;
 
 /** The retention limits. Null means no limit. If several are set, the one that keeps the least applies. */
 export interface RetentionBounds {
@@ -59,8 +59,8 @@ interface RetentionParts extends ExpiryParts {
 export class Retention {
   private timers: readonly NodeJS.Timeout[] = [];
   private isChecking = false;
-  /** The warnings about clocks from the last check. */
-  private reported: readonly string[] = [];
+  /** The warnings from the last check. */
+  private clockWarnings: readonly string[] = [];
   private readonly expiry: Expiry | null;
   /** The reason why the last trim was blocked, for `/health`. It is null if there is nothing to report. */
   private refusal: string | null = null;
@@ -72,7 +72,7 @@ export class Retention {
   /** The current interval between trim records. The first record doubles it to `RECORD_MS.first`. */
   private recordMs = RECORD_MS.first / 2;
   /** The seq below which a purge was last announced. */
-  private purged = 1;
+  private purgedBefore = 1;
   /**
    * The monotonic time at which the next purge is due, or null if none is pending. It starts at 0, so that a
    * new master repeats its predecessor's purge at once.
@@ -96,7 +96,7 @@ export class Retention {
 
   /** Messages about wrong clocks that delay RETENTION_AGE. */
   get warnings(): readonly string[] {
-    return this.parts.view.canTrim ? this.reported : [];
+    return this.parts.view.canTrim ? this.clockWarnings : [];
   }
 
   /** Messages about whatever blocks retention's trims. */
@@ -118,7 +118,7 @@ export class Retention {
     if (this.isChecking || !this.parts.view.canTrim) return;
     this.isChecking = true;
     try {
-      await this.trimTo(await this.firstYoung());
+      await this.trimTo(await this.findFirstByAge());
     } catch (error) {
       // A `StorageError` needs no handling here: either the reader has reported it, or the node is stopping.
       if (!(error instanceof StorageError)) throw error;
@@ -127,18 +127,18 @@ export class Retention {
     }
   }
 
-  /** Trims as far as any limit asks for. `young` is the seq of the first entry that RETENTION_AGE keeps. */
-  private async trimTo(young: number): Promise<void> {
+  /** Trims as far as any limit asks for. `firstByAge` is the seq of the first entry that RETENTION_AGE keeps. */
+  private async trimTo(firstByAge: number): Promise<void> {
     const { view, trim } = this.parts;
-    const byFiles = this.firstByFiles(young);
-    const before = Math.max(byFiles, young, view.fullNodes.length > 0 ? this.firstBySize() : 1);
+    const byFiles = this.firstByFiles(firstByAge);
+    const before = Math.max(byFiles, firstByAge, view.fullNodes.length > 0 ? this.firstBySize() : 1);
     this.hasFreedFile ||= byFiles > view.first;
     const purge = this.isPurgeDue(before);
     const result = before > view.first || purge ? await trim(before, { isUnrecorded: true, purge }) : null;
     this.refusal = result === null ? null : refusalIn(result);
     if (result !== null && result.outcome !== 'done') return;
     if (purge) {
-      this.purged = before;
+      this.purgedBefore = before;
       this.purgeAt = null;
     }
     this.recordIfDue(before);
@@ -147,8 +147,8 @@ export class Retention {
   private isPurgeDue(before: number): boolean {
     const { ageMs } = this.parts.bounds;
     const now = performance.now();
-    if (ageMs === null || before <= this.purged) this.purgeAt = null;
-    else this.purgeAt ??= now + Math.min(ageMs / PURGE_SHARE, PURGE_MS_MAX);
+    if (ageMs === null || before <= this.purgedBefore) this.purgeAt = null;
+    else this.purgeAt ??= now + Math.min(ageMs / PURGE_DELAY_DIVISOR, PURGE_DELAY_MS_MAX);
     return this.purgeAt !== null && now >= this.purgeAt;
   }
 
@@ -159,13 +159,13 @@ export class Retention {
   private recordIfDue(before: number): void {
     const { view, trim, bounds } = this.parts;
     const { outline, commit, fullNodes } = view;
-    const unrecorded = before - outline.firstSeqAt(outline.lastIndex);
+    const unrecordedEntries = before - outline.firstSeqAt(outline.lastIndex);
     const now = performance.now();
     const ids = bounds.ids ?? Number.POSITIVE_INFINITY;
     const expiredIds = Math.min(before, commit + 1 - ids) - outline.idsFromAt(outline.lastIndex);
     const isUrgent = fullNodes.length > 0 || expiredIds >= Math.max(ids, EXPIRED_IDS_MIN);
     const isDue = now - this.recordedAt >= (isUrgent ? RECORD_MS.first : this.recordMs);
-    const isWorthRecording = unrecorded >= (this.hasFreedFile ? 1 : RECORD_ENTRIES);
+    const isWorthRecording = unrecordedEntries >= (this.hasFreedFile ? 1 : RECORD_ENTRIES);
     if (!isWorthRecording || !isDue) return;
     this.hasFreedFile = false;
     this.recordedAt = now;
@@ -174,13 +174,13 @@ export class Retention {
   }
 
   /** Returns the seq of the first entry to keep if only whole files are trimmed. */
-  private firstByFiles(young: number): number {
+  private firstByFiles(firstByAge: number): number {
     const { bounds, view } = this.parts;
     let before = view.first;
     for (const { next, bytesAfter } of this.candidates) {
       const isBeyondEntries = bounds.entries !== null && view.head - next + 1 >= bounds.entries;
       const isBeyondBytes = bounds.bytes !== null && bytesAfter >= bounds.bytes;
-      if (isBeyondEntries || isBeyondBytes || next <= young) before = Math.max(before, next);
+      if (isBeyondEntries || isBeyondBytes || next <= firstByAge) before = Math.max(before, next);
     }
     return before;
   }
@@ -200,18 +200,22 @@ export class Retention {
    * Returns the seq of the first entry that RETENTION_AGE keeps. It also logs any change of the clock
    * warnings.
    */
-  private async firstYoung(): Promise<number> {
+  private async findFirstByAge(): Promise<number> {
     const { view, trace } = this.parts;
     if (this.expiry === null) return view.first;
-    const { young, warnings, isDamaged = false } = await this.expiry.judge(this.candidates.map(({ next }) => next - 1));
+    const {
+      young: firstByAge,
+      warnings,
+      isDamaged = false,
+    } = await this.expiry.judge(this.candidates.map(({ next }) => next - 1));
     const reason = warnings.join('; ');
-    if (reason !== this.reported.join('; ')) {
+    if (reason !== this.clockWarnings.join('; ')) {
       if (reason === '') trace('info', 'retention.clocks-ok', {});
       else trace('warn', 'retention.clock-fault', { reason });
     }
-    this.reported = warnings;
-    this.damaged = isDamaged ? young : null;
-    return young;
+    this.clockWarnings = warnings;
+    this.damaged = isDamaged ? firstByAge : null;
+    return firstByAge;
   }
 
   /**

@@ -28,7 +28,7 @@ export class VoterClocks {
    * The offsets when `time` last returned a time. Steps are measured against them, and a node that has no
    * offset here counts as having made no step.
    */
-  private reported: ReadonlyMap<string, number> = new Map();
+  private trustedOffsets: ReadonlyMap<string, number> = new Map();
   private step = 0;
 
   /** Records that the node's wall clock showed `time`. */
@@ -37,7 +37,9 @@ export class VoterClocks {
     const behindMs = (this.offsets.get(node) ?? Number.NEGATIVE_INFINITY) - offset;
     // Rounding and transit make a reading slightly late. Such a reading is ignored, because following it
     // would make the timestamps jitter.
-    if (behindMs < 0 || behindMs > 2 * RESOLUTION_MS) this.offsets.set(node, offset);
+    const isAhead = behindMs < 0;
+    const isFarBehind = behindMs > 2 * RESOLUTION_MS;
+    if (isAhead || isFarBehind) this.offsets.set(node, offset);
   }
 
   /**
@@ -73,9 +75,9 @@ export class VoterClocks {
     const offsetOf = ({ node }: Voter): number => this.offsets.get(node) ?? Number.NEGATIVE_INFINITY;
     const offset = majorityIndex(voters, offsetOf);
     if (!Number.isFinite(offset)) return null;
-    this.step = offset - majorityIndex(voters, (voter) => this.reported.get(voter.node) ?? offsetOf(voter));
+    this.step = offset - majorityIndex(voters, (voter) => this.trustedOffsets.get(voter.node) ?? offsetOf(voter));
     if (this.stepMs !== null) return null;
-    this.reported = new Map(this.offsets);
+    this.trustedOffsets = new Map(this.offsets);
     return now + offset;
   }
 

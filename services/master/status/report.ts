@@ -48,7 +48,9 @@ export class MasterReporter {
     const members = this.parts.members(now);
     const { head, commit, voters } = view;
     const acked = members.flatMap((member) => member.acked ?? []);
-    const oldestMs = this.oldest.appendedAt();
+    const oldestAppendedAt = this.oldest.appendedAt();
+    // `exposure` asks for the age of the oldest entry, but the two counts do not depend on it.
+    const { masterOnly, belowMajority } = exposure({ head, commit, acked, voters: voters.length, oldestMs: 0 });
     return {
       atMs: this.clock.timeOf(now),
       role: 'master',
@@ -67,8 +69,7 @@ export class MasterReporter {
       voters,
       quorum: health.quorum,
       closed: this.whyClosed(now, health),
-      // Only the counts of `exposure()` are used. In a report, `oldestMs` is a timestamp instead of an age.
-      exposure: { ...counted(exposure({ head, commit, acked, voters: voters.length, oldestMs: 0 })), oldestMs },
+      exposure: { masterOnly, belowMajority, oldestMs: oldestAppendedAt },
       members: members.map((member) => this.memberOf(member, now)),
       foreign: health.foreign.map(({ id, log }) => ({ id, log })),
       waiting: this.waiting(),
@@ -156,10 +157,6 @@ class OldestEntry {
         this.isReading = false;
       });
   }
-}
-
-function counted({ masterOnly, belowMajority }: ReturnType<typeof exposure>) {
-  return { masterOnly, belowMajority };
 }
 
 /** Returns the most serious of the messages in `/health`, or null if there is none. */

@@ -53,10 +53,10 @@ export class PeerWatch {
   private async run(): Promise<void> {
     const { signal } = this.ending;
     while (!signal.aborted) {
-      const hasEnded = await this.follow().catch(() => false);
+      const endedCleanly = await this.follow().catch(() => false);
       if (signal.aborted) return;
-      if (!hasEnded) this.options.changed(null);
-      await pause(hasEnded ? 0 : RETRY_MS, undefined, { signal }).catch(() => undefined);
+      if (!endedCleanly) this.options.changed(null);
+      await pause(endedCleanly ? 0 : RETRY_MS, undefined, { signal }).catch(() => undefined);
     }
   }
 

@@ -14,7 +14,7 @@ import { MASTER_STATUS, SECONDARY_STATUS } from '#node/health-fields';
 /** A master's report lists at most this many waiting requests. */
 export const WAITS_REPORTED_MAX = 50;
 
-const RUN = z.strictObject({ from: WHOLE, to: WHOLE });
+const SEQ_RANGE = z.strictObject({ from: WHOLE, to: WHOLE });
 const LIMIT = WHOLE.nullable();
 const NAMES = z.array(z.string());
 const RATE = z.number().min(0).max(1);
@@ -56,7 +56,9 @@ const COMMON = {
     .nullable()
     .describe('The master, which may be this node; null: none was heard lately.'),
   nodes: NAMES.describe('The nodes of the newest configuration, in no order.'),
-  cut: RUN.nullable().describe('The entries that were last truncated, both ends included; null: none since the start.'),
+  cut: SEQ_RANGE.nullable().describe(
+    'The entries that were last truncated, both ends included; null: none since the start.',
+  ),
   trouble: z.string().nullable().describe('What is wrong with this node, as a sentence; null: nothing.'),
   setup: SETUP.exactOptional().describe('Its release and settings. Older releases omit it.'),
   storage: STORAGE.exactOptional().describe('Older releases omit it.'),
@@ -69,7 +71,9 @@ const SECONDARY = z
     status: SECONDARY_STATUS.exclude(['degraded', 'full']).describe(
       'As in `/health`, with `ok` for `degraded` and `full`.',
     ),
-    buffered: z.array(RUN).describe('Out-of-order entries in the reorder buffer, as ranges with both ends included.'),
+    buffered: z
+      .array(SEQ_RANGE)
+      .describe('Out-of-order entries in the reorder buffer, as ranges with both ends included.'),
     isCatchingUp: z.boolean().describe('It is far behind, and fetches.'),
     duplicates: WHOLE.exactOptional().describe(
       'Entries discarded as duplicates since the start. Older releases omit it.',

@@ -29,12 +29,13 @@ const HOLDER = z.object({ holder: z.string().describe('The holder of the lease.'
 export const REDIRECTED_OPERATIONS: Operations = Object.fromEntries(
   Object.entries(MASTER_ROUTES).flatMap(([method, paths]) =>
     paths.map((path) => {
-      const name = /:(id|name|seq)/.exec(path)?.[1] as keyof typeof PATH_PARAMS | undefined;
+      const param = /:(id|name|seq)/.exec(path)?.[1] as keyof typeof PATH_PARAMS | undefined;
+      const releasesLease = method === 'delete' && param === 'name';
       const operation = {
         summary: 'Served by the master only',
         description: 'Redirects to the master.',
-        ...(name === undefined ? {} : { path: z.object({ [name]: PATH_PARAMS[name] }) }),
-        ...(method === 'delete' && name === 'name' && { query: HOLDER }),
+        ...(param === undefined ? {} : { path: z.object({ [param]: PATH_PARAMS[param] }) }),
+        ...(releasesLease && { query: HOLDER }),
         ...((method === 'post' || method === 'put') && { body: { 'application/json': z.looseObject({}) } }),
         responses: {},
         problems: [PROBLEM_KINDS.notMaster, PROBLEM_KINDS.noMaster],

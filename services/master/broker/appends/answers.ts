@@ -21,8 +21,10 @@ import { isShortString } from '../short-string';
 import { ENTRY_HEADERS } from './entry-headers';
 import { type AppendMessage, askedOf, isQueueOf } from './message';
 
-/** The number of headers that a rejected copy keeps, and the length to which it cuts each text. */
-const COPIED = { headersMax: 16, lengthMax: 1_000 };
+/** A rejected copy keeps at most this many of the original's headers. */
+const COPIED_HEADERS_MAX = 16;
+/** The header values of a rejected copy are cut to this many characters. */
+const VALUE_LENGTH_MAX = 1_000;
 /** amqplib encodes a message's properties in a buffer of this size. */
 const ENCODED_BYTES_MAX = 64 * 1024;
 /**
@@ -80,18 +82,18 @@ export function problemAnswer(problem: Problem): QueueAppendAnswer {
  * Shortens a header's value for the rejected copy. `rlog-headers` stays whole if its size is valid, so that
  * the message can be published again.
  */
-function copyOf(name: string, text: string): string {
-  const isKept = name === ENTRY_HEADERS.headers && Buffer.byteLength(text) <= HEADERS_BYTES_MAX;
-  return isKept ? text : text.slice(0, COPIED.lengthMax);
+function shortenedValue(name: string, text: string): string {
+  const staysWhole = name === ENTRY_HEADERS.headers && Buffer.byteLength(text) <= HEADERS_BYTES_MAX;
+  return staysWhole ? text : text.slice(0, VALUE_LENGTH_MAX);
 }
 
 /** Copies the headers of the append that fit into `bytesMax` bytes. */
 function copiedHeaders(headers: unknown, bytesMax: number): Readonly<Record<string, string>> {
-  const asked = Object.entries(askedOf(headers)).filter(([name]) => isShortString(name));
+  const appendHeaders = Object.entries(askedOf(headers)).filter(([name]) => isShortString(name));
   const copied: Record<string, string> = {};
   let left = bytesMax;
-  for (const [name, value] of asked.slice(0, COPIED.headersMax)) {
-    const text = copyOf(name, String(value));
+  for (const [name, value] of appendHeaders.slice(0, COPIED_HEADERS_MAX)) {
+    const text = shortenedValue(name, String(value));
     const bytes = HEADER_OVERHEAD_BYTES + Buffer.byteLength(name + text);
     if (bytes > left) continue;
     copied[name] = text;
@@ -115,19 +117,19 @@ export function moveTo(
   const reason = {
     status: problem.kind.status,
     problem: problem.kind.name,
-    detail: problem.detail.slice(0, COPIED.lengthMax),
+    detail: problem.detail.slice(0, VALUE_LENGTH_MAX),
   };
   const takenBytes = RESERVED_BYTES + Buffer.byteLength(reason.detail + JSON.stringify(user));
   const room = Math.min(publisher.frameBytesMax, ENCODED_BYTES_MAX) - takenBytes;
   const ids = idsOf({ messageId, correlationId });
-  const kept = {
+  const copyProperties = {
     ...ids,
     ...(isShortString(contentType) ? { contentType } : {}),
     headers: { ...copiedHeaders(properties.headers, room), ...ids.headers, ...user, ...reason },
     persistent: true,
     mandatory: true,
   };
-  return publisher.publish(rejectedQueue, content, kept);
+  return publisher.publish(rejectedQueue, content, copyProperties);
 }
 
 export async function answerOf(

@@ -45,9 +45,9 @@ export class AppendResponse implements UnitListener {
   /** The outcomes that have not been sent yet, by the number of their first unit. */
   private readonly ended = new Map<number, Ended>();
   /** Whether each unit is answered by a line of an NDJSON response. */
-  private readonly isLine: boolean;
+  private readonly isNdjson: boolean;
   /** The number of the first unit that has not been sent. */
-  private at = 0;
+  private nextUnit = 0;
   private failure: Error | null = null;
   /**
    * The master's epoch when the first unit ended. In a later epoch other entries may have the same seqs, so a
@@ -60,17 +60,14 @@ export class AppendResponse implements UnitListener {
     private readonly units: Units,
     private readonly master: MasterPort,
   ) {
-    this.isLine = units.requestHead.framing === 'separate' || units.requestHead.framing === 'lines';
+    this.isNdjson = units.requestHead.framing === 'separate' || units.requestHead.framing === 'lines';
   }
 
-  onOutcome(at: number, count: number, outcome: Outcome): void {
-    this.ended.set(at, {
-      count,
-      outcome,
-      response: this.units.lines.has(at) ? this.responseOf(at, outcome) : undefined,
-    });
-    if (this.isLine) this.epoch ??= this.master.reader.position().epoch;
-    if (at === this.at) this.wake?.();
+  onOutcome(unit: number, count: number, outcome: Outcome): void {
+    const isBulk = this.units.lines.has(unit);
+    this.ended.set(unit, { count, outcome, response: isBulk ? this.responseOf(unit, outcome) : undefined });
+    if (this.isNdjson) this.epoch ??= this.master.reader.position().epoch;
+    if (unit === this.nextUnit) this.wake?.();
   }
 
   failed(cause: unknown): void {
@@ -84,21 +81,21 @@ export class AppendResponse implements UnitListener {
    * cannot be read.
    */
   send(ctx: Context): Promise<void> {
-    return this.isLine ? this.sendLines(ctx) : this.sendWhole(ctx);
+    return this.isNdjson ? this.sendLines(ctx) : this.sendWhole(ctx);
   }
 
-  private responseOf(at: number, outcome: Outcome): UnitResponse {
-    const { units, master, isLine } = this;
-    const lines = units.lines.get(at);
+  private responseOf(unit: number, outcome: Outcome): UnitResponse {
+    const { units, master, isNdjson } = this;
+    const lines = units.lines.get(unit);
     if (!isSuccess(outcome)) return problemOfOutcome(outcome, committedAt(master), lines);
     // A client that sends `Rlog-Holds` gets the timestamp and resume token in the receipt of a bulk append.
     const isStamped = units.requestHead.holds !== undefined;
     const writer = units.requestHead.writer?.grant.name;
-    return receiptOf(outcome, { count: lines?.length, isStamped, writer, isLine }, master.reader);
+    return receiptOf(outcome, { count: lines?.length, isStamped, writer, isLine: isNdjson }, master.reader);
   }
 
   private get hasNext(): boolean {
-    return this.ended.has(this.at) || this.units.problems.has(this.at);
+    return this.ended.has(this.nextUnit) || this.units.problems.has(this.nextUnit);
   }
 
   /** Resolves when the next unit can be sent, or rejects if the master reports a failure first. */
@@ -120,7 +117,7 @@ export class AppendResponse implements UnitListener {
 
   private async sendLines(ctx: Context): Promise<void> {
     const text = await this.nextLines();
-    if (this.at === this.units.count)
+    if (this.nextUnit === this.units.count)
       return respondWithText(ctx, { status: 200, headers: ['Content-Type', NDJSON], text });
     ctx.status = 200;
     // Without `X-Accel-Buffering`, nginx would hold back the first receipts until the last unit has ended.
@@ -130,7 +127,7 @@ export class AppendResponse implements UnitListener {
 
   private async *linesAfter(first: Buffer): AsyncGenerator<Buffer> {
     yield first;
-    while (this.at < this.units.count) {
+    while (this.nextUnit < this.units.count) {
       // If the socket accepted every piece at once, this loop would never yield to the event loop.
       await nextTurn();
       yield await this.nextLines();
@@ -145,11 +142,12 @@ export class AppendResponse implements UnitListener {
     await this.untilNext();
     const texts: Buffer[] = [];
     for (let bytes = 0; this.hasNext && bytes < CHUNK_BYTES; ) {
-      const problem = this.units.problems.get(this.at);
-      if (problem !== undefined) this.at += 1;
+      const unit = this.nextUnit;
+      const problem = this.units.problems.get(unit);
+      if (problem !== undefined) this.nextUnit += 1;
       const text = problem
         ? Buffer.from(lineOf({ ...problem, members: { stored: false, ...problem.members } }))
-        : await this.linesOf(this.at, this.takeJoined());
+        : await this.linesOf(unit, this.takeJoined());
       texts.push(text);
       bytes += text.length;
     }
@@ -162,22 +160,28 @@ export class AppendResponse implements UnitListener {
    * so that one read of the store serves all their receipts.
    */
   private takeJoined(): Ended {
-    let joined = this.ended.get(this.at) as Ended;
-    for (let next: Ended | undefined = joined; ; ) {
-      this.ended.delete(this.at);
-      this.at += next.count;
-      next = this.ended.get(this.at);
+    let joined = this.takeNext();
+    for (;;) {
+      const next = this.ended.get(this.nextUnit);
       if (next === undefined || joined.count >= JOINED_LINES_MAX || !isRepeat(joined) || !isRepeat(next)) return joined;
       const { seq, w, acks } = joined.outcome;
       const later = next.outcome;
       if (later.first !== seq + 1 || later.w !== w || later.acks.join() !== acks.join()) return joined;
       joined = { count: joined.count + next.count, outcome: { ...joined.outcome, seq: later.seq } };
+      this.takeNext();
     }
   }
 
-  private async linesOf(at: number, { count, outcome, response: prebuilt }: Ended): Promise<Buffer> {
-    if (outcome.outcome === 'unresolved' && count > 1) return Buffer.from(this.unresolvedLines(at, count, outcome));
-    const response = prebuilt ?? this.responseOf(at, outcome);
+  private takeNext(): Ended {
+    const next = this.ended.get(this.nextUnit) as Ended;
+    this.ended.delete(this.nextUnit);
+    this.nextUnit += next.count;
+    return next;
+  }
+
+  private async linesOf(unit: number, { count, outcome, response: prebuilt }: Ended): Promise<Buffer> {
+    if (outcome.outcome === 'unresolved' && count > 1) return Buffer.from(this.unresolvedLines(unit, count, outcome));
+    const response = prebuilt ?? this.responseOf(unit, outcome);
     if ('kind' in response) return Buffer.from(lineOf(response).repeat(count));
     const { text } = await response;
     if (!prebuilt && outcome.outcome === 'acknowledged' && this.master.reader.position().epoch !== this.epoch)
@@ -190,11 +194,11 @@ export class AppendResponse implements UnitListener {
    * only the id of the last entry. The other ids are the client's, or are generated again from the reign and
    * the seq.
    */
-  private unresolvedLines(at: number, count: number, outcome: OutcomeOf<'unresolved'>): string {
+  private unresolvedLines(unit: number, count: number, outcome: OutcomeOf<'unresolved'>): string {
     const reign = parseGeneratedId(outcome.id)?.reign ?? '';
     return Array.from({ length: count }, (_, line) => {
       const seq = outcome.first + line;
-      const id = this.units.ids[at + line] ?? generatedId(reign, seq);
+      const id = this.units.ids[unit + line] ?? generatedId(reign, seq);
       return lineOf(problemOfOutcome({ ...outcome, seq, id }, committedAt(this.master)));
     }).join('');
   }

@@ -41,8 +41,11 @@ export class Units {
   /** The line numbers (from 1) of the entries of each bulk append, by unit number. */
   readonly lines = new Map<number, readonly number[]>();
   private readonly runs: UnitRun[] = [];
-  /** The last run, or null if it can take no further entries. `length` is its size in UTF-16 code units. */
-  private open: { readonly params: UnitParams; readonly entries: NewEntry[]; length: number } | null = null;
+  /**
+   * The run that the next single entry may join, or null if that entry must begin a new run. `length` is the
+   * size of the run's entries in UTF-16 code units.
+   */
+  private openRun: { readonly params: UnitParams; readonly entries: NewEntry[]; length: number } | null = null;
 
   constructor(
     readonly requestHead: RequestHead,
@@ -57,19 +60,19 @@ export class Units {
     if (isLarger(entry.message, bytesMax))
       return this.refuse(messageTooLarge(Buffer.byteLength(entry.message), bytesMax));
     const length = contentLength(entry);
-    let { open } = this;
+    let run = this.openRun;
     if (
-      open === null ||
-      !canShare(params, open.params) ||
-      open.entries.length === RUN_ENTRIES_MAX ||
-      open.length + length > RUN_LENGTH_MAX
+      run === null ||
+      !canShare(params, run.params) ||
+      run.entries.length === RUN_ENTRIES_MAX ||
+      run.length + length > RUN_LENGTH_MAX
     ) {
-      open = { params, entries: [], length: 0 };
-      this.open = open;
-      this.addRun(open, params, false);
+      run = { params, entries: [], length: 0 };
+      this.openRun = run;
+      this.addRun(run, params, false);
     }
-    open.entries.push(entry);
-    open.length += length;
+    run.entries.push(entry);
+    run.length += length;
     if (entry.id !== null) this.ids[this.count] = entry.id;
     this.count += 1;
   }
@@ -79,14 +82,14 @@ export class Units {
     const { writer } = this.requestHead;
     const entries = writer === undefined ? bulk.entries : yield* writer.admitUnit(bulk);
     if ('kind' in entries) return this.refuse(entries);
-    this.open = null;
+    this.openRun = null;
     this.addRun({ entries, checks: bulk.checks }, params, true);
     this.lines.set(this.count++, bulk.lines);
   }
 
   /** Adds a unit that is refused with this problem. */
   refuse(problem: Problem): void {
-    this.open = null;
+    this.openRun = null;
     this.problems.set(this.count++, problem);
   }
 
@@ -96,7 +99,7 @@ export class Units {
    */
   takeRuns(): readonly UnitRun[] {
     const runs = this.runs.splice(0);
-    this.open = null;
+    this.openRun = null;
     // The core never sees a refused line, but has to know of it to keep a fail-stop producer's requests in
     // order.
     if (this.requestHead.order === undefined || this.problems.size === 0) return runs;
