@@ -120,7 +120,8 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 
   /**
-   * Orders every node, including this one, to give up the damaged record at `index` unless it finds a copy.
+   * Orders every node, including this one, to abandon its damaged record at `index`, during a force. A node
+   * that finds no intact copy sets aside its log from that record's unit on.
    */
   abandon(index: number): void {
     const order = { type: 'abandon', ...this.sender, index } as const;

@@ -148,7 +148,8 @@ function idConflict({ seq }: OutcomeOf<'id-conflict'>): Problem {
 
 /**
  * Returns the problem for an id that belongs to an erased or trimmed entry. `erased` is set if the append
- * repeats earlier entries apart from their erased content, and holds the range of their seqs.
+ * looks like a retry, although the erased messages can no longer be compared. It holds the first and last seq
+ * of the earlier attempt.
  */
 function removedConflict({ seq, erased }: OutcomeOf<'id-conflict'>, lines: Lines): Problem {
   const detail = erased

@@ -29,7 +29,8 @@ export type Sliced<Result> = Generator<undefined, Result, void>;
 export type Task = Generator<undefined | Promise<void> | 'exclusive', void, void>;
 
 /**
- * The budget of a turn. It amounts to about 20 ms of work, or 60 ms if each entry needs an event of its own.
+ * The budget of a turn. It amounts to about 20 ms of work, or 60 ms if each entry reaches the core as a
+ * separate `append` event.
  */
 export const TURN_COST_MAX = 2_048;
 /**

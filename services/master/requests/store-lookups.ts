@@ -24,8 +24,8 @@ export class StoreLookups {
   /** The error of the latest failed read. It is reported to the clients whose answer is `unreadable`. */
   failure: unknown = null;
   /**
-   * True if `failure` occurred while an id was being checked, so that an earlier attempt may have been
-   * stored.
+   * True if `failure` occurred while an id was being checked. The master then cannot tell whether an earlier
+   * attempt has stored the entry.
    */
   private isIdUnknown = false;
   private readonly records: RecordBatcher;

@@ -8,9 +8,11 @@
  *
  * An operator's trim appends a trim record, which stays in the log for ever. Retention trims too often for
  * that, so it usually only moves the trim point in the hard state. It still writes a record now and then,
- * because ID_RETENTION needs one, and so do nodes of releases up to 0.3.0. The interval between those records
- * doubles up to a limit. It stays short while a disk is full, or while the expired ids that wait for a record
- * number at least ID_RETENTION and `EXPIRED_IDS_MIN`.
+ * because only a record makes the nodes forget *expired ids*: the ids of trimmed entries beyond ID_RETENTION.
+ * Nodes of releases up to 0.3.0 need the records too.
+ *
+ * The interval between those records doubles up to a limit. The shortest interval applies while a disk is
+ * full, or while many expired ids have piled up.
  */
 import type { Trace } from '#amqp/trace';
 import { type LogStore, StorageError } from '#storage/log-store';
@@ -127,7 +129,7 @@ export class Retention {
     }
   }
 
-  /** Trims as far as any limit asks for. `firstByAge` is the seq of the first entry that RETENTION_AGE keeps. */
+  /** Trims as far as any limit asks for. `firstByAge` is the first seq that RETENTION_AGE keeps. */
   private async trimTo(firstByAge: number): Promise<void> {
     const { view, trim } = this.parts;
     const byFiles = this.firstByFiles(firstByAge);

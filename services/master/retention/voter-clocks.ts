@@ -54,7 +54,8 @@ export class VoterClocks {
     peers: readonly string[],
     tie: 'earlier' | 'later',
   ): number {
-    // The median is used only if `own` is behind it, so it can be picked from the peers' clocks alone.
+    // `middle` is the median's position among all clocks, if `own` is sorted last. That assumption does no
+    // harm, because the median is used only if `own` is behind it.
     const descending = peers.flatMap((peer) => this.offsets.get(peer) ?? []).sort((a, b) => b - a);
     const middle = (tie === 'later' ? Math.floor : Math.ceil)(descending.length / 2);
     const median = now + (descending[middle] ?? Number.NEGATIVE_INFINITY);
@@ -73,6 +74,7 @@ export class VoterClocks {
   /** Returns the voters' time, or null if it has made a step or a majority has not been heard yet. */
   time(voters: readonly Voter[], now: number): number | null {
     const offsetOf = ({ node }: Voter): number => this.offsets.get(node) ?? Number.NEGATIVE_INFINITY;
+    // `majorityIndex` picks the highest value that a majority has reached. Here the values are clock offsets.
     const offset = majorityIndex(voters, offsetOf);
     if (!Number.isFinite(offset)) return null;
     this.step = offset - majorityIndex(voters, (voter) => this.trustedOffsets.get(voter.node) ?? offsetOf(voter));

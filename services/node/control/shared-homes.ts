@@ -1,7 +1,8 @@
 /**
- * Warns if a majority of the nodes has the same home broker (home-broker.ts). The loss of that broker would
- * stop appends until those nodes have reconnected. Each node that is at home names its broker in a header of
- * its heartbeats, and the master counts them.
+ * Warns if a majority of the nodes has the same *home broker*, the broker that a node prefers to connect to
+ * (home-broker.ts). The loss of that broker would stop appends until those nodes have reconnected. While a
+ * node is connected to its home broker, it names that broker in a header of its heartbeats. The master counts
+ * the names.
  */
 import { hostname } from 'node:os';
 import type { ConsumeMessage } from 'amqplib/callback_api';
@@ -9,7 +10,10 @@ import { majority } from '#protocol/write-concern';
 
 export const HOME_HEADER = 'rlog-home';
 
-/** Fewer brokers do not survive the loss of one, wherever the nodes are. */
+/**
+ * With fewer brokers or fewer nodes than this, the loss of one broker can stop appends wherever the nodes
+ * connect, so there is no warning.
+ */
 const BROKERS_MIN = 3;
 
 /**

@@ -27,7 +27,7 @@ interface PeerWatchOptions {
   readonly node: string;
   /** The URL of that node's HTTP adapter. */
   readonly url: string;
-  /** The `Authorization` header of the feed's clients. */
+  /** The `Authorization` header of the clients on whose behalf this node follows the other node. */
   readonly authorization: string | undefined;
   readonly ask: AskNode;
   /** Called with each change of the node's report, or with null if the node cannot be read. */

@@ -181,7 +181,7 @@ export type MasterReport = Described<typeof MASTER>;
 export type SecondaryReport = Described<typeof SECONDARY>;
 export type NodeReport = MasterReport | SecondaryReport;
 
-/** A node as its launcher sees it. */
+/** A node as its *launcher* sees it. The launcher is the process that runs the nodes of a local cluster. */
 export interface LaunchedNode {
   readonly id: string;
   readonly state: 'running' | 'paused' | 'stopped';

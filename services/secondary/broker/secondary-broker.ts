@@ -35,8 +35,8 @@ export interface SecondaryBrokerOptions extends ControlOptions {
 }
 
 /**
- * The callbacks of the adapter. The exclusive queue to which `locked` and `down` refer is this node's control
- * queue. If a callback throws, its delivery stays unsettled.
+ * The callbacks of the adapter. The inherited `locked` and `down` are about an exclusive queue, which for a
+ * secondary is its control queue (its inbox). If a callback throws, its delivery stays unsettled.
  */
 export interface SecondaryBrokerEvents extends AdapterEvents {
   /** The control queue is bound and consumed. No message arrives before this call. */
@@ -146,8 +146,8 @@ export class SecondaryBroker {
    * @param queue the name of the queue, or null for the master's lock queue
    */
   sendTo(queue: string | null, message: WireMessage): boolean {
-    // This node has told the master that it leaves. The master would take any later message for a sign of
-    // life, such as the ack of a write that ends late.
+    // By the time the adapter closes, this node has told the master that it leaves. A later message, such as
+    // the ack of a slow write, would make the master think that the node is back.
     if (this.isClosed) return false;
     const to = queue ?? this.options.topology.repliesQueue;
     return this.control.sendTo(to, withAnswerQueue(message, this.answers.name));

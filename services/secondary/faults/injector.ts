@@ -127,9 +127,9 @@ export class FaultInjector {
   }
 
   /**
-   * Hands the batch over after `delayMs`. A batch without entries waits only for the delayed batches before
-   * it. If control records were delayed too, the first append after a start would wait for their delay and
-   * then for its own.
+   * Hands the batch over after `delayMs`. A batch without entries gets no delay of its own, and only waits
+   * for the delayed batches before it. Otherwise the first append after a start would be delayed twice: once
+   * behind the master's control records, and once itself.
    */
   private delay(batch: FaultyDelivery): void {
     const { delayMs } = this.faults;

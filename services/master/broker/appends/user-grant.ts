@@ -36,10 +36,12 @@ export function authorize(
 }
 
 /**
- * Returns true if the master may check whether a message that it rejects is already in the log. The reply
- * could confirm a guess about another team's entry, so the sender needs the right to read the stream. A
- * redelivery is always checked: it may have been appended under earlier grants, and must not also reach the
- * rejected queue.
+ * Before the master rejects a message, it looks up whether an earlier delivery was appended. Returns true if
+ * that lookup is allowed.
+ *
+ * The reply reveals the result, so a sender could use it to test a guess about an entry that it may not read.
+ * The sender therefore needs the right to read the stream. A redelivery is always looked up: it may have been
+ * appended under earlier grants, and must not also reach the rejected queue.
  */
 export function mayLookUp(message: AppendMessage, { grants }: Authority): boolean {
   if (grants === undefined || message.fields?.redelivered === true) return true;
