@@ -146,8 +146,8 @@ export class SecondaryBroker {
    * @param queue the name of the queue, or null for the master's lock queue
    */
   sendTo(queue: string | null, message: WireMessage): boolean {
-    // By the time the adapter closes, this node has told the master that it leaves. A later message, such as
-    // the ack of a slow write, would make the master think that the node is back.
+    // A node that stops tells the master that it leaves, and then closes this adapter. A later message, such
+    // as the ack of a slow write, would make the master think that the node is back.
     if (this.isClosed) return false;
     const to = queue ?? this.options.topology.repliesQueue;
     return this.control.sendTo(to, withAnswerQueue(message, this.answers.name));

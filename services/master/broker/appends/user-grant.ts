@@ -36,11 +36,11 @@ export function authorize(
 }
 
 /**
- * Before the master rejects a message, it looks up whether an earlier delivery was appended. Returns true if
- * that lookup is allowed.
+ * Returns true if the master may look up whether an earlier delivery was appended, before it rejects a
+ * message.
  *
  * The reply reveals the result, so a sender could use it to test a guess about an entry that it may not read.
- * The sender therefore needs the right to read the stream. A redelivery is always looked up: it may have been
+ * The sender therefore needs the right to read the stream. A redelivery needs no such right: it may have been
  * appended under earlier grants, and must not also reach the rejected queue.
  */
 export function mayLookUp(message: AppendMessage, { grants }: Authority): boolean {
