@@ -89,9 +89,10 @@ function createCore(context: Context, late: Late) {
   reader.watch(() => leases.follow());
   const dispatch = (event: MasterEvent) => late().driver.dispatch(event);
   const clocks = new VoterClocks();
-  // A new entry is stamped with the median of the nodes' clocks if this node's clock is behind it. An even
-  // number of clocks has two middle ones, and either may be wrong. With RETENTION_AGE the later one is used,
-  // because a timestamp that is too early would make the entry expire early.
+  // New entries get this node's time, unless its clock lags behind the median of the nodes' clocks. They then
+  // get the median. An even number of clocks has two middle ones, and `tie` chooses between them. With
+  // RETENTION_AGE the later one is used, because a timestamp that is too early would make the entry expire
+  // early.
   const tie = (settings.retention?.ageMs ?? null) === null ? 'earlier' : 'later';
   const entryTime = () => clocks.stamp({ own: Date.now(), now: performance.now() }, view.members, tie);
   const tracing = MasterTracing.create(view, logger, topologyOf(settings.logName).entriesExchange);
@@ -191,6 +192,7 @@ function createReader(view: MasterView, { store, restart }: Context): StoreReade
     const logHead = phaseName === 'leader' ? head : null;
     return { first, lastInput, head, commit, epoch: epoch.epoch, log: outline.identity, logHead };
   };
+  // Describes this node's log if the master has heard of another log, and returns null otherwise.
   const foreign = () => {
     const { identity: log, head: lastSeq } = view;
     return log === null || view.anotherLog(performance.now()) === null ? null : { log, lastSeq };

@@ -63,13 +63,11 @@ export interface MasterPort {
   /** Returns the timeline of the entry, or null if none is kept for it. */
   history(seq: number): Biography | null;
   health(): MasterHealth;
-  /**
-   * Returns the URL of the master that leads while this one is a standby. Returns null if this master is no
-   * standby, or has heard no leader.
-   */
+  /** Returns only the URL from `leadingElsewhere`. */
   leaderUrl(): string | null;
   /**
-   * Returns the id and URL of the master that leads while this one is a standby, or null if there is none.
+   * Returns the id and URL of the master that leads while this one is a standby. Returns null if this master
+   * is not a standby, or has heard no leader.
    */
   leadingElsewhere(): { readonly node: string; readonly httpUrl: string } | null;
   /** Returns this node's part of `GET /state`. */

@@ -1,6 +1,6 @@
 /**
- * Traces appends on the master with OpenTelemetry. Each append gets a span from its request to its answer,
- * and so does each group that is stored and each batch that is published. The headers of a batch name its
+ * Traces appends on the master with OpenTelemetry. Each append gets a span from its request to its answer.
+ * Further spans cover the write of a group and the publishing of a batch. The headers of a batch name its
  * requests, so that the secondaries can continue their traces.
  *
  * This class only observes the steps of the core. The core knows nothing about tracing.

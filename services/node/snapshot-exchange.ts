@@ -2,8 +2,10 @@
  * Transfers snapshots of a store between nodes, in pieces.
  *
  * The receiver sets the pace. It requests a piece with `copy` once it has stored the previous one, and
- * repeats a request that gets no answer. The sender answers with `copied`. The receiver's core or repair
- * decides that a snapshot is needed, and later whether it is installed.
+ * repeats a request that gets no answer. The sender answers with `copied`.
+ *
+ * A node needs a snapshot when it lags behind a trim, or to repair a damaged store. The caller decides that,
+ * and later decides whether to install the snapshot.
  */
 import type { Logger } from 'pino';
 import { logEvent } from '#process/logger';
@@ -42,8 +44,9 @@ export class SnapshotExchange {
     heardAt: number;
   } | null = null;
   /**
-   * A piece is being stored, which for the last piece includes a check of the whole file. No other piece is
-   * requested or accepted meanwhile: `take` may have named another snapshot, which would overwrite the file.
+   * Whether a piece is being stored, which for the last piece includes a check of the whole file. No other
+   * piece is requested or accepted meanwhile. Otherwise `take` could switch to another snapshot, whose first
+   * piece would overwrite the file.
    */
   private isStoring = false;
   /**

@@ -33,8 +33,9 @@ export class LinkTrouble {
   }
 
   /**
-   * Clears all reasons, because the link has connected to a broker. If this broker's last failure came after
-   * it had accepted the connection, connecting proves nothing, and the reasons are kept.
+   * Records that the link has connected to a broker, which normally clears all reasons. They are kept if this
+   * broker also accepted the connection last time and failed afterwards, because connecting then proves
+   * nothing.
    */
   recordConnected(url: string): void {
     if (this.reasons.get(describeUrl(url))?.wasConnected !== true) this.clear();

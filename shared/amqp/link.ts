@@ -273,8 +273,8 @@ export class AmqpLink<Ready> implements Anchor {
     this.reportEnd(url, end);
     // A session that this side has closed is no reason to leave the broker.
     if (end.error.code !== 'closed' && anchorSession === null) brokers.turn();
-    // `quickMs` grows with the election timeout, and can exceed the first delays of the normal backoff. Quick
-    // retries therefore start with short delays, which grow up to `quickMs`.
+    // A role may derive `quickMs` from a long timeout, so it can exceed the first delays of the normal
+    // backoff. Quick retries therefore start with short delays, which grow up to `quickMs`.
     const delayMs = quickMs === null ? this.retryDelayMs() : Math.min(quickMs, RETRY.delayMsMin * this.failures);
     await pause(delayMs, this.stop.signal);
   }

@@ -1,6 +1,7 @@
 /**
- * Batches the acks of one channel, so that a single basic.ack with `multiple` covers many deliveries. The
- * delay is harmless, because the broker only limits the number of unacknowledged deliveries (basic.qos).
+ * Batches the acks of one channel, so that a single basic.ack with `multiple` covers many deliveries.
+ * Delaying an ack is harmless, because the broker only limits the number of unacknowledged deliveries
+ * (basic.qos).
  *
  * A delivery is *settled* when its consumer has finished with it. channel.ts later takes the settled
  * deliveries and sends their acks. A delivery that is settled before an older delivery gets an ack of its

@@ -91,8 +91,8 @@ export function readSingle(
   const { query, headerId } = requestParams;
   const inBody = bodyFaults(body);
   const faults = [...inBody, ...requestParams.faults];
-  // If only the entry's own fields are at fault, the parameters are valid. They are then still compared with
-  // the query, so that the client learns of those faults too.
+  // Parameters can be compared with the query only if they are valid. A fault in a field of the entry, such
+  // as `stream`, does not prevent that, so the client learns of both kinds of fault at once.
   if (query === null || !inBody.every(isEntryFieldFault)) return { faults };
   const given = body as NewEntry & BodyParams;
   const id = given.id ?? query.id ?? headerId ?? null;

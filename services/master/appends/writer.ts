@@ -93,8 +93,9 @@ export class Writer {
 }
 
 /**
- * Adds `stored` to the problem. It is unknown for an entry with an id, because an earlier attempt may have
- * been stored before the grant changed.
+ * Adds the field `stored` to the problem, which tells the client whether its entry is in the log. For an
+ * entry with an id the value is `unknown`, because an earlier attempt may have been stored before the grant
+ * changed.
  */
 function refusalOf(problem: Problem, entry: NewEntry | undefined): Problem {
   const fate = (entry?.id ?? null) === null ? { stored: false } : MAYBE_STORED_BEFORE;

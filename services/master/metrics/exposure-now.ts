@@ -7,7 +7,10 @@ import type { LogStore } from '#storage/log-store';
 import { type Exposure, exposure } from '../core/members/exposure';
 import type { MasterView } from '../core/view';
 
-/** Rejects with a `StorageError` if the oldest uncommitted entry cannot be read. */
+/**
+ * Rejects with a `StorageError` if the oldest uncommitted entry cannot be read.
+ * @param entryTime returns the current time by the clock that stamps new entries
+ */
 export async function exposureNow(
   view: Pick<MasterView, 'head' | 'commit' | 'voters' | 'outline'>,
   members: readonly { readonly acked: number | null }[],

@@ -1,6 +1,7 @@
 /**
- * Tracks each append, or wait for a write concern, until the core answers it or its client disconnects. It
- * tells the core when a request times out, and reports each finished append to the metrics.
+ * Tracks the requests that wait for the core's answer: appends, and requests that wait for the write concern
+ * of an existing entry. It tells the core when a request times out or its client disconnects, and reports
+ * each finished append to the metrics.
  */
 import { WAIT_MS_MAX } from '#http/wait-signal';
 import type { WriteConcern } from '#protocol/write-concern';

@@ -64,9 +64,9 @@ const RECEIPT_MEMBERS = z
   .meta({ id: 'ReceiptMembers', description: 'The members of all kinds of receipt.' });
 
 /**
- * Declares the members of all receipts, as optional ones, on each of `kinds`. OpenAPI cannot tie a response
- * to the request's media type, so generated clients get a union of all receipts. With every member declared
- * on each of them, `receipt.seq` compiles without narrowing.
+ * Adds the fields of all receipts to each of `kinds`, as optional fields. OpenAPI cannot tie a response to
+ * the request's media type, so generated clients get a union of all receipts. With every field declared on
+ * each of them, `receipt.seq` compiles without narrowing.
  */
 function receipt(kinds: z.ZodType): z.ZodType {
   return z.intersection(RECEIPT_MEMBERS, kinds);

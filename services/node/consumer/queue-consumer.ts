@@ -29,8 +29,8 @@ import { BoundedConsumer } from './bounded-consumer';
 import { PrefetchWindow } from './prefetch';
 
 /**
- * One delivery, which can be acknowledged (`settle`) or requeued once. Later calls do nothing, and neither do
- * calls after the channel has ended.
+ * One delivery, which can be acknowledged (`settle`) or requeued. Only the first such call has an effect, and
+ * only while the channel is open.
  *
  * The handle is also a `WaitingClient`, so work on a delivery stops like work for an HTTP client that has
  * left. The client "leaves" when the channel ends, because the broker then redelivers the message.

@@ -97,8 +97,8 @@ export function askNodesWith(certificate: ServerCertificateFiles | null, { reuse
 
 /** Sends the body until it ends, the connection fails, or the node refuses it by answering early. */
 function upload(body: Readable, outgoing: ClientRequest): void {
-  // An empty write sends the headers, so that the other node can refuse the request at once. It must be a
-  // buffer, so that the headers are encoded as Latin-1.
+  // An empty write sends the headers, so that the other node can refuse the request at once. With an empty
+  // string instead of a buffer, Node would encode the headers as UTF-8 and corrupt their non-ASCII bytes.
   if (body.readableLength === 0) outgoing.write(Buffer.alloc(0));
   body.pipe(outgoing);
   const discardRest = (): void => void body.unpipe(outgoing).resume();

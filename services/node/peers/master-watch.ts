@@ -19,9 +19,9 @@ const SILENT_MS_MAX = 5_000;
 /** A former master that answers no probe for this time is lost. */
 const FORMER_SILENT_MS_MAX = 1_500;
 /**
- * The time that a former master gets to answer, even if it answers probes. It knows more about its requests
- * than this node does, and after a transfer it answers them once the successor leads. The time is shorter
- * than the 5 s for which a shutdown waits for clients.
+ * The time that a former master gets to finish its requests, even if it answers probes. Waiting is
+ * worthwhile, because only that master knows their outcomes, and after a transfer it answers once the
+ * successor leads. The time is shorter than the 5 s for which a shutdown waits for clients.
  */
 const FORMER_MS_MAX = 3_000;
 
@@ -88,7 +88,8 @@ export class MasterWatch {
       const response = await ask(urlAt(url, '/livez'), { signal });
       if (response.resume().statusCode === 200) this.silentMs = 0;
     } catch (error) {
-      // A master at its limit of connections closes new ones, and still serves the others.
+      // A dropped probe is a sign of life if the master is still heard through the broker. A master at its
+      // connection limit closes new connections, but still serves the open ones.
       const isDropped = error instanceof Unanswered && error.isDropped;
       if (isDropped && status() === 'heard') this.silentMs = 0;
     }

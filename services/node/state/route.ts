@@ -55,7 +55,9 @@ function sendEvents(ctx: Context, feeds: StateFeeds, others: boolean): void {
   else feeds.follow(ctx.res, { authorization: ctx.headers.authorization, others });
 }
 
-/** The feeds of a node, one for each audience that watches. */
+/**
+ * The feeds of a node. Clients share a feed if they have the same `Audience`: the same token and `others`.
+ */
 class StateFeeds {
   private readonly feeds = new Map<string, StateFeed>();
 

@@ -7,9 +7,7 @@
  * those that clients declare would lack the argument.
  *
  * AMQP shows only the number of consumers. A lost consumer is counted until its broker returns, even after
- * the timeout, so the master waits for a fixed time at most. A queue without a leader reports no messages and
- * no consumers, just like an empty queue. The master then keeps waiting, because that answer proves nothing
- * and there is nothing to consume yet.
+ * the timeout, so the master waits for a consumer to disappear for `RETURNED_AFTER_MS` at most.
  */
 import type { QueueCounts } from '#amqp/channel';
 
@@ -37,6 +35,8 @@ export class FormerConsumer {
   judge({ messageCount, consumerCount }: QueueCounts, nowMs: number): 'gone' | 'unknown' | 'paused' {
     if (consumerCount === 0) {
       this.seenSinceMs = null;
+      // A queue without a leader reports no messages and no consumers, just like an empty queue. That answer
+      // proves nothing, and there is nothing to consume yet, so the master keeps waiting.
       return messageCount > 0 ? 'gone' : 'unknown';
     }
     this.seenSinceMs ??= nowMs;

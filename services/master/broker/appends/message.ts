@@ -118,5 +118,6 @@ const AMQP_NAMES: Readonly<Record<string, string>> = { id: 'message_id', ...ENTR
 /** Replaces the HTTP names of fields in a fault with the names of the AMQP properties and headers. */
 function inAmqpWords({ path, message }: RequestFault): RequestFault {
   const renamed = (field: string): string => AMQP_NAMES[field] ?? field;
+  // A fault's text can name a field too, as in "needs stream".
   return { path: renamed(path), message: message.replace(/(?<=^needs )\w+$/, renamed) };
 }

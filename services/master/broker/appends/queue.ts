@@ -1,10 +1,11 @@
 /**
  * Consumes the queue `<log>.appends` (APPEND_QUEUE) while the master accepts appends. Each delivery is an
- * append with the same ids, availability conditions and limits as over HTTP. intake.ts submits the
- * deliveries.
+ * append with the same ids, availability conditions and limits as over HTTP.
  *
- * The master polls its own readiness, and *opens* the queue (starts a consumer) when it is ready. It *closes*
- * the queue when the intake is over, or when the master is not ready and the intake holds no delivery.
+ * The master polls its own readiness, and *opens* the queue when it is ready: it starts a consumer, and an
+ * *intake* (intake.ts) that submits the consumer's deliveries in order. The master *closes* the queue when it
+ * is not ready and the intake holds no delivery. It also does so when the intake has ended, for example
+ * because a write failed.
  *
  * Closing ends the consumer's channel, and the broker redelivers the unsettled messages. A classic queue puts
  * them back in their original positions, but a quorum queue puts them behind the messages that were returned
@@ -62,6 +63,10 @@ interface AppendQueueOptions extends IntakeOptions {
  */
 interface QueueTraits {
   readonly isClassic: boolean;
+  /**
+   * Whether the broker may drop a message after a few redeliveries. That is assumed for any quorum queue that
+   * was not declared with this log's arguments.
+   */
   readonly hasDeliveryLimit: boolean;
 }
 

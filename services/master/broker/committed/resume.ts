@@ -14,6 +14,8 @@ import { judge, type LogShape, type NodePosition, parseResumePoint, type ResumeT
 /**
  * Returns the next seq to publish, which is the first retained seq if the stream has no entries. Returns null
  * if the stream has entries from a branch of the log that this node does not know yet.
+ * @param found the tokens of the messages at the stream's end
+ * @param here the position of this node's log
  */
 export function nextSeq(found: readonly ResumeToken[], here: NodePosition, outline: LogShape): number | null {
   const ofThisBranch = found.filter(({ log }) => log === here.log);
@@ -25,8 +27,9 @@ export function nextSeq(found: readonly ResumeToken[], here: NodePosition, outli
     isReset ||= verdict.verdict === 'reset';
     next = Math.max(next, verdict.from);
   }
-  // A reset means that the stream's end does not continue into this log. Readers can notice that only from a
-  // new message, so if there is no new entry, the last entry is published again.
+  // After a reset, the stream's last entry is not in this log, or the entry after it was trimmed. Readers can
+  // notice that only from a new message. So if there is no new entry, the log's last entry is published
+  // again.
   return isReset ? Math.max(here.first, Math.min(next, here.head)) : next;
 }
 

@@ -25,8 +25,8 @@ import { everyLine, FAULTS_EXPLAINED_MAX, lineOfValue, type ParsedLine, SLICE_LI
 export const BULK_LINES_MAX = 100_000;
 
 /**
- * `withoutHiddenClasses` leaves an entry with fewer headers than this alone, because so few headers take less
- * memory in an ordinary object than in a dictionary.
+ * With fewer headers than this, an ordinary object takes less memory than a dictionary (see
+ * `withoutHiddenClasses`).
  */
 const FEW_HEADERS = 4;
 
@@ -48,7 +48,10 @@ export interface BulkLines {
   readonly lines: readonly number[];
   /** The field is absent if the append has no checks. */
   readonly checks?: readonly Check[];
-  /** The size of the last line that stores a consumer's position (body-size.ts). Absent if no line does. */
+  /**
+   * The size of the last line that stores a consumer's position, which is exempt from the body's size limit
+   * (body-size.ts). Absent if there is no such line.
+   */
   readonly positionBytes?: number;
 }
 
@@ -146,7 +149,7 @@ class LineReader implements BulkLines {
   }
 
   private take(line: number, entry: NewEntry): void {
-    // Hidden classes do harm only in great numbers, so the entries of the first slice are not copied.
+    // Hidden classes do harm only in great numbers, so the entries of the first lines are spared the copy.
     this.entries.push(this.count < SLICE_LINES_MAX ? entry : withoutHiddenClasses(entry));
     this.lines.push(line);
     if (isLarger(entry.message, messageBytesMaxOf(entry, this.messageBytesMax))) this.largeLines.push(line);

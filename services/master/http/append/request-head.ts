@@ -29,7 +29,8 @@ type Framing = 'single' | 'bulk' | 'separate' | 'lines';
 export interface RequestHead extends RequestParams, Required<Pick<AppendParams, 'requestId' | 'order' | 'holds'>> {
   readonly framing: Framing;
   /**
-   * The faults of `Rlog-Order` and `Rlog-Holds`, and of an `Idempotency-Key` that comes with an NDJSON body.
+   * The header faults that the inherited `faults` does not include: those of `Rlog-Order` and `Rlog-Holds`,
+   * and an `Idempotency-Key` that comes with an NDJSON body.
    */
   readonly headerFaults: readonly RequestFault[];
   /** Whether the request has `Rlog-Import: true`, which relaxes the size limit (body-size.ts). */
