@@ -101,14 +101,14 @@ function createCore(context: Context, late: Late) {
 }
 
 function createRequests({ view, lookups, dispatch, tracing, entryTime }: Core, { settings }: Context, late: Late) {
-  const appends = new AppendMeter(settings.defaultWriteConcern);
+  const meter = new AppendMeter(settings.defaultWriteConcern);
   const pending = new PendingRequests(dispatch);
   const requests = new AppendRequests({
     next: () => pending.next(),
     tracing,
     lookups,
     entryTime,
-    meter: appends,
+    meter,
     dispatch,
     isConfirming: (request) => view.leadership?.reads.has(request) === true,
     situation: () => view.situation(performance.now()),
@@ -119,7 +119,7 @@ function createRequests({ view, lookups, dispatch, tracing, entryTime }: Core, {
     },
   });
   const operators = new OperatorRequests(pending, () => late().broker.confirmLock());
-  return { requests, operators, pending, appends };
+  return { requests, operators, pending, appends: meter };
 }
 
 function createBroker({ view, dispatch, tracing, clocks }: Core, context: Context, late: Late) {
@@ -232,8 +232,9 @@ function createQueueWatch(view: MasterView, { settings, logger }: Context): Queu
  */
 function coreSettings(settings: MasterSettings, store: LogStore): CoreSettings {
   const logId = namedLogId(settings);
-  const mode = settings.logId === 'new' || store.mayBootstrap ? 'new' : 'auto';
-  const bootstrap = settings.standby || logId !== null ? 'never' : mode;
+  const mustNotBootstrap = settings.standby || logId !== null;
+  const modeIfAllowed = settings.logId === 'new' || store.mayBootstrap ? 'new' : 'auto';
+  const bootstrap = mustNotBootstrap ? 'never' : modeIfAllowed;
   const { nodeId: node, retention } = settings;
   const idRetention = retention?.ids ?? null;
   return { ...settings, idRetention, node, store: store.storeId, bootstrap, logId, inMemory: isInMemory(store.kind) };

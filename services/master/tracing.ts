@@ -105,8 +105,8 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
     for (const effect of effects) this.beginSpans(effect);
   }
 
-  private noteAppended({ request, requestId: named }: Pick<Append, 'request' | 'requestId'>, last: number): void {
-    const requestId = named ?? null;
+  private noteAppended({ request, requestId: givenId }: Pick<Append, 'request' | 'requestId'>, last: number): void {
+    const requestId = givenId ?? null;
     const { epoch } = this.options.view.epoch;
     const append = this.appends.get(request);
     append?.span?.setAttribute('rlog.epoch', epoch);

@@ -115,7 +115,8 @@ export class SnapshotExchange {
       taking.offset = next;
       taking.askAt = now();
       taking.heardAt = now();
-      if (outline === null) return;
+      const isComplete = outline !== null;
+      if (!isComplete) return;
       // The transfer is over in any case. A core that refuses the snapshot asks for another one.
       this.taking = null;
       this.parts.taken(outline);

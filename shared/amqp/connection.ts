@@ -53,7 +53,7 @@ export class AmqpConnection {
 
   private constructor(
     model: Connection,
-    private readonly socket: AbortController,
+    private readonly socketAbort: AbortController,
     readonly name: string,
     private readonly onBlockedChange: (reason: string | null) => void,
   ) {
@@ -80,31 +80,31 @@ export class AmqpConnection {
     options: ConnectOptions,
     onBlockedChange: (reason: string | null) => void = () => undefined,
   ): Promise<AmqpConnection> {
-    const socket = new AbortController();
+    const socketAbort = new AbortController();
     const what = `cannot connect to ${describeUrl(options.url)}`;
     return new Promise((resolve, reject) => {
       const fail = (cause: unknown) => {
-        release();
-        socket.abort();
+        stopWatching();
+        socketAbort.abort();
         reject(amqpErrorOf(cause, { what, on: 'connecting' }));
       };
       const timer = setTimeout(() => fail(timeoutError(what, options.timeoutMs)), options.timeoutMs);
       const giveUp = () =>
         fail(new AmqpError('closed while connecting', { code: 'closed', blastRadius: 'connection' }));
-      const release = () => {
+      const stopWatching = () => {
         clearTimeout(timer);
         options.signal.removeEventListener('abort', giveUp);
       };
       options.signal.addEventListener('abort', giveUp, { once: true });
       if (options.signal.aborted) return giveUp();
-      const taken = (error: Error | null, model?: Connection) => {
+      const onDialed = (error: Error | null, model?: Connection) => {
         if (model === undefined || error !== null) return fail(error ?? new Error('no connection'));
-        const connection = new AmqpConnection(model, socket, options.name, onBlockedChange);
-        release();
+        const connection = new AmqpConnection(model, socketAbort, options.name, onBlockedChange);
+        stopWatching();
         resolve(connection);
       };
       try {
-        dial(options, socket.signal, taken);
+        dial(options, socketAbort.signal, onDialed);
       } catch (cause) {
         fail(cause);
       }
@@ -144,13 +144,13 @@ export class AmqpConnection {
   /** Ends the connection at once, without connection.close. */
   destroy(error: AmqpError): void {
     this.becomeEnded(error);
-    this.socket.abort();
+    this.socketAbort.abort();
   }
 
   private becomeEnded(cause: unknown): void {
     if (this.endReason !== null) return;
     this.endReason = amqpErrorOf(cause, { what: `${this.name}: connection ended`, on: 'connection' });
-    setTimeout(() => this.socket.abort(), LINGER_MS).unref();
+    setTimeout(() => this.socketAbort.abort(), LINGER_MS).unref();
     if (this.blockedReason !== null) this.becomeBlocked(null);
     this.resolveEnded(this.endReason);
   }
@@ -178,7 +178,7 @@ function timeoutError(what: string, timeoutMs: number): AmqpError {
 function dial(
   options: ConnectOptions,
   signal: AbortSignal,
-  taken: (error: Error | null, model?: Connection) => void,
+  onDialed: (error: Error | null, model?: Connection) => void,
 ): void {
   const socketOptions = {
     timeout: options.timeoutMs,
@@ -188,7 +188,7 @@ function dial(
     signal,
     ...(options.ca === null ? {} : { ca: options.ca }),
   };
-  connect(withHeartbeat(options.url, options.heartbeatS), socketOptions, taken);
+  connect(withHeartbeat(options.url, options.heartbeatS), socketOptions, onDialed);
 }
 
 function withHeartbeat(address: string, heartbeatS: number): string {

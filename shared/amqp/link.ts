@@ -145,8 +145,8 @@ export class AmqpLink<Ready> implements Anchor {
    * session.
    */
   private stopWaiting: () => void = () => undefined;
-  /** The anchor's session at the last attempt to connect. The link borrows it only if it equals `session`. */
-  private borrowed: AmqpSession | null = null;
+  /** The anchor's session at the last attempt to connect, or null without an anchor. */
+  private anchorSession: AmqpSession | null = null;
   private readonly waitingForUp = new Set<() => void>();
   private readonly reasons = new LinkTrouble();
   /** The number of failed attempts since the last stable session. */
@@ -157,7 +157,7 @@ export class AmqpLink<Ready> implements Anchor {
    * The phase and error code of the last failure, or null once it is resolved. A repeat is logged at debug
    * level.
    */
-  private lastFailure: string | null = null;
+  private lastFailure: { readonly phase: SessionEnd['phase']; readonly code: AmqpError['code'] } | null = null;
   /** The reason that was last passed to the role's `troubleChanged`. */
   private toldTrouble: string | null = null;
   private stableTimer: NodeJS.Timeout | null = null;
@@ -210,7 +210,7 @@ export class AmqpLink<Ready> implements Anchor {
 
   /** Whether the session is the anchor's. In that case, `close` ends the anchor's session too. */
   get isBorrowing(): boolean {
-    return this.session !== null && this.session === this.borrowed;
+    return this.session !== null && this.session === this.anchorSession;
   }
 
   async whenUp(signal: AbortSignal): Promise<AnchorSession | null> {
@@ -258,21 +258,21 @@ export class AmqpLink<Ready> implements Anchor {
    */
   private async runAttempt(): Promise<void> {
     const { brokers, anchor = null } = this.options;
-    const anchorSession = anchor === null ? null : await anchor.whenUp(this.stop.signal);
+    const anchorUp = anchor === null ? null : await anchor.whenUp(this.stop.signal);
     if (this.stop.signal.aborted) return;
     brokers.reload(this.role.trace);
-    const url = anchorSession === null ? brokers.current : brokers.withCurrentCredentials(anchorSession.url);
-    const end = await this.runSession(url, anchorSession?.session ?? null);
+    const url = anchorUp === null ? brokers.current : brokers.withCurrentCredentials(anchorUp.url);
+    const end = await this.runSession(url, anchorUp?.session ?? null);
     if (this.stop.signal.aborted) return;
     // The anchor reports its own end, and has its own backoff.
-    if (anchorSession?.session.isOpen === false) return;
+    if (anchorUp?.session.isOpen === false) return;
     const mayRetryQuickly = this.quickRetries < QUICK_RETRIES && !SETTINGS_CODES.has(end.error.code);
     const quickMs = mayRetryQuickly ? (this.role.quickRetryMs?.() ?? null) : null;
     if (quickMs !== null) this.quickRetries += 1;
     this.failures += 1;
     this.reportEnd(url, end);
     // A session that this side has closed is no reason to leave the broker.
-    if (end.error.code !== 'closed' && anchorSession === null) brokers.turn();
+    if (end.error.code !== 'closed' && anchorUp === null) brokers.turn();
     // A role may derive `quickMs` from a long timeout, so it can exceed the first delays of the normal
     // backoff. Quick retries therefore start with short delays, which grow up to `quickMs`.
     const delayMs = quickMs === null ? this.retryDelayMs() : Math.min(quickMs, RETRY.delayMsMin * this.failures);
@@ -286,7 +286,8 @@ export class AmqpLink<Ready> implements Anchor {
    */
   private retryDelayMs(): number {
     const rounds = this.roundsOf(this.failures - this.quickRetries);
-    return retryDelayMs(this.options.retry ?? RETRY, Number.isInteger(rounds) ? rounds : 1, Math.random());
+    const isRoundComplete = Number.isInteger(rounds);
+    return retryDelayMs(this.options.retry ?? RETRY, isRoundComplete ? rounds : 1, Math.random());
   }
 
   /** Converts failures to rounds through the addresses. The result is a fraction in the middle of a round. */
@@ -299,18 +300,18 @@ export class AmqpLink<Ready> implements Anchor {
    * Connects, sets up a session and waits for its end. Returns the phase and reason of the end, and never
    * rejects.
    */
-  private async runSession(url: string, anchored: AmqpSession | null): Promise<SessionEnd> {
+  private async runSession(url: string, anchorSession: AmqpSession | null): Promise<SessionEnd> {
     let session: AmqpSession;
     try {
-      session = await this.connect(url, anchored);
+      session = await this.connect(url, anchorSession);
     } catch (error) {
       return { phase: 'connecting', error: amqpErrorOf(error, { what: 'connecting', on: 'connecting' }) };
     }
     this.session = session;
     this.url = url;
     const end = (): void => session.end(closedHere());
-    anchored?.signal.addEventListener('abort', end);
-    if (this.stop.signal.aborted || anchored?.isOpen === false) end();
+    anchorSession?.signal.addEventListener('abort', end);
+    if (this.stop.signal.aborted || anchorSession?.isOpen === false) end();
     else this.reportConnected(url, session);
     const leaving = new AbortController();
     this.stopWaiting = () => leaving.abort();
@@ -319,19 +320,19 @@ export class AmqpLink<Ready> implements Anchor {
     // The anchor's session outlives this link. A leftover listener on that session, or a wait for its
     // `ended`, would keep the link's role in memory.
     await eitherAborts(session.signal, leaving.signal);
-    anchored?.signal.removeEventListener('abort', end);
+    anchorSession?.signal.removeEventListener('abort', end);
     const error = session.signal.aborted ? await session.ended : closedHere();
     this.session = null;
     this.becomeDown(error);
     return { phase, error };
   }
 
-  private async connect(url: string, anchored: AmqpSession | null): Promise<AmqpSession> {
+  private async connect(url: string, anchorSession: AmqpSession | null): Promise<AmqpSession> {
     const { connections, purpose = 'publish' } = this.options;
-    this.borrowed = anchored;
-    if (connections === 0 && anchored !== null) return anchored;
+    this.anchorSession = anchorSession;
+    if (connections === 0 && anchorSession !== null) return anchorSession;
     const first = this.dial(url, purpose, (reason) => this.call(() => this.reportBlocked(reason)));
-    const publish = await first.catch((error: unknown) => this.fallBackTo(error, anchored));
+    const publish = await first.catch((error: unknown) => this.fallBackTo(error, anchorSession));
     if (publish instanceof AmqpSession) return publish;
     if (connections === 1) return new AmqpSession(publish, publish);
     try {
@@ -381,13 +382,13 @@ export class AmqpLink<Ready> implements Anchor {
    */
   private clearTroubleWhenStable(): void {
     const isResolved = this.toldTrouble === null || !this.wasFailureOfSettings;
-    const settle = () => {
+    const clearTrouble = () => {
       this.lastFailure = null;
       this.reasons.clear();
       this.tellTrouble(null);
     };
-    if (isResolved) settle();
-    else this.stableTimer = setTimeout(settle, STABLE_AFTER_MS);
+    if (isResolved) clearTrouble();
+    else this.stableTimer = setTimeout(clearTrouble, STABLE_AFTER_MS);
   }
 
   private becomeDown(error: AmqpError): void {
@@ -415,7 +416,7 @@ export class AmqpLink<Ready> implements Anchor {
 
   /** Whether the broker's settings caused the last failure. */
   private get wasFailureOfSettings(): boolean {
-    return SETTINGS_CODES.has(this.lastFailure?.split(' ').at(-1) ?? '');
+    return this.lastFailure !== null && SETTINGS_CODES.has(this.lastFailure.code);
   }
 
   private reportConnected(url: string, session: AmqpSession): void {
@@ -430,7 +431,7 @@ export class AmqpLink<Ready> implements Anchor {
       elapsedMs: Math.round(performance.now() - this.changedAtMs),
       attempts: this.failures + 1,
     };
-    const repeated = this.lastFailure?.startsWith('setting up') ?? false;
+    const repeated = this.lastFailure?.phase === 'setting up';
     this.role.trace(repeated ? 'debug' : 'info', 'broker.connected', facts);
   }
 
@@ -442,12 +443,12 @@ export class AmqpLink<Ready> implements Anchor {
   }
 
   private reportEnd(url: string, { phase, error }: SessionEnd): void {
-    const failure = `${phase} ${error.code}`;
+    const isRepeat = this.lastFailure?.phase === phase && this.lastFailure.code === error.code;
     // The list may name brokers that are not deployed, as in compose.yaml. A host name that does not resolve
     // therefore causes a warning only if it completes a round of failures.
     const isSkipped = isUnresolved(error) && !Number.isInteger(this.roundsOf(this.failures));
-    const level = isSkipped || failure === this.lastFailure ? 'debug' : 'warn';
-    if (!isSkipped) this.lastFailure = failure;
+    const level = isSkipped || isRepeat ? 'debug' : 'warn';
+    if (!isSkipped) this.lastFailure = { phase, code: error.code };
     if (error.code !== 'closed') {
       this.reasons.recordFailure(url, { text: error.message, wasConnected: phase !== 'connecting' });
       this.tellTrouble(this.reasons.text);

@@ -8,8 +8,7 @@
  * own, because `multiple` would include the older one.
  */
 
-/** The acks that are due. */
-interface Answers {
+interface DueAcks {
   /**
    * The tag to acknowledge with `multiple`, or 0 if there is none. No delivery up to this tag is unsettled.
    */
@@ -43,7 +42,7 @@ export class Settlements {
   }
 
   /** Returns the acks that are due, and forgets their deliveries. */
-  take(): Answers {
+  take(): DueAcks {
     const [oldest = Number.POSITIVE_INFINITY] = this.unsettled;
     const upTo = this.settled.reduce((highest, tag) => (tag < oldest ? Math.max(highest, tag) : highest), 0);
     const single = this.settled.filter((tag) => tag > oldest);

@@ -49,8 +49,8 @@ export async function receiptOf(outcome: Success, form: ReceiptForm, reader: Log
   const { first, seq } = outcome;
   const { count, isLine = false } = form;
   const status = outcome.outcome === 'trimmed' || outcome.repeated ? 200 : 201;
-  const textOf = (members: object): string =>
-    isLine ? `${JSON.stringify(members).slice(0, -1)},"status":${status}}\n` : JSON.stringify(members);
+  const textOf = (fields: object): string =>
+    isLine ? `${JSON.stringify(fields).slice(0, -1)},"status":${status}}\n` : JSON.stringify(fields);
   if (outcome.outcome === 'trimmed') {
     const entries = count === undefined ? { seq, id: outcome.id } : { first, last: seq, count };
     const text = Buffer.from(textOf({ ...entries, trimmed: true, compared: outcome.compared }));
@@ -58,13 +58,16 @@ export async function receiptOf(outcome: Success, form: ReceiptForm, reader: Log
   }
   const { w, acks } = outcome;
   if (count === undefined) {
-    const text = await storedEntries(outcome, `,${textOf({ w, acks }).slice(1)}`, reader);
+    const afterOpeningBrace = textOf({ w, acks }).slice(1);
+    const text = await storedEntries(outcome, `,${afterOpeningBrace}`, reader);
     return { status, headers: ['Location', `/messages/${seq}`, ...JSON_TYPE], text };
   }
   const epoch = reignRunAt(reader.outline, seq)?.epoch;
   const versions = outcome.versions && Object.fromEntries(outcome.versions);
   const { ts, token }: Stamp = form.isStamped ? await stampOf(seq, reader) : {};
-  const writer = form.isStamped && !outcome.repeated && reader.outline.format !== 2 ? form.writer : undefined;
+  // This request set no writer if it repeats an earlier append, or if the log (format 2) stores no headers.
+  const reportsWriter = form.isStamped && !outcome.repeated && reader.outline.format !== 2;
+  const writer = reportsWriter ? form.writer : undefined;
   const range = { first, last: seq, count, versions, w, acks, ts, token, writer, epoch: isLine ? epoch : undefined };
   const headers = ['Location', `/messages?from=${first}&limit=${count}`, 'Rlog-Position', `${seq}:${epoch}`];
   return { status, headers: headers.concat(JSON_TYPE), text: Buffer.from(textOf(range)) };

@@ -96,8 +96,8 @@ export function readSingle(
   if (query === null || !inBody.every(isEntryFieldFault)) return { faults };
   const given = body as NewEntry & BodyParams;
   const id = given.id ?? query.id ?? headerId ?? null;
-  if ((query.id ?? id) !== id || (headerId ?? id) !== id)
-    faults.push({ path: 'id', message: `${SAME_RULE}: body, query and the header ${ID_HEADER}` });
+  const idsDiffer = (query.id ?? id) !== id || (headerId ?? id) !== id;
+  if (idsDiffer) faults.push({ path: 'id', message: `${SAME_RULE}: body, query and the header ${ID_HEADER}` });
   const params = paramsOf(given, requestParams, faults);
   return faults.length > 0 ? { faults } : { entry: newEntryOf(given, id), params };
 }

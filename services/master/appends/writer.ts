@@ -62,17 +62,16 @@ export class Writer {
    */
   *admitUnit({ entries, checks = [] }: Unit): Sliced<NewEntry[] | Problem> {
     const denied = checks.find(({ stream }) => !covers(this.grant.read, stream));
-    const refuse = (problem: Problem): Problem =>
-      refusalOf(
-        problem,
-        entries.find(({ id }) => id !== null),
-      );
+    const refuse = (problem: Problem): Problem => {
+      const entryWithId = entries.find(({ id }) => id !== null);
+      return refusalOf(problem, entryWithId);
+    };
     if (denied !== undefined) return refuse(this.denied(`read the stream "${denied.stream}"`));
     const admitted: NewEntry[] = [];
     for (const given of entries) {
-      const entry = this.admit(given);
-      if ('kind' in entry) return refuse(entry);
-      if (admitted.push(entry) % SLICE_ENTRIES_MAX === 0) yield;
+      const entryOrProblem = this.admit(given);
+      if ('kind' in entryOrProblem) return refuse(entryOrProblem);
+      if (admitted.push(entryOrProblem) % SLICE_ENTRIES_MAX === 0) yield;
     }
     return admitted;
   }

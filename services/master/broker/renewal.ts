@@ -67,7 +67,7 @@ export class QueueRenewal {
   noteRefused(batch: PublishBatch): Promise<void> {
     this.refusedSinceMs ??= performance.now();
     if (performance.now() - this.refusedSinceMs < REFUSED_MS_MAX) return Promise.resolve();
-    return this.renewAll(batch);
+    return this.ensureRenewal(batch);
   }
 
   /**
@@ -77,12 +77,13 @@ export class QueueRenewal {
   private async becomeSilent(oldest: PublishBatch): Promise<void> {
     this.silence = null;
     if (!this.session.isOpen) return;
-    if (this.session.publish.isBlocked) return this.noteWaiting(oldest, { answered: true });
-    await Promise.allSettled([this.renewAll(oldest)]);
+    if (this.session.publish.isBlocked) return this.noteWaiting(oldest, { answered: false });
+    await Promise.allSettled([this.ensureRenewal(oldest)]);
     this.session.end(silenceError(oldest));
   }
 
-  private renewAll(batch: PublishBatch): Promise<void> {
+  /** Starts a renewal, or joins the renewal that is running. */
+  private ensureRenewal(batch: PublishBatch): Promise<void> {
     this.running ??= this.renewRefusing(batch).finally(() => {
       this.running = null;
       this.refusedSinceMs = null;

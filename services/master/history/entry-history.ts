@@ -41,6 +41,11 @@ interface Observed {
 
 type View = Pick<MasterView, 'leadership' | 'lastSeq' | 'head' | 'commit' | 'ackedBy'>;
 
+/** The core pauses a large append with a `load` effect that names no records. */
+function pausesLargeAppend(effect: MasterEffect): boolean {
+  return effect.do === 'load' && effect.indexes.length === 0;
+}
+
 /** The advances of each stage during one leadership. */
 class Positions {
   readonly received: Milestones;
@@ -54,9 +59,9 @@ class Positions {
   /** The last seq of each batch that waits for the broker's confirm, by batch id. */
   readonly unconfirmed = new Map<number, number>();
 
-  /** @param before the seq of the log's last entry when the leadership began */
+  /** @param startSeq the seq of the log's last entry when the leadership began */
   constructor(
-    readonly before: number,
+    readonly startSeq: number,
     private readonly capacity: number,
   ) {
     this.received = new Milestones(capacity);
@@ -106,9 +111,9 @@ export class EntryHistory {
    * leadership.
    */
   of(seq: number): Biography | null {
-    const { received, requestIds, stored, published, confirmed, committed, acked, before } = this.positions;
+    const { received, requestIds, stored, published, confirmed, committed, acked, startSeq } = this.positions;
     const receivedAt = received.timeOf(seq);
-    if (receivedAt === null || seq <= before || seq <= received.last - this.capacity) return null;
+    if (receivedAt === null || seq <= startSeq || seq <= received.last - this.capacity) return null;
     const since = (milestones: Milestones): number | null => {
       const at = milestones.timeOf(seq);
       return at === null ? null : Math.round(at - receivedAt);
@@ -133,11 +138,11 @@ export class EntryHistory {
   }
 
   private recordReceived({ now, event, out }: Observed, lastSeq: number): void {
-    if (event.type === 'append' && out.some((effect) => effect.do === 'load' && effect.indexes.length === 0))
+    if (event.type === 'append' && out.some(pausesLargeAppend))
       this.paused = { request: event.request, requestId: event.requestId };
-    const { received, requestIds, before } = this.positions;
+    const { received, requestIds, startSeq } = this.positions;
     if (lastSeq < received.last) received.forgetAfter(lastSeq);
-    if (lastSeq === before) return;
+    if (lastSeq === startSeq) return;
     const slot = received.reach(lastSeq, now);
     if (slot >= 0) requestIds[slot] = this.requestIdOf(event);
   }

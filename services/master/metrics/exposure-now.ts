@@ -18,8 +18,9 @@ export async function exposureNow(
   entryTime: () => number,
 ): Promise<Exposure> {
   const { head, commit, voters } = view;
-  const oldest = commit < head ? view.outline.indexOf(commit + 1) : null;
-  const records = oldest === null ? [] : await store.read(oldest, { to: oldest, maxBytes: 1, maxRecords: 1 });
+  const oldestIndex = commit < head ? view.outline.indexOf(commit + 1) : null;
+  const records =
+    oldestIndex === null ? [] : await store.read(oldestIndex, { to: oldestIndex, maxBytes: 1, maxRecords: 1 });
   const appendedAt = records.map(({ bytes }) => Date.parse(entryOf(bytes).ts));
   const oldestMs = Math.max(0, ...appendedAt.map((at) => entryTime() - at));
   return exposure({

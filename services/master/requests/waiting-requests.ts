@@ -75,8 +75,8 @@ export class WaitingRequests {
   }
 
   get oldestArrival(): number | undefined {
-    const [oldest = -1] = this.waiting.keys();
-    return this.arrivedAt(oldest) ?? undefined;
+    const [oldest] = this.waiting.values();
+    return oldest?.startedAt;
   }
 
   has(request: number): boolean {

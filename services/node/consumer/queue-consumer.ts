@@ -150,16 +150,16 @@ export class QueueConsumer {
   }
 
   private launch(session: AmqpSession): void {
-    const run = { channel: null };
-    this.current = run;
-    this.run(session, run).catch((error: unknown) => this.events.callbackThrew(error));
+    const consumption = { channel: null };
+    this.current = consumption;
+    this.keepConsuming(session, consumption).catch((error: unknown) => this.events.callbackThrew(error));
   }
 
-  private async run(session: AmqpSession, run: { channel: AmqpChannel | null }): Promise<void> {
-    for (let attempt = 1; this.current === run; attempt += 1) {
+  private async keepConsuming(session: AmqpSession, consumption: { channel: AmqpChannel | null }): Promise<void> {
+    for (let attempt = 1; this.current === consumption; attempt += 1) {
       const startedMs = performance.now();
-      const error = await this.consumeOnce(session, run);
-      if (this.current !== run || !session.isOpen) return;
+      const error = await this.consumeOnce(session, consumption);
+      if (this.current !== consumption || !session.isOpen) return;
       if (error.code === 'missing') return this.becomeMissing();
       if (performance.now() - startedMs >= STABLE_AFTER_MS) attempt = 1;
       const level = attempt === 1 ? 'warn' : 'debug';
@@ -172,12 +172,12 @@ export class QueueConsumer {
   }
 
   /** Consumes on a new channel, and resolves with the reason why that ended. Never rejects. */
-  private async consumeOnce(session: AmqpSession, run: { channel: AmqpChannel | null }): Promise<AmqpError> {
+  private async consumeOnce(session: AmqpSession, consumption: { channel: AmqpChannel | null }): Promise<AmqpError> {
     try {
       const channel = await session.openChannel('consume', this.options.queue);
-      run.channel = channel;
+      consumption.channel = channel;
       // The consumption may have been stopped while the channel was opening.
-      if (this.current !== run) await channel.close(CLOSE_TIMEOUT_MS);
+      if (this.current !== consumption) await channel.close(CLOSE_TIMEOUT_MS);
       else await this.consumeOn(channel);
       return await channel.ended;
     } catch (error) {

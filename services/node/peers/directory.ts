@@ -13,18 +13,18 @@ export class NodeDirectory {
   private readonly urls = new Map<string, string>();
   /** This node's own address as a report has named it, or '' until one has. */
   private ownUrl = '';
-  private readonly reachedAt: ReadonlyMap<string, string>;
+  private readonly peerUrls: ReadonlyMap<string, string>;
 
   /**
    * @param self the id of this node, which is not listed in `nodes`
-   * @param reachedAt the addresses of PEER_URLS by node id. This node uses them in place of the announced
+   * @param peerUrls the addresses of PEER_URLS by node id. This node uses them in place of the announced
    * ones.
    */
   constructor(
     readonly self: string,
-    reachedAt: Readonly<Record<string, string>> = {},
+    peerUrls: Readonly<Record<string, string>> = {},
   ) {
-    this.reachedAt = new Map(Object.entries(reachedAt));
+    this.peerUrls = new Map(Object.entries(peerUrls));
   }
 
   /**
@@ -33,7 +33,7 @@ export class NodeDirectory {
    */
   urlOf(node: string): string | null {
     const announced = this.urls.get(node) ?? null;
-    return announced === null ? null : (this.reachedAt.get(node) ?? announced);
+    return announced === null ? null : (this.peerUrls.get(node) ?? announced);
   }
 
   /**
@@ -42,7 +42,9 @@ export class NodeDirectory {
    */
   nodeAt(url: string): string | null {
     const serving = [[this.self, this.ownUrl] as const, ...this.urls].filter(([, base]) => isBelow(url, base));
-    return serving.sort(([, a], [, b]) => basePathIn(b).length - basePathIn(a).length)[0]?.[0] ?? null;
+    const longestFirst = serving.sort(([, a], [, b]) => basePathIn(b).length - basePathIn(a).length);
+    const [node = null] = longestFirst[0] ?? [];
+    return node;
   }
 
   /** Removes the base path of a node's PUBLIC_URL from a path in one of that node's responses. */
@@ -62,7 +64,8 @@ export class NodeDirectory {
     if (report.role !== 'master') return;
     for (const { id, httpUrl } of report.members) if (httpUrl !== null) this.put(id, httpUrl);
     // Only the master that leads knows which nodes have been removed.
-    if (leader?.httpUrl !== report.httpUrl) return;
+    const isFromLeader = leader?.httpUrl === report.httpUrl;
+    if (!isFromLeader) return;
     for (const node of this.nodes) if (!nodes.includes(node) && node !== leader.node) this.urls.delete(node);
   }
 

@@ -47,13 +47,17 @@ export function headerFaults(headers: Headers): readonly RequestFault[] {
   if (TOO_DEEP_HEADER in headers)
     return [{ path: '', message: `the headers are nested deeper than ${JSON_DEPTH_MAX} levels` }];
   const unknown = Object.keys(headers).filter((name) => hasPrefix(name) && !NAMES.includes(name));
-  const replaced = NAMES.filter(
-    (name) => name in headers && JSON.stringify([decoded(headers[name])]).includes('\ufffd'),
-  );
+  const notUtf8 = NAMES.filter((name) => name in headers && hasReplacementCharacter(headers[name]));
   return [
     ...unknownNames(unknown, NAMES),
-    ...replaced.map((path) => ({ path, message: 'must be UTF-8, without U+FFFD' })),
+    ...notUtf8.map((path) => ({ path, message: 'must be UTF-8, without U+FFFD' })),
   ];
+}
+
+/** Returns true if the value has U+FFFD at any depth, which decoding substitutes for invalid UTF-8. */
+function hasReplacementCharacter(value: unknown): boolean {
+  // The array makes `JSON.stringify` return a string for undefined too.
+  return JSON.stringify([decoded(value)]).includes('\ufffd');
 }
 
 /**

@@ -23,7 +23,7 @@ import { type EveryField, fieldFaults, type NewEntry } from '#protocol/entry';
 import { ENTRY_HEADERS, fieldsIn, hasPrefix, headerFaults } from './entry-headers';
 
 /** The headers that correspond to query parameters. */
-const NAMES = ['w', 'timeoutMs', 'expectedSeq'];
+const PARAMETER_NAMES = ['w', 'timeoutMs', 'expectedSeq'];
 
 interface AppendLimits {
   /** The size limit of a message, in UTF-8 bytes. */
@@ -55,12 +55,13 @@ export function readAppend(
     faults.push({ path: 'reply_to', message: `must not begin with ${logName}., as the queues of the log do` });
   faults.push(...headerFaults(properties.headers ?? {}));
   const query = textsOf(properties.headers, (name) => !hasPrefix(name) && resemblesParameter(name));
-  const asked = parseQuery(APPEND_QUERY, query);
-  const parsed = 'faults' in asked ? { query: null, faults: asked.faults } : { query: asked.data, faults: [] };
-  const read = readSingle(fieldsOf({ properties, content }), { ...parsed, defaultWriteConcern: 'majority' });
-  if ('faults' in read) faults.push(...read.faults.map(inAmqpWords));
-  if (faults.length > 0 || 'faults' in read) return { problem: invalidRequest(faults) };
-  return { request: Object.assign(read.entry, read.params) };
+  const parsedQuery = parseQuery(APPEND_QUERY, query);
+  const params =
+    'faults' in parsedQuery ? { query: null, faults: parsedQuery.faults } : { query: parsedQuery.data, faults: [] };
+  const single = readSingle(fieldsOf({ properties, content }), { ...params, defaultWriteConcern: 'majority' });
+  if ('faults' in single) faults.push(...single.faults.map(inAmqpWords));
+  if (faults.length > 0 || 'faults' in single) return { problem: invalidRequest(faults) };
+  return { request: Object.assign(single.entry, single.params) };
 }
 
 /**
@@ -107,10 +108,10 @@ function textOf(value: unknown): string {
   return typeof value === 'object' && !Buffer.isBuffer(value) ? JSON.stringify(value) : String(value);
 }
 
-/** Returns true if the name is one of `NAMES`, or looks like a misspelling of one of them. */
+/** Returns true if the name is one of `PARAMETER_NAMES`, or looks like a misspelling of one of them. */
 function resemblesParameter(name: string): boolean {
   // Short names are not compared by edit distance, because any single letter would count as a misspelled `w`.
-  return name.toLowerCase() === 'w' || (name.length > 3 && nearestName(name, NAMES) !== null);
+  return name.toLowerCase() === 'w' || (name.length > 3 && nearestName(name, PARAMETER_NAMES) !== null);
 }
 
 const AMQP_NAMES: Readonly<Record<string, string>> = { id: 'message_id', ...ENTRY_HEADERS };

@@ -29,7 +29,7 @@ import { Screening } from './screening';
 import { userOf } from './user-grant';
 
 /** The interval at which the master's readiness is polled. */
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** The pause after an intake has ended, so that a lasting fault causes few redeliveries. */
 const REOPEN_AFTER_MS = 1_000;
 /**
@@ -130,10 +130,14 @@ export class AppendQueue implements SessionWork {
   private async declare(session: AmqpSession): Promise<QueueTraits> {
     const { topology, queueType, trace } = this.options;
     const { appendsQueue: queue, rejectedAppendsQueue } = topology;
-    const isAsAsked = await declareClientQueue(session, { queue, settings: appendsQueueArguments(queueType) }, trace);
+    const hasOurArguments = await declareClientQueue(
+      session,
+      { queue, settings: appendsQueueArguments(queueType) },
+      trace,
+    );
     const rejected = { queue: rejectedAppendsQueue, settings: rejectedAppendsQueueArguments(queueType) };
     await declareClientQueue(session, rejected, trace);
-    if (isAsAsked && queueType === 'quorum') return { isClassic: false, hasDeliveryLimit: false };
+    if (hasOurArguments && queueType === 'quorum') return { isClassic: false, hasDeliveryLimit: false };
     // AMQP reveals a queue's type only by refusing a declaration with another type.
     const isClassic = await declareClientQueue(session, { queue, settings: { 'x-queue-type': 'classic' } }, trace);
     if (!isClassic) trace('warn', 'appends.delivery-limit', { queue });
@@ -150,7 +154,7 @@ export class AppendQueue implements SessionWork {
         if (verdict === 'paused') this.noteTrouble('appends.paused', PAUSED);
         else if (performance.now() - since >= STABLE_AFTER_MS) this.trouble = null;
         if (verdict === 'gone') return;
-        await pause(LOOK_MS, session.signal);
+        await pause(POLL_MS, session.signal);
       }
     });
   }
@@ -168,7 +172,7 @@ export class AppendQueue implements SessionWork {
       const wasOver = this.intake?.isOver === true;
       if (wasOver || (!ready && this.intake?.held === 0)) await this.close();
       else if (ready) this.intake ??= this.open(session, publisher, traits);
-      await pause(wasOver ? REOPEN_AFTER_MS : LOOK_MS, session.signal);
+      await pause(wasOver ? REOPEN_AFTER_MS : POLL_MS, session.signal);
     }
     if (!this.isCurrent(session)) return;
     await this.close();

@@ -54,14 +54,14 @@ export function readRequestHead(ctx: Context, { defaultWriteConcern, master }: A
   const { framing, query, faults } = queryOf(ctx, isNdjson(ctx));
   const { order, faults: orderFaults } = readOrderHeader(req);
   const { holds, faults: holdsFaults } = readHoldsHeader(req);
-  const id = framing === 'single' ? readIdHeader(req) : null;
-  const misplaced = id === null && req.headers['idempotency-key'] !== undefined ? [ID_OF_MANY] : [];
+  const idHeader = framing === 'single' ? readIdHeader(req) : null;
+  const misplaced = framing !== 'single' && req.headers['idempotency-key'] !== undefined ? [ID_OF_MANY] : [];
   const grant = grantOf(ctx);
   return {
     framing,
     query,
-    headerId: id?.id ?? undefined,
-    faults: id === null ? faults : [...faults, ...id.faults],
+    headerId: idHeader?.id ?? undefined,
+    faults: idHeader === null ? faults : [...faults, ...idHeader.faults],
     headerFaults: [...misplaced, ...orderFaults, ...holdsFaults],
     defaultWriteConcern,
     requestId: requestIdOf(ctx),
