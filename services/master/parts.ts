@@ -192,7 +192,7 @@ function createReader(view: MasterView, { store, restart }: Context): StoreReade
     const logHead = phaseName === 'leader' ? head : null;
     return { first, lastInput, head, commit, epoch: epoch.epoch, log: outline.identity, logHead };
   };
-  // Describes this node's log if the master has heard of another log, and returns null otherwise.
+  // This node's log counts as foreign if members with another log keep this master from leading.
   const foreign = () => {
     const { identity: log, head: lastSeq } = view;
     return log === null || view.anotherLog(performance.now()) === null ? null : { log, lastSeq };
