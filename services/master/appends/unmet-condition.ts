@@ -6,8 +6,8 @@ import type { UnmetCondition } from '#master/core/append';
 /** @param lines for an atomic bulk append, the line number of each entry in the body, from 1 */
 export function unmetConditionProblem(unmet: UnmetCondition, lines: readonly number[] = []): Problem {
   const { kind, detail, members } = describe(unmet, lines);
-  const fate = unmet.stored === undefined ? { stored: false } : MAYBE_STORED_BEFORE;
-  return { kind, detail, members: { ...members, ...fate } };
+  const storedFields = unmet.stored === 'unknown' ? MAYBE_STORED_BEFORE : { stored: false };
+  return { kind, detail, members: { ...members, ...storedFields } };
 }
 
 const DECIDE_AGAIN = 'read the new entries, and decide again whether to append';

@@ -65,7 +65,7 @@ export class QueueWatch {
   /** The reason why the last round failed, or null if it succeeded. */
   private failure: string | null = 'not asked yet';
   private timer: NodeJS.Timeout | null = null;
-  private roundAt: number | null = null;
+  private nextRoundAt: number | null = null;
   private isReachable: boolean | null = null;
 
   constructor(private readonly options: QueueWatchOptions) {
@@ -109,16 +109,18 @@ export class QueueWatch {
   async poll(): Promise<void> {
     const now = this.options.now();
     // The first poll runs `POLL_MS` after `start`, and the first round is due `FIRST_ROUND_MS` after `start`.
-    this.roundAt ??= now - POLL_MS + FIRST_ROUND_MS;
-    if (now >= this.roundAt) {
-      this.roundAt = now + ROUND_MS;
+    this.nextRoundAt ??= now - POLL_MS + FIRST_ROUND_MS;
+    if (now >= this.nextRoundAt) {
+      this.nextRoundAt = now + ROUND_MS;
       return this.askAll();
     }
     // The next round finds out whether the API is back.
     if (this.isReachable === false) return;
     const { members, isBehind, queueOf } = this.options;
     const backlogs = members().filter((node) => isBehind(node) || this.of(node)?.messages !== 0);
-    await Promise.all(backlogs.map((node) => this.ask(queueOf(node), 'member', (answer) => this.take(node, answer))));
+    await Promise.all(
+      backlogs.map((node) => this.ask(queueOf(node), 'member', (answer) => this.recordDepth(node, answer))),
+    );
   }
 
   /** Runs a round, which asks for all of the log's queues. Never rejects. */
@@ -130,14 +132,14 @@ export class QueueWatch {
     if (appendQueues !== null)
       others.set(appendQueues.appendsQueue, 'appends').set(appendQueues.rejectedAppendsQueue, 'rejected');
     this.policies.keep(new Set([...members.map(queueOf), ...others.keys()]));
-    const answers = await Promise.all([
-      ...members.map((node) => this.ask(queueOf(node), 'member', (answer) => this.take(node, answer))),
+    const reasons = await Promise.all([
+      ...members.map((node) => this.ask(queueOf(node), 'member', (answer) => this.recordDepth(node, answer))),
       ...[...others].map(([queue, purpose]) => this.ask(queue, purpose, null)),
     ]);
     // `ask` returns null for each queue that it has found. A missing queue is no failure, because a new
     // master may not have declared it yet. If all are missing, the URL or the vhost is wrong.
-    const isAnyFound = answers.includes(null);
-    const failures = answers.filter((answer) => answer !== null && answer !== NOT_FOUND);
+    const isAnyFound = reasons.includes(null);
+    const failures = reasons.filter((reason) => reason !== null && reason !== NOT_FOUND);
     const failure = failures[0] ?? (isAnyFound || members.length === 0 ? null : NOT_FOUND);
     this.failure = failure;
     // Only a change of reachability is logged.
@@ -151,7 +153,7 @@ export class QueueWatch {
   private async ask(
     queue: string,
     purpose: QueuePurpose,
-    take: ((answer: QueueAnswer) => void) | null,
+    onAnswer: ((answer: QueueAnswer) => void) | null,
   ): Promise<string | null> {
     const { url, authorization } = this.requestFor(queue);
     try {
@@ -160,14 +162,14 @@ export class QueueWatch {
       if (!response.ok && !isMissing) return `${response.status} ${response.statusText}`;
       const answer = isMissing ? null : queueSchema.parse(await response.json());
       this.policies.look(queue, purpose, answer);
-      take?.(answer ?? {});
+      onAnswer?.(answer ?? {});
       return isMissing ? NOT_FOUND : null;
     } catch (error) {
       return error instanceof Error ? error.message : String(error);
     }
   }
 
-  private take(node: string, answer: QueueAnswer): void {
+  private recordDepth(node: string, answer: QueueAnswer): void {
     const { state, messages, message_bytes: bytes } = answer;
     if (messages === undefined || bytes === undefined || SILENT_STATES.includes(state)) {
       this.seen.delete(node);

@@ -18,6 +18,9 @@ interface RepairingNode {
   abandon(index: number): void;
 }
 
+/** An approval with this id matches no plan, so the force is refused as `plan-changed`. */
+const NO_PLAN_ID = 'none';
+
 const SEARCHING: ForcePlan = {
   state: 'listening',
   from: null,
@@ -40,15 +43,15 @@ export function withDamage(intact: Forcing, node: RepairingNode): Forcing {
         const result = await intact.force(begin, approved);
         // This node may have been elected despite its hole while the request waited. The ordinary force is
         // then refused, and the operator gets a `plan-changed` refusal that describes the plan for the hole.
-        // `none` is an id that matches no plan.
-        const late = result.state === 'refused' ? obstacleTo(result, node.repairer) : null;
-        return late === null ? result : ifApproved(planWithout(late, result), 'none');
+        const newObstacle = result.state === 'refused' ? obstacleTo(result, node.repairer) : null;
+        return newObstacle === null ? result : ifApproved(planWithout(newObstacle, result), NO_PLAN_ID);
       }
       const plan = ifApproved(planWithout(obstacle, ordinary), approved);
       if (plan.state !== 'ready') return plan;
-      // This call forces nothing, because a `fetching` plan is not ready and `none` matches no plan. It makes
-      // the master keep the lock. Approving the `fetching` plan also lets a blank master adopt the log.
-      await intact.force(begin, ordinary.state === 'fetching' ? ordinary.plan : 'none');
+      // The master must keep the lock until the operator asks again, and a force request makes it do so. If
+      // the plan is `fetching`, approving it also lets a blank master adopt the log. Nothing is forced yet,
+      // because the request approves either a plan that is not ready or no plan at all.
+      await intact.force(begin, ordinary.state === 'fetching' ? ordinary.plan : NO_PLAN_ID);
       node.abandon(obstacle.index);
       return SEARCHING;
     },

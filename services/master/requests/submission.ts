@@ -98,7 +98,8 @@ export class Submission {
     const { left, order, client } = this;
     const { events, scheduler } = this.parts;
     let spent = 0;
-    while (left.length > 0 && (order === null || spent < TURN_COST_MAX)) spent += this.submit(left.pop() as UnitRun);
+    const isUndivided = order === null;
+    while (left.length > 0 && (isUndivided || spent < TURN_COST_MAX)) spent += this.submit(left.pop() as UnitRun);
     scheduler.spend(spent);
     events.flushSoon();
     client.onLeave(() => this.leave());
@@ -125,6 +126,7 @@ export class Submission {
     // The AMQP append queue may submit its next delivery once this append has its place in the log. That is
     // so if the append is still unanswered, unless the core only holds back a rejection.
     if (client.turn !== undefined && waiting.has(event.request) && !isConfirming(event.request)) client.turn.pass();
+    // The dispatch has lowered `wait.count` if the core took only a prefix of the run.
     const { count } = wait;
     if (count === unitsIn(run)) return costOf(entries);
     this.left.push({ ...run, at: at + count, entries: entries.slice(count) });

@@ -81,25 +81,31 @@ export class Expiry {
     const oldBefore = time - this.ageMs;
     const isFuture = (ts: string) => Date.parse(ts) > time + SKEW_MS_MAX;
     const { restoredAt } = outline;
+    const hasAgedCommits = this.commits.expired !== 0;
     // No entry counts as older than the last restore from a backup.
-    if (restoredAt !== null && this.commits.expired === 0 && Date.parse(restoredAt) >= oldBefore) {
+    if (restoredAt !== null && !hasAgedCommits && Date.parse(restoredAt) >= oldBefore) {
       const warnings = isFuture(restoredAt) ? [delayedBy(`the restore is dated ${restoredAt}, in the future`)] : [];
       return { young: from, warnings };
     }
     const isOld = (entry: Entry) => entry.epoch < epoch.epoch && Date.parse(entry.ts) < oldBefore;
-    const young = await this.aged.endOf({ from, to }, isOld);
-    const kept = young > to ? null : await this.entryAt(young);
-    if (kept === null && young <= to && young >= this.parts.view.first) {
+    const keptSeq = await this.aged.endOf({ from, to }, isOld);
+    const kept = keptSeq > to ? null : await this.entryAt(keptSeq);
+    // A trim may have moved `first` during the reads.
+    const isStillInLog = keptSeq <= to && keptSeq >= this.parts.view.first;
+    if (kept === null && isStillInLog) {
       // The entry is damaged, so its timestamp is unknown. An entry of the current epoch ages without its
       // timestamp, so only an entry of an earlier epoch is reported as damaged.
-      const isDamaged = outline.epochAt(outline.indexOf(young) ?? outline.lastIndex) !== epoch.epoch;
-      return { young, warnings: [], isDamaged };
+      const isDamaged = outline.epochAt(outline.indexOf(keptSeq) ?? outline.lastIndex) !== epoch.epoch;
+      return { young: keptSeq, warnings: [], isDamaged };
     }
-    if (kept === null || kept.epoch === epoch.epoch || isOld(kept)) return { young, warnings: [] };
-    const dated = `entry ${young} is dated ${kept.ts}`;
-    if (isFuture(kept.ts)) return { young, warnings: [delayedBy(`${dated}, in the future`)] };
+    if (kept === null || kept.epoch === epoch.epoch || isOld(kept)) return { young: keptSeq, warnings: [] };
+    const dated = `entry ${keptSeq} is dated ${kept.ts}`;
+    if (isFuture(kept.ts)) return { young: keptSeq, warnings: [delayedBy(`${dated}, in the future`)] };
     const isBlocking = await this.precedesExpired(kept, ends, isOld);
-    return { young, warnings: isBlocking ? [delayedBy(`${dated}, later than expired entries that follow it`)] : [] };
+    return {
+      young: keptSeq,
+      warnings: isBlocking ? [delayedBy(`${dated}, later than expired entries that follow it`)] : [],
+    };
   }
 
   /** Returns whether a later segment ends with an expired entry that is dated well before `kept`. */

@@ -158,11 +158,11 @@ function unsurvivableLosses({ committedVoters: voters, members, nodes: names }: 
 }
 
 function warningsOf(
-  { identity, outline, isUseless, members }: MasterView,
+  { identity, outline, isUseless: isStandbyForever, members }: MasterView,
   settings: MasterSettings,
 ): readonly string[] {
   const warnings = settings.quorumAppend ? [] : [WITHOUT_QUORUM];
-  if (isUseless) warnings.push(STANDBY_NEVER_LEADS);
+  if (isStandbyForever) warnings.push(STANDBY_NEVER_LEADS);
   const hasLog = outline.newestConfiguration().members !== null;
   const logId = identity === null ? '' : logIdOf(identity);
   if (hasLog && settings.logId === 'new')

@@ -24,20 +24,20 @@ type Operation = {
  *
  * - A `read` has no effect.
  * - A `write` is awaited before the next role begins.
- * - A `drop` is any operation that can take long. If one is running, the handover gives way to a real close,
+ * - A `long` operation is not awaited. If one is running, the store is really closed instead of handed over,
  *   which interrupts the operation.
  * - A `replace` takes effect at the next open, so it needs a real close too.
  */
-const OPERATIONS: Readonly<Record<Exclude<Operation, 'close'>, 'read' | 'write' | 'drop' | 'replace'>> = {
+const OPERATIONS: Readonly<Record<Exclude<Operation, 'close'>, 'read' | 'write' | 'long' | 'replace'>> = {
   append: 'write',
   saveHardState: 'write',
   consumePermission: 'write',
   truncateAfter: 'write',
   pruneSetAside: 'write',
   takeSnapshot: 'write',
-  dropUpTo: 'drop',
-  patch: 'drop',
-  reread: 'drop',
+  dropUpTo: 'long',
+  patch: 'long',
+  reread: 'long',
   renew: 'replace',
   installSnapshot: 'replace',
   installIndexes: 'replace',
@@ -70,7 +70,7 @@ export class StoreLease {
   private readonly writes = new Set<Promise<unknown>>();
   /** The last save that changes only the commit index or the trim point. */
   private commitSave: Promise<unknown> | null = null;
-  private drops = 0;
+  private longOperations = 0;
   private isReplaced = false;
   private ending: Promise<void> | null = null;
 
@@ -104,10 +104,10 @@ export class StoreLease {
       return work;
     }
     if (kind === 'replace') this.isReplaced = true;
-    if (kind === 'drop') this.drops += 1;
+    if (kind === 'long') this.longOperations += 1;
     const forget = (): void => {
       this.writes.delete(work);
-      if (kind === 'drop') this.drops -= 1;
+      if (kind === 'long') this.longOperations -= 1;
     };
     this.writes.add(work);
     work.then(forget, forget);
@@ -125,7 +125,7 @@ export class StoreLease {
    */
   private async handOver(): Promise<void> {
     const { lent, isWanted } = this;
-    if (!isWanted() || this.isReplaced || this.drops > 0) return;
+    if (!isWanted() || this.isReplaced || this.longOperations > 0) return;
     await Promise.allSettled([...this.writes, Promise.race([this.commitSave, delay(COMMIT_WAIT_MS)])]);
     const opened = new LogOutline();
     opened.restore(lent.facts);

@@ -48,7 +48,7 @@ export class StateFeed {
   private readonly streams = new Set<StateStream>();
   private timer: NodeJS.Timeout | null = null;
   private launched: readonly LaunchedNode[] | null = null;
-  private isLaunchedNew = false;
+  private hasLaunchedChanged = false;
   private launcherAskedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -103,8 +103,8 @@ export class StateFeed {
       void this.askLauncher();
     }
     const nodes = this.book.take();
-    const event = nodes === null && !this.isLaunchedNew ? null : this.textOf(nodes ?? {}, this.isLaunchedNew);
-    this.isLaunchedNew = false;
+    const event = nodes === null && !this.hasLaunchedChanged ? null : this.textOf(nodes ?? {}, this.hasLaunchedChanged);
+    this.hasLaunchedChanged = false;
     for (const stream of this.streams) stream.send(event, this.whole);
   }
 
@@ -138,7 +138,7 @@ export class StateFeed {
     const launched = await launcher.nodes();
     if (JSON.stringify(launched) === JSON.stringify(this.launched)) return;
     this.launched = launched;
-    this.isLaunchedNew = true;
+    this.hasLaunchedChanged = true;
   }
 
   private readonly whole = (): string => this.textOf(this.book.whole, this.launched !== null);

@@ -179,17 +179,20 @@ export class Intake {
    * must return to the queue.
    */
   private async finish(delivery: Delivery): Promise<boolean> {
-    const read = readAppend(delivery.message, this.options);
-    if ('problem' in read) return this.reject(delivery, read.problem);
-    const request = authorize(read.request, delivery.message, this.options);
+    const parsed = readAppend(delivery.message, this.options);
+    if ('problem' in parsed) return this.reject(delivery, parsed.problem);
+    const request = authorize(parsed.request, delivery.message, this.options);
     if ('kind' in request) return this.reject(delivery, request);
     const outcome = await this.submit(delivery, request);
     if (outcome === null) return false;
     const disposition = dispositionOf(outcome);
     if (disposition.is === 'later') return false;
     const isCommitted = committedAt(this.options.master);
-    if (disposition.is === 'rejected')
-      return this.reject(delivery, problemOfOutcome(disposition.why, isCommitted), isUnmetCondition(disposition.why));
+    if (disposition.is === 'rejected') {
+      const problem = problemOfOutcome(disposition.why, isCommitted);
+      // The core has already had this master's leadership confirmed if it reports an unmet condition.
+      return this.reject(delivery, problem, isUnmetCondition(disposition.why));
+    }
     passTurn(delivery);
     await this.answer(delivery, await answerOf(outcome, this.options.master));
     if (!isCommitted(disposition.seq)) {
@@ -212,7 +215,10 @@ export class Intake {
     for (let attempt = 1; this.holds(delivery); attempt += 1) {
       if (master.readiness().ready) {
         const outcome = await new Promise<Outcome>((resolve, failed) =>
-          master.append([run], this.clientOf(delivery), { onOutcome: (_at, _count, ended) => resolve(ended), failed }),
+          master.append([run], this.clientOf(delivery), {
+            onOutcome: (_at, _count, result) => resolve(result),
+            failed,
+          }),
         );
         const isTemporaryRefusal = outcome.outcome === 'refused' && outcome.problem !== 'lost';
         const hasTurn = delivery.passTurn !== null;
@@ -258,8 +264,8 @@ export class Intake {
     const entry = entryIn(delivery.message);
     if (typeof entry?.id !== 'string' || this.options.seqOfId(entry.id) === null) return null;
     // No log can reach this `expectedSeq`, so the repeated append cannot create a new entry.
-    const asked = { writeConcern: 'majority', timeoutMs: null, expectedSeq: Number.MAX_SAFE_INTEGER } as const;
-    const outcome = await this.submit(delivery, { ...entry, ...asked });
+    const params = { writeConcern: 'majority', timeoutMs: null, expectedSeq: Number.MAX_SAFE_INTEGER } as const;
+    const outcome = await this.submit(delivery, { ...entry, ...params });
     return outcome === null ? { is: 'later' } : dispositionOf(outcome);
   }
 

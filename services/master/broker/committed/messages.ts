@@ -31,16 +31,16 @@ export function streamMessages(
   const { commit, log } = reader.position();
   if (log === null) return [];
   const messages: StreamMessage[] = [];
-  let run: ReignRun | null = null;
-  let rest = '';
+  let reignRun: ReignRun | null = null;
+  let tokenSuffix = '';
   for (const [at, bytes] of entries.entries()) {
     const seq = from + at;
-    if (run === null || seq > run.last) {
-      run = reignRunAt(reader.outline, seq);
-      if (run === null) return [];
-      rest = tokenRest({ ...run, commit, log });
+    if (reignRun === null || seq > reignRun.last) {
+      reignRun = reignRunAt(reader.outline, seq);
+      if (reignRun === null) return [];
+      tokenSuffix = tokenRest({ ...reignRun, commit, log });
     }
-    const headers = { seq, epoch: run.epoch, log, eventId: `${seq}${rest}` };
+    const headers = { seq, epoch: reignRun.epoch, log, eventId: `${seq}${tokenSuffix}` };
     messages.push(messageOf(bytes, headers));
   }
   return messages;

@@ -37,7 +37,7 @@ import { StreamEnd } from './stream-end';
 const CHUNK_ENTRIES = 200;
 const CHUNK_BYTES = 256 * 1024;
 /** The interval at which a run that waits for entries checks whether this master still leads. */
-const LOOK_MS = 200;
+const POLL_MS = 200;
 /**
  * A stream that delivers nothing for this long is assumed to be empty. A wrong guess costs only a duplicate.
  */
@@ -131,7 +131,7 @@ export class CommittedStream implements SessionWork {
       const run = { session, publisher, epoch };
       const next = await this.findNext(run);
       trace('info', 'stream.resumed', { stream, seq: next });
-      await this.publishOn(next, run);
+      await this.publishUntilOver(next, run);
     } finally {
       this.published = 0;
       await publisher.close();
@@ -142,7 +142,7 @@ export class CommittedStream implements SessionWork {
    * Publishes from this seq until the run is over. While it catches up, it pauses to leave capacity for
    * appends.
    */
-  private async publishOn(from: number, run: PublishRun): Promise<void> {
+  private async publishUntilOver(from: number, run: PublishRun): Promise<void> {
     const { reader } = this.options;
     const pace = new CatchUpPace();
     for (let next = from; this.isCurrent(run); ) {
@@ -150,7 +150,7 @@ export class CommittedStream implements SessionWork {
       const { head: lastIndex, first } = reader.position();
       // A master without COMMITTED_STREAM may have trimmed entries that were never published.
       next = Math.max(next, first);
-      next += await this.publishFrom(next, run);
+      next += await this.publishChunk(next, run);
       this.published = next - 1;
       const { head, commit } = reader.position();
       pace.recordAnswered(this.queue, { at, lastIndex, isBehind: commit - next >= CHUNK_ENTRIES });
@@ -170,15 +170,17 @@ export class CommittedStream implements SessionWork {
     const { signal } = run.session;
     const end = await StreamEnd.open(run.session, this.queue, fail);
     try {
-      const isShown = await end.hasShown(EMPTY_AFTER_MS, signal);
-      if (!isShown && (await this.publishFirst(run)) && !(await end.hasShown(SHOWN_WITHIN_MS, signal)))
+      const seemsEmpty = !(await end.hasShown(EMPTY_AFTER_MS, signal));
+      // The stream may only be slow. Once an entry has been published, the consumer must receive something.
+      const hasPublished = seemsEmpty && (await this.publishFirst(run));
+      if (hasPublished && !(await end.hasShown(SHOWN_WITHIN_MS, signal)))
         throw new AmqpError('the end of the stream cannot be read', { code: 'timeout', blastRadius: 'channel' });
       await end.readAll();
       for (;;) {
         const next = nextSeq(end.tokens, reader.position(), reader.outline);
         if (next !== null || !this.isCurrent(run)) return next ?? reader.position().first;
         this.noteTrouble('it ends with entries that are unknown to this node');
-        await pause(LOOK_MS, signal);
+        await pause(POLL_MS, signal);
       }
     } finally {
       await end.close();
@@ -190,22 +192,22 @@ export class CommittedStream implements SessionWork {
    */
   private async publishFirst(run: PublishRun): Promise<boolean> {
     const { reader } = this.options;
-    while (this.isCurrent(run)) if ((await this.publishFrom(reader.position().first, run, 1)) > 0) return true;
+    while (this.isCurrent(run)) if ((await this.publishChunk(reader.position().first, run, 1)) > 0) return true;
     return false;
   }
 
   /**
    * Publishes at most one chunk of committed entries, starting at `from`. Returns their number, which is 0 if
-   * none becomes available within `LOOK_MS`.
+   * none becomes available within `POLL_MS`.
    */
-  private async publishFrom(from: number, run: PublishRun, countMax = CHUNK_ENTRIES): Promise<number> {
+  private async publishChunk(from: number, run: PublishRun, countMax = CHUNK_ENTRIES): Promise<number> {
     const { reader } = this.options;
     const { signal } = run.session;
-    if (!(await reader.whenVisible(from, { committed: true, timeoutMs: LOOK_MS, signal }))) return 0;
+    if (!(await reader.whenVisible(from, { committed: true, timeoutMs: POLL_MS, signal }))) return 0;
     const to = Math.min(reader.position().commit, from + countMax - 1);
     const entries = await reader.read({ from, to, maxBytes: CHUNK_BYTES });
     const messages = streamMessages(entries, from, reader);
-    if (messages.length === 0) await pause(LOOK_MS, signal);
+    if (messages.length === 0) await pause(POLL_MS, signal);
     await this.publishAll(messages, run);
     return messages.length;
   }

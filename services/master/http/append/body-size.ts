@@ -47,11 +47,11 @@ export async function readLines(
 ): Promise<RawBody> {
   const { bodyBytesMax } = options;
   const { 'content-encoding': encoding, 'content-length': length } = request.headers;
-  const fits = encoding === undefined && Number(length) <= bodyBytesMax;
-  const positionAllowance = requestHead.framing === 'bulk' && !fits ? POSITION_BYTES_MAX : 0;
-  const overdraftBytes = requestHead.isImport ? importBytesMax(options) - bodyBytesMax : positionAllowance;
-  const bytesMax = bodyBytesMax + overdraftBytes;
-  const body = await readRawBody(request, { ...boundsOf(options), bytesMax, overdraftBytes });
+  const isKnownToFit = encoding === undefined && Number(length) <= bodyBytesMax;
+  const positionAllowance = requestHead.framing === 'bulk' && !isKnownToFit ? POSITION_BYTES_MAX : 0;
+  const allowance = requestHead.isImport ? importBytesMax(options) - bodyBytesMax : positionAllowance;
+  const bytesMax = bodyBytesMax + allowance;
+  const body = await readRawBody(request, { ...boundsOf(options), bytesMax, overdraftBytes: allowance });
   // Except for an import, the problem names the configured limit and not the limit with the allowance.
   const isTooLarge = 'problem' in body && body.problem.kind === PROBLEM_KINDS.tooLarge;
   return isTooLarge && !requestHead.isImport ? { problem: tooLarge(bodyBytesMax) } : body;

@@ -43,7 +43,8 @@ export function readOrderHeader({ headers }: IncomingMessage): ReadOrder {
   const { producer, request, after = 0, failStop, seq, epoch } = read.data;
   if (after >= request) return invalid({ path: 'after', message: 'must be below request' });
   const follows = seq !== undefined && epoch !== undefined ? { seq, epoch } : null;
-  if (follows === null && seq !== epoch) return invalid({ path: 'seq', message: 'must be given together with epoch' });
+  const isIncomplete = (seq === undefined) !== (epoch === undefined);
+  if (isIncomplete) return invalid({ path: 'seq', message: 'must be given together with epoch' });
   return { order: { producer, request, after, isFailStop: failStop === true, follows }, faults: [] };
 }
 
