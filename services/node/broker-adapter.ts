@@ -108,10 +108,12 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
   private held: ConsumeMessage[] | null = null;
 
   /**
-   * @param ownQueue the name of the exclusive queue, which a session may replace
-   * @param overrides link options that replace or add to those of `options`
-   * @param sizes the batch sizes of this adapter's anchor, which is the link whose broker it follows
-   * (shared/amqp/link.ts). An adapter without an anchor omits them.
+   * @param ownQueue the name of the exclusive queue. A session may take a fallback name instead
+   * (shared/amqp/exclusive.ts).
+   * @param overrides link options that replace or add to those of `options`. With an `anchor`, the link does
+   * not choose a broker, but connects to the broker of that other link.
+   * @param sizes the anchor's batch sizes, which this adapter shares. An adapter without an anchor omits
+   * them.
    */
   protected constructor(
     protected readonly options: Options,

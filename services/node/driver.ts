@@ -244,6 +244,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     const { store, logger } = this.parts;
     for (let waitedMs = 0; ; ) {
       const { damage } = store;
+      // Each pause is as long as all earlier pauses together, which doubles the backoff.
       let pauseMs = Math.max(waitedMs, STORE_RETRY_MS);
       try {
         return await work();
@@ -266,9 +267,9 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       () => this.dispatch({ type: 'stored', generation, checksum: store.checksum, random: Math.random() }),
       (error: unknown) => {
         if (isClosing(error) || isDamage(error)) return this.handleFailure(error);
-        // During a shortage, pruning also deletes the set-aside records that `peerLog` holds. It must start
-        // before the event is dispatched: the event ends a master's campaign, and `peerLog` is null after
-        // that.
+        // On a full disk, pruning frees the set-aside records that another node (`peerLog`) also holds. It
+        // must start before the event is dispatched, because the event ends a master's campaign and `peerLog`
+        // is then null.
         if (isTransient(error)) this.run(this.pruneSetAside());
         this.dispatch({ type: 'storeFailed', generation, ...writeFailureOf(error), random: Math.random() });
       },

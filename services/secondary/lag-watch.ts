@@ -1,6 +1,6 @@
 /**
  * Detects a secondary that is alive but does not keep up. Such a node marks its reads as stale, and fails
- * `/readyz` unless the lag is injected.
+ * `/readyz` unless fault injection (DELAY_MS) causes the lag.
  *
  * A node starts *lagging* when it still lacks an entry that was committed `LAGGING_AFTER_MS` ago, and its
  * distance to the commit has not shrunk since then. It stays lagging until it has all entries that were

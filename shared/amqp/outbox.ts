@@ -13,6 +13,10 @@ import type { AmqpChannel } from './channel';
 import { AmqpError } from './error';
 import type { AmqpSession } from './session';
 
+/**
+ * The channel's high-water mark. Its buffer has a writable and a readable side, and each holds this many
+ * frames.
+ */
 const FRAMES_MAX = 128;
 
 interface OutgoingMessage {

@@ -12,8 +12,9 @@
  * or type), or if it is a classic queue whose broker is down. The member then fetches what the queue held.
  *
  * If the broker refuses a queue, that queue is skipped, and its member gets only what it fetches. For
- * example, RabbitMQ before Khepri (4.2) can neither delete nor declare a classic queue whose broker is down.
- * Each queue is declared on a channel of its own, so that a refusal does not affect the other queues.
+ * example, RabbitMQ can neither delete nor declare a classic queue whose broker is down, unless it uses the
+ * metadata store Khepri (the default since 4.2). Each queue is declared on a channel of its own, so that a
+ * refusal does not affect the other queues.
  */
 
 import type { AmqpChannel, QueueOptions } from '#amqp/channel';

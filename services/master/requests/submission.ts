@@ -114,6 +114,8 @@ export class Submission {
     const { client } = this;
     const { events, waiting, tracing, dispatch, isConfirming } = this.parts;
     const { at, entries } = run;
+    // `client.turn` is not a turn of the event loop. It belongs to a client that submits one append at a
+    // time, as the AMQP intake does. Such a client must stop if an earlier append may have been lost.
     if (client.turn?.isLost() === true) {
       this.listener.onOutcome(at, unitsIn(run), GONE);
       return 0;
@@ -123,8 +125,8 @@ export class Submission {
     this.requests.push(event.request);
     tracing?.begin(event.request, client);
     dispatch(event);
-    // The AMQP append queue may submit its next delivery once this append has its place in the log. That is
-    // so if the append is still unanswered, unless the core only holds back a rejection.
+    // The client may submit its next append once this one has its place in the log. An append that is still
+    // unanswered has its place, unless the core has rejected it and is holding the answer back.
     if (client.turn !== undefined && waiting.has(event.request) && !isConfirming(event.request)) client.turn.pass();
     // The dispatch has lowered `wait.count` if the core took only a prefix of the run.
     const { count } = wait;

@@ -57,8 +57,8 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     identity,
     young,
   } = view;
-  // A bootstrap that only lacks a quorum refuses appends with `no-quorum`, so it is reported as read-only and
-  // not as recovering.
+  // A bootstrap that only lacks a quorum refuses appends with `no-quorum`. Treating it as a leader makes its
+  // status `read-only` instead of `recovering`.
   const phase = view.isBootstrapping(now) && !quorum.ok ? 'leader' : view.phaseName;
   const refusal = view.refusal(now);
   const readOnly = refusal !== null || shortage !== null;

@@ -31,7 +31,8 @@ import { StoreOpener } from './store-opener';
  *
  * - `holdMs` is the time for which requests wait for the next role before they get 503.
  * - `closeMs` is the time for which the closing role may go without a completed sync. A disk that completes
- *   none in 5 s needs a new process. Before a repair, a master also drains for up to 5 s.
+ *   none in 5 s needs a new process. A repair allows more, because a master first goes on replicating for
+ *   up to 5 s.
  */
 const LIMITS = {
   change: { holdMs: 5_000, closeMs: 5_000 },
@@ -177,7 +178,8 @@ export class NodeHost<T extends RoleInstance> {
    * instead if corruption keeps returning.
    */
   private async repair(plan: RoleInstancePlan<T>, ending: AbortSignal, cause: unknown): Promise<void> {
-    // A role change must not pass this store on to the next role, even if the change has already begun.
+    // The store must be reopened, and not passed on to the next role. That also applies if a role change has
+    // just ended the calling instance.
     if (!ending.aborted || this.reopening?.reason === 'change') this.stores.needsOpen = true;
     // This `await` also yields if no reopen is running, which matters because the caller may be inside a step
     // of the core.

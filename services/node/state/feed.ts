@@ -47,6 +47,10 @@ export class StateFeed {
   private readonly peers = new Map<string, PeerWatch>();
   private readonly streams = new Set<StateStream>();
   private timer: NodeJS.Timeout | null = null;
+  /**
+   * The nodes that the launcher, the process that runs a local cluster, listed last. Null if they are
+   * unknown.
+   */
   private launched: readonly LaunchedNode[] | null = null;
   private hasLaunchedChanged = false;
   private launcherAskedAt = Number.NEGATIVE_INFINITY;

@@ -10,8 +10,8 @@
  *
  * With `quorumAppend`, a message is rejected only after a majority has confirmed that this master still
  * leads, because a newer master might accept the message. An append whose condition has failed, such as
- * `expectedSeq`, keeps its turn until that confirmation. Nothing has then overtaken the append if it must be
- * retried.
+ * `expectedSeq`, keeps its turn until that confirmation. If the confirmation fails, the append can thus be
+ * retried before any later delivery.
  *
  * An intake ends when an entry that already had its position may have been lost, because the epoch changed or
  * a write failed. Nothing is submitted after that, and the broker redelivers every unsettled message with the
@@ -63,7 +63,11 @@ const AT_DELIVERY_LIMIT: Problem = {
     'publish it again with the same message_id',
 };
 
-/** The reason on the precautionary copy of a message that the broker will not redeliver (screening.ts). */
+/**
+ * The reason on the precautionary copy of a `RemovedDelivery`. The master took that message from the queue
+ * without an acknowledgement, while it tried to discard an undeliverable one (screening.ts). The broker will
+ * therefore not redeliver the message if the append fails.
+ */
 const REMOVED: Problem = {
   kind: PROBLEM_KINDS.recovering,
   detail:

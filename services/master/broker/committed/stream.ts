@@ -100,6 +100,7 @@ export class CommittedStream implements SessionWork {
         attempt = 1;
       } catch (error) {
         if (!(error instanceof AmqpError || error instanceof StorageError)) throw error;
+        // `trouble` is null if publishing has worked since the last failure, so the backoff starts over.
         if (this.trouble === null) attempt = 1;
         if (this.isUp(session)) this.noteTrouble(error.message);
       }

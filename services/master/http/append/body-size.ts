@@ -6,9 +6,9 @@
  *   count.
  * - An import (`Rlog-Import: true`) may exceed the limit by what the export has added.
  *
- * An exported append is larger than the request that stored it. Every line is an object with an id and its
- * writer, and each stream gets a condition (`expectedVersion`). A message that arrived over AMQP also gains
- * JSON escapes.
+ * An exported append is larger than the request that stored it. The export writes every line as an object
+ * with an id, and includes the header that names the entry's writer. It adds a condition (`expectedVersion`)
+ * for each stream. A message that arrived over AMQP also gains JSON escapes.
  *
  * So for an import, MAX_BODY_BYTES limits only the *content*: the size without these additions. The content
  * of an append is at most as large as its request was, and an export does not change it. An imported log can
@@ -27,8 +27,8 @@ import { type AppendOptions, boundsOf } from './options';
 import type { RequestHead } from './request-head';
 
 /**
- * The allowance for each line of an import. An export adds up to 54 bytes to a line. Summed over
- * `BULK_LINES_MAX` lines, the spare bytes cover a position entry and the conditions of 1,000 streams.
+ * The allowance for each line of an import. An export adds up to 54 bytes to a line. The rest of the
+ * allowance, multiplied by `BULK_LINES_MAX`, covers a position entry and the conditions of 1,000 streams.
  */
 const LINE_GROWTH_BYTES = 60;
 const WRITER_BYTES_MAX = `"headers":{"${WRITER_HEADER}":""},`.length + WRITER_LENGTH_MAX;

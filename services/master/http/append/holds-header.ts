@@ -38,8 +38,9 @@ export function readHoldsHeader({ headers }: IncomingMessage): ReadHolds {
 }
 
 /**
- * Sets `Rlog-Token` to the resume token of the head. By replacing its seq, a fail-stop producer can form the
- * token of any entry of the same epoch, and send that in `Rlog-Holds`.
+ * Sets `Rlog-Token` to the resume token of the head, for a client that sends fail-stop requests
+ * (order-header.ts). By replacing the token's seq, the client can form the token of any entry of the same
+ * epoch, and send that in `Rlog-Holds`.
  */
 export function setHeadToken(ctx: Context, { reader }: Pick<MasterPort, 'reader'>): void {
   const position = reader.position();
