@@ -109,8 +109,8 @@ function statusOf(
     members,
     health: () => {
       const { shortage, losses: storeLosses } = store;
-      // `retention.losses` can be stale, because retention notices a repair only at its next check. They are
-      // therefore shown only while the store itself reports damage.
+      // `retention.losses` can be stale, because retention notices a repair only at its next check. That list
+      // is therefore shown only while the store itself reports damage.
       const losses = storeLosses.length === 0 ? storeLosses : [...storeLosses, ...(retention?.losses ?? [])];
       const retentionWarnings = retention === null ? [] : [...retention.warnings, ...retention.obstacles];
       const grantWarnings = settings.http.grants?.warnings ?? [];

@@ -48,8 +48,8 @@ export class StateFeed {
   private readonly streams = new Set<StateStream>();
   private timer: NodeJS.Timeout | null = null;
   /**
-   * The nodes that the launcher, the process that runs a local cluster, listed last. Null if they are
-   * unknown.
+   * The last list of nodes from the *launcher*, the process that runs a local cluster. It is null until the
+   * first call of the launcher has ended.
    */
   private launched: readonly LaunchedNode[] | null = null;
   private hasLaunchedChanged = false;

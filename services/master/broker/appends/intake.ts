@@ -194,7 +194,8 @@ export class Intake {
     const isCommitted = committedAt(this.options.master);
     if (disposition.is === 'rejected') {
       const problem = problemOfOutcome(disposition.why, isCommitted);
-      // The core has already had this master's leadership confirmed if it reports an unmet condition.
+      // With `quorumAppend`, the core reports an unmet condition only after a majority has confirmed this
+      // master.
       return this.reject(delivery, problem, isUnmetCondition(disposition.why));
     }
     passTurn(delivery);
