@@ -53,8 +53,9 @@ export class Repairer {
   private readonly repair = new Repair();
   private readonly fetches: FetchServer;
   /**
-   * For each other node, the first damaged record beyond the end of this node's log for which it has asked.
-   * `at` is the time of its latest fetch for that record.
+   * For each other node, the first of its damaged records that this node's log does not reach yet. This node
+   * learns of such a record when the other node's repair asks for a copy. `at` is the time of the latest such
+   * fetch.
    */
   private readonly sought = new Map<string, Unrepaired & { readonly at: number }>();
   /**
@@ -81,7 +82,7 @@ export class Repairer {
   }
 
   /**
-   * Reads the holes from the disk again, and fills those whose read error has passed. Concurrent calls share
+   * Reads the holes from the disk again, and fills those that have become readable. Concurrent calls share
    * one read. Never rejects.
    */
   async reread(): Promise<void> {
@@ -116,6 +117,7 @@ export class Repairer {
     const [hole] = wantedHoles(facts);
     if (hole === undefined) return null;
     const last = facts.holes.at(-1)?.last ?? hole.last;
+    // A trim removes the holes only if the id and stream indexes cover their entries (see `wantedHoles`).
     const areAllIndexed = facts.holes.every(({ isIndexed }) => isIndexed);
     const trim = areAllIndexed && { trimBefore: outline.seqAt(last) + 1 };
     const loss = lossOf(node, outline, Math.max(hole.keptIndex, baseIndex));
@@ -135,7 +137,7 @@ export class Repairer {
 
   /**
    * Notes in `sought` the hole that another node's repair asks for, if this node's log does not reach it. Of
-   * several such holes, the first is kept. A fetch for a record that a force would keep is ignored.
+   * several such holes, the first is kept.
    */
   private recordSought({ node, from: index, expects, repair }: MessageOf<'fetch'>): void {
     if (repair === undefined || expects === undefined || repair.keptSeq > expects.lastSeq) return;
@@ -206,6 +208,7 @@ export class Repairer {
     this.working += 1;
     const done = operation().catch((error: unknown) => {
       if (!isTransient(error)) throw error;
+      // A copy may have arrived that could not be written yet, so a force must not abandon the hole now.
       if (!isRepairing(error)) this.repair.expectCopy(this.parts.now());
     });
     this.parts.run(done.finally(() => (this.working -= 1)));

@@ -19,9 +19,9 @@
  * can therefore lead while the master's session is down. The control connection is the session's *anchor*:
  * the session uses the same broker, and ends when the control connection ends (shared/amqp/link.ts).
  *
- * Records would delay the announcements and acks on the control connection, so they use the session as soon
- * as it is connected. That applies to the records that a member fetches, and to those that the master
- * receives to repair its own log.
+ * Fetched records use the master's session as soon as it is connected, because they would delay the
+ * announcements and acks on the control connection. The master sends such records to members, and receives
+ * them when it repairs its own log.
  */
 import { once } from 'node:events';
 import type { ConsumeMessage } from 'amqplib/callback_api';
@@ -47,11 +47,7 @@ import { MasterTopology, type MemberQueueSettings, REPLIES_QUEUE } from './topol
 export interface MasterBrokerOptions extends AdapterOptions, MemberQueueSettings {
   /** Returns the current members. It is called whenever their queues are declared, and for each batch. */
   readonly members: () => readonly string[];
-  /**
-   * The control connection of a promotable node, or undefined if the node's role is fixed. A promotable
-   * master deletes its own member queue, which it does not need while it leads. The next master declares it
-   * again.
-   */
+  /** The control connection of a promotable node, or undefined if the node's role is fixed. */
   readonly control?: PromotableLink | undefined;
   /** Returns true if this master holds a log. Until then, it must not declare the entries exchange. */
   readonly holdsLog: () => boolean;
@@ -467,6 +463,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     if (this.isClosed) return;
     this.active = { session, publisher };
     this.reportUp(() => this.events.up({ freshBroker }));
+    // A promotable master does not need its own member queue while it leads. The next master declares it
+    // again.
     if (this.options.control !== undefined) this.leftBehind.add(this.options.node);
     for (const node of this.options.members()) this.leftBehind.delete(node);
     for (const node of this.leftBehind) void this.dropQueue(node);
@@ -499,7 +497,9 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
 }
 
 /**
- * Returns the number of connections for a session that has an anchor. 0 makes it borrow the anchor's session.
+ * Returns the number of connections for a session that has an anchor. A node that is limited to one
+ * connection has spent it on the anchor. The result is then 0, which means that the anchor's session is
+ * borrowed.
  */
 function anchoredConnections({ connections }: AdapterOptions): LinkOptions['connections'] {
   return connections === 1 ? 0 : 1;

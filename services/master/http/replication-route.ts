@@ -2,8 +2,9 @@
  * Serves `GET /messages/:seq/replication`, which lists the nodes that hold an entry.
  *
  * With `w` or `timeoutMs`, the request waits for a write concern, and can fail in the same ways as an append.
- * With `holds`, the response is about that very entry, and never about another entry that got its seq in a
- * failover.
+ *
+ * A failover can give a seq to another entry. A client can therefore pass the position of the entry that it
+ * means in `holds`. The request then fails if the log no longer holds that entry.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';

@@ -120,8 +120,9 @@ export class AppendRequests {
    */
   private unknownSize(entries: readonly NewEntry[], cost: number): number {
     const { limit } = this.options;
-    // An exact size requires encoding the entry, so a cheap upper bound is used if it is at most `enough`. A
-    // request that is too large to encode in one turn accepts much rougher bounds.
+    // An exact size requires encoding the entry, so a cheap upper bound is used if it is at most `enough`.
+    // Normally, that is a size which needs no test. If encoding the request would take more than one turn,
+    // any bound up to the protocol's maximum will do, although it may cause a needless test.
     const enough = cost > TURN_COST_MAX ? MESSAGE_BYTES_MAX : limit.knownBytes();
     return entries.reduce((most, entry) => {
       const bytes = entryMessageBytes(entry, enough, entries.length);

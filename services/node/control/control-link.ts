@@ -1,7 +1,8 @@
 /**
  * Keeps a node's control connection, which holds its inbox and its outbox. The *inbox* is an exclusive queue
  * that is named after the node id, so holding it also proves that no other process runs under that id. The
- * connection carries every wire message except records, which use the role's own connections if it has any.
+ * *outbox* publishes without confirms (shared/amqp/outbox.ts). The connection carries every wire message
+ * except records, which use the role's own connections if it has any.
  *
  * A session is in one of these states:
  *
@@ -10,12 +11,12 @@
  *   about once a second.
  * - *Up*: The inbox is bound and consumed. A new session follows if the connection or an essential channel
  *   ends, or if a queue is deleted.
- * - *Resting*: After `withdraw`, the next session first leaves the inbox to other processes, for longer each
- *   time.
+ * - *Resting*: The node has heard the master of another log, and has ended its session (`withdraw`). The next
+ *   session first leaves the inbox to other processes, for longer each time.
  *
- * A session that is up declares nothing, because a declaration waits for seconds after a broker is lost.
- * There is one exception. A control exchange that was deleted and declared again has lost its bindings, and
- * the queues are not told. So an inbox that gets no broadcast is bound again every few seconds.
+ * A session that is up declares nothing, because a declaration waits for seconds after a broker is lost. It
+ * only renews the inbox's binding, every few seconds while no broadcast arrives. The control exchange may
+ * have been deleted and declared again, which drops its bindings without notice.
  */
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { AmqpChannel, QueueOptions } from '#amqp/channel';

@@ -3,9 +3,10 @@
  * role. Beside the inbox it holds the reply queue that the node would need as a master, so an election needs
  * no declaration.
  *
- * The link connects to the node's home broker first (home-broker.ts), and returns there when it can. A move
- * can take the node's vote away for seconds, so the link moves only after an announcement of a *working
- * master*: one that is not stalled, not stepping down and not newly elected.
+ * The link connects to the node's *home broker* first, which is normally the broker on the same host
+ * (home-broker.ts). After a switch to another broker, the link returns home when it can. That move can keep
+ * the node from voting for seconds, so the link moves only after an announcement of a *working master*: one
+ * that is not stalled, not stepping down and not newly elected.
  */
 import { randomInt, randomUUID } from 'node:crypto';
 import type { ConsumeMessage } from 'amqplib/callback_api';
@@ -129,8 +130,9 @@ export class PromotableLink extends ControlLink {
   /**
    * Declares and binds the inbox. After a reconnection, it first broadcasts a probe.
    *
-   * A channel's first message to a queue of a lost broker stalls the channel for up to 7 s. The probe incurs
-   * that stall while the inbox waits for the broker anyway, so that the stall delays no vote.
+   * A channel's first message to a queue of a lost broker stalls the channel for up to 7 s. Without the
+   * probe, that first message could be a vote. With it, the stall overlaps with the inbox's declaration,
+   * which is also slow after a broker is lost.
    */
   protected override async takeInbox(session: AmqpSession, outgoing: AmqpChannel): Promise<void> {
     const { controlExchange } = this.options.topology;

@@ -145,8 +145,8 @@ function signalOf({ res }: Context, watch: MasterWatch): AbortSignal {
 function notLeading(ctx: Context, { node, url }: Target, { response, bytes }: Relayed): Problem {
   response.resume();
   const detail = `the node at ${url} is not the master: retry; if that is a load balancer, give the address of ${node} in PEER_URLS`;
-  // An append with an id may be the retry of one that was stored. Only the other node has seen whether the
-  // body has an id.
+  // An append with an id may be the retry of one that was stored. This node has not parsed the request, so it
+  // relies on the other node's response, which says `"stored":false` if the request had no id.
   const mayBeRetry = isAppend(ctx) && bytes?.includes('"stored":false') !== true;
   const members = mayBeRetry ? MAYBE_STORED_BEFORE : { stored: false };
   return { kind: PROBLEM_KINDS.noMaster, detail, members, headers: RETRY_SOON };

@@ -68,7 +68,8 @@ export async function relay(ctx: Context, { ask, url, signal }: Target): Promise
   const headers = { ...headersOf(ctx), ...(body && framingOf(body)) };
   try {
     const response = await ask(url, { method, headers, body, signal });
-    // An aborted request discards what is buffered of its response, which could then end as if it were whole.
+    // An abort discards the buffered part of the response. Without an error, the response could then end
+    // normally, and a truncated body would look complete.
     signal.addEventListener('abort', () =>
       response.destroy(Object.assign(new Error('aborted'), { code: 'ECONNRESET' })),
     );

@@ -4,8 +4,8 @@
  * wrote together), and then whatever follows.
  *
  * The broker sends a chunk in one go, but only some time after it has accepted the consumer. An empty stream
- * therefore looks like a slow stream. To tell them apart, stream.ts publishes an entry, which is sure to
- * arrive.
+ * therefore looks like a slow stream. So if nothing arrives, stream.ts publishes an entry and waits again.
+ * The stream is then certainly not empty, and a message must arrive.
  */
 import type { AmqpChannel } from '#amqp/channel';
 import { type AmqpSession, pause } from '#amqp/session';

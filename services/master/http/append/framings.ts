@@ -25,8 +25,9 @@ import { Units } from './units';
 type Limits = Pick<AppendOptions, 'messageBytesMax' | 'bodyBytesMax'>;
 
 /**
- * The fault of a fail-stop request whose lines are units, if it is sent before the previous request is
- * answered. Masters up to 0.3.0 would accept such a request even if the previous request had an invalid line.
+ * The fault of a request with one unit per line that is both fail-stop and sent before the previous request
+ * is answered (`after`). That combination is refused, because masters up to 0.3.0 would append the request
+ * even if the previous one had an invalid line.
  */
 const OVERLAPPING_FAIL_STOP: RequestFault = {
   path: 'Rlog-Order: after',
@@ -70,6 +71,7 @@ export function* unitsOfNdjson(body: Buffer, requestHead: RequestHead, limits: L
   if (requestHead.framing === 'lines') return invalidRequest(faults);
   const parsed = yield* parseBulkBody(body, messageBytesMax);
   const isOversized = countedBytes(body, parsed) > bodyBytesMax;
+  // An import may be oversized, as long as its content without the export's additions fits (body-size.ts).
   if (isOversized && !requestHead.isImport) return tooLarge(bodyBytesMax);
   const bulk = orProblem(parsed, faults, messageBytesMax);
   if ('kind' in bulk) return bulk;
