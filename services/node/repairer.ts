@@ -140,9 +140,14 @@ export class Repairer {
    * several such holes, the first is kept.
    */
   private recordSought({ node, from: index, expects, repair }: MessageOf<'fetch'>): void {
-    if (repair === undefined || expects === undefined || repair.keptSeq > expects.lastSeq) return;
-    if (index > this.facts.outline.lastIndex && index <= (this.unrepairedOn(node)?.index ?? index))
-      this.sought.set(node, { ...repair, node, index, seq: expects.lastSeq, at: this.parts.now() });
+    if (repair === undefined || expects === undefined) return;
+    const seq = expects.lastSeq;
+    // A force would truncate the other node's log after `keptSeq`, so an earlier record is not in a hole.
+    if (seq < repair.keptSeq) return;
+    if (index <= this.facts.outline.lastIndex) return;
+    const known = this.unrepairedOn(node);
+    if (known === null || index <= known.index)
+      this.sought.set(node, { ...repair, node, index, seq, at: this.parts.now() });
   }
 
   /**

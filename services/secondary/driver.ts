@@ -67,8 +67,8 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
    */
   receiveControl(message: WireMessage, replyTo: string | null): void {
     if (this.takeBesideCore(message, replyTo)) return undefined;
-    const hand = (fail: boolean) => this.dispatch({ type: 'wire', message, replyTo, fail });
-    if (message.type !== 'entries') return hand(false);
+    const passToMachine = (fail: boolean) => this.dispatch({ type: 'wire', message, replyTo, fail });
+    if (message.type !== 'entries') return passToMachine(false);
     this.batches.observe(entriesIn(message.records));
     const { injector, machine, lines } = this.parts;
     // A starting node consumes its queue only after the answer to a fetch has shown that its log matches the
@@ -77,16 +77,21 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     if (injector.settings.delayMs > 0 && !machine.view.matchesMaster && hasEntries(message))
       this.dispatch({ type: 'wire', message: { ...message, records: [] }, replyTo, fail: false });
     const injected = lines?.arrive(message, 'fetched');
-    injector.take({ hasEntries: hasEntries(message), hand, lose: () => undefined, injected });
+    injector.take({ hasEntries: hasEntries(message), hand: passToMachine, lose: () => undefined, injected });
   }
 
   /** Handles a delivery from this node's entries queue. */
   receiveDelivery(message: WireMessage, handle: DeliveryHandle): void {
     if (message.type === 'entries') this.batches.observe(entriesIn(message.records));
     const tag = this.handles.add(handle);
-    const hand = (fail: boolean) => this.dispatch({ type: 'delivery', message, tag, fail });
+    const passToMachine = (fail: boolean) => this.dispatch({ type: 'delivery', message, tag, fail });
     const injected = this.parts.lines?.arrive(message, handle.isRedelivered ? 'redelivered' : 'queued');
-    this.parts.injector.take({ hasEntries: hasEntries(message), hand, lose: () => this.handles.settle(tag), injected });
+    this.parts.injector.take({
+      hasEntries: hasEntries(message),
+      hand: passToMachine,
+      lose: () => this.handles.settle(tag),
+      injected,
+    });
   }
 
   /**
@@ -109,6 +114,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
 
   protected override get sender(): Sender {
     const { epoch, identity: log } = this.parts.machine.view;
+    // Only a snapshot transfer uses these fields, and it ignores the reign.
     return { epoch, reign: '', log };
   }
 

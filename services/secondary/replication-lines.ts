@@ -56,14 +56,15 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
   }
 
   observe(event: SecondaryEvent, effects: readonly SecondaryEffect[]): void {
-    const { before, position: now } = this;
-    this.before = now;
+    const { before, position: after } = this;
+    this.before = after;
     const batch = 'message' in event && event.message.type === 'entries' ? seqsOf(event.message.records) : null;
-    if (batch !== null && now.duplicates > before.duplicates && batch.first <= before.lastSeq)
+    const hasCountedDuplicate = after.duplicates > before.duplicates;
+    if (batch !== null && hasCountedDuplicate && batch.first <= before.lastSeq)
       this.log.write('replication.duplicate', { first: batch.first, seq: Math.min(batch.seq, before.lastSeq) });
-    if (now.applied > before.applied)
-      this.log.write('replication.stored', { first: before.applied + 1, seq: now.applied });
-    this.noteFailures(now);
+    if (after.applied > before.applied)
+      this.log.write('replication.stored', { first: before.applied + 1, seq: after.applied });
+    this.noteFailures(after);
     const isFetching = effects.some((effect) => effect.do === 'send' && effect.message.type === 'fetch');
     const gap = batch !== null || isFetching ? this.gap(isFetching) : null;
     if (gap === null || gap.first === this.gapAt) return;
@@ -91,9 +92,9 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
   private gap(isFetching: boolean): Seqs | null {
     const { outline, bufferedRanges, head, matchesMaster } = this.view;
     const first = outline.lastSeq + 1;
-    const [early] = bufferedRanges;
-    const fetchedHead = isFetching ? head : 0;
-    const seq = early === undefined ? fetchedHead : early.from - 1;
+    const [firstBuffered] = bufferedRanges;
+    const headIfFetching = isFetching ? head : 0;
+    const seq = firstBuffered === undefined ? headIfFetching : firstBuffered.from - 1;
     return matchesMaster && seq >= first ? { first, seq } : null;
   }
 }

@@ -99,7 +99,7 @@ const LOCK_UNDECIDED =
   'this master cannot tell whether another process has the lock, and waits: check the brokers for an alarm';
 
 const LOCK_RETRY: RetryPolicy = { delayMsMin: 50, delayMsMax: 1000 };
-const REPAIR_RETRY: RetryPolicy = { delayMsMin: 200, delayMsMax: 5000 };
+const DECLARE_RETRY: RetryPolicy = { delayMsMin: 200, delayMsMax: 5000 };
 /**
  * The time for which a master leaves a yielded lock free. It exceeds the longest delay of `LOCK_RETRY`, so
  * that a waiting master finds the lock free.
@@ -130,7 +130,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   private lastMismatch: string | null = null;
   /** The last attempt to take the lock found no holder, but could not rule out that there is one. */
   private isUndecided = false;
-  private repairing: Promise<void> | null = null;
+  private redeclaring: Promise<void> | null = null;
   /** The links of the optional tasks: the append queue and the committed stream (session-work.ts). */
   private readonly works: WorkLink[] = [];
   /** The nodes whose queues have yet to be deleted. Each new session retries the deletion. */
@@ -141,7 +141,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   /**
    * The session over which a promotable master sends fetched records. It may have ended, or not be up yet.
    */
-  private sending: AmqpSession | null = null;
+  private recordsSession: AmqpSession | null = null;
 
   constructor(options: MasterBrokerOptions, events: MasterBrokerEvents) {
     const { node, topology, control } = options;
@@ -213,9 +213,9 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
    * - `returned`: No queue was bound. The queues are bound again before the promise rejects.
    */
   publishEntries(message: EntriesMessage, persistent = true): Promise<void> {
-    const { active, repairing } = this;
+    const { active, redeclaring } = this;
     if (active === null) return Promise.reject(notUp());
-    if (repairing !== null) return repairing.then(() => this.publishOn(active, message, persistent));
+    if (redeclaring !== null) return redeclaring.then(() => this.publishOn(active, message, persistent));
     return this.publishOn(active, message, persistent);
   }
 
@@ -228,7 +228,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     const { active } = this;
     if (active === null) return false;
     try {
-      await this.repair(active.session);
+      await this.redeclare(active.session);
       return true;
     } catch (error) {
       active.session.end(amqpErrorOf(error, { what: 'declaring', on: 'channel' }));
@@ -274,7 +274,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
    */
   sendTo(queue: string, message: WireMessage): boolean {
     const { control } = this.options;
-    const usesSession = message.type === 'entries' && this.sending?.isOpen === true;
+    const usesSession = message.type === 'entries' && this.recordsSession?.isOpen === true;
     if (control !== undefined && !usesSession) return control.sendTo(queue, message);
     return this.post({ exchange: '', routingKey: queue }, message, null);
   }
@@ -282,9 +282,9 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   /** Finds out whether the broker accepts a message of this size. Resolves early if the role ends. */
   async learnSize(bytes: number): Promise<void> {
     const learnt = new AbortController();
-    const isOver = AbortSignal.any([learnt.signal, this.closed.signal]);
-    if (isOver.aborted) return;
-    await Promise.race([this.sizes.learn(bytes), once(isOver, 'abort')]).finally(() => learnt.abort());
+    const learntOrClosed = AbortSignal.any([learnt.signal, this.closed.signal]);
+    if (learntOrClosed.aborted) return;
+    await Promise.race([this.sizes.learn(bytes), once(learntOrClosed, 'abort')]).finally(() => learnt.abort());
   }
 
   /**
@@ -334,8 +334,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   async confirmLock(): Promise<boolean> {
     if (this.active === null) return true;
     const { session } = this.active;
-    const waits = new AbortController();
-    const overdue = pause(LOCK_ANSWER_MS, waits.signal).then(() => false);
+    const finished = new AbortController();
+    const overdue = pause(LOCK_ANSWER_MS, finished.signal).then(() => false);
     const answer = session
       .onThrowAwayChannel('lock', (channel) => channel.checkQueue(this.ownQueue))
       .then(
@@ -345,9 +345,9 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
           return false;
         },
       );
-    const echo = this.options.control?.hearsEcho(waits.signal) ?? true;
+    const echo = this.options.control?.hearsEcho(finished.signal) ?? true;
     const isHeld = await Promise.race([Promise.all([answer, echo]).then((all) => all.every(Boolean)), overdue]);
-    waits.abort();
+    finished.abort();
     return isHeld;
   }
 
@@ -362,13 +362,14 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 
   protected override async setUp(session: AmqpSession): Promise<Ready> {
-    if (this.options.control !== undefined && !this.link.isBorrowing) {
+    const isSeparateFromControl = this.options.control !== undefined && !this.link.isBorrowing;
+    if (isSeparateFromControl) {
       await this.outbox.attach(session, 'answers');
-      this.sending = session;
+      this.recordsSession = session;
       this.sizes.prefer(session);
       this.answers.attach(session);
     }
-    await this.takeLock(session);
+    await this.acquireLock(session);
     const freshBroker = await this.topology.isFresh(session);
     await this.declareAll(session);
     const entries = await session.openEssential('publish', 'entries', { confirm: true });
@@ -379,7 +380,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
       (queue) => this.renewQueue(session, queue),
     );
     const publisher = new EntriesPublisher(entries, exchange, {
-      bindAgain: () => this.repair(session),
+      bindAgain: () => this.redeclare(session),
       noteConfirmed: () => renewal.noteConfirmed(),
       noteWaiting: (oldest, how) => renewal.noteWaiting(oldest, how),
       noteRefused: (batch) => renewal.noteRefused(batch),
@@ -397,7 +398,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     return message.type === 'entries' ? this.options.tracing?.headersOf(message.records) : undefined;
   }
 
-  private async takeLock(session: AmqpSession): Promise<void> {
+  private async acquireLock(session: AmqpSession): Promise<void> {
     await this.rest(session);
     const { repliesQueue } = this.options.topology;
     const retriable = (error: AmqpError) => error.code === 'locked';
@@ -421,7 +422,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
 
   private async declareAll(session: AmqpSession): Promise<void> {
     const retriable = (error: AmqpError) => error.code === 'mismatch';
-    const options = { policy: REPAIR_RETRY, retriable, onFailure: (error: AmqpError) => this.reportMismatch(error) };
+    const options = { policy: DECLARE_RETRY, retriable, onFailure: (error: AmqpError) => this.reportMismatch(error) };
     await session.retry('declare', options, (channel) =>
       this.options.holdsLog()
         ? this.topology.declareAll(session, channel, this.options.members())
@@ -431,12 +432,12 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     this.tellTrouble(null);
   }
 
-  /** Declares everything again. Concurrent calls, as for several returned batches, share one repair. */
-  private repair(session: AmqpSession): Promise<void> {
-    this.repairing ??= this.declareAll(session).finally(() => {
-      this.repairing = null;
+  /** Declares everything again. Concurrent calls, as for several returned batches, share one attempt. */
+  private redeclare(session: AmqpSession): Promise<void> {
+    this.redeclaring ??= this.declareAll(session).finally(() => {
+      this.redeclaring = null;
     });
-    return this.repairing;
+    return this.redeclaring;
   }
 
   private memberQueues(): readonly string[] {

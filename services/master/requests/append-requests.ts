@@ -57,11 +57,14 @@ export class AppendRequests {
     if (runs.length === 0) return;
     try {
       const submission = new Submission(this.parts, runs, client, listener);
-      const largest = runs.reduce((most, { entries }) => Math.max(most, this.unknownSize(entries, submission.cost)), 0);
-      if (largest === 0) return yield* submission.task();
+      const untestedBytes = runs.reduce(
+        (most, { entries }) => Math.max(most, this.largestUntestedSize(entries, submission.cost)),
+        0,
+      );
+      if (untestedBytes === 0) return yield* submission.task();
       // The broker may take seconds to answer, so the request gives up its position in the scheduler's queue.
       const start = (): void => this.scheduler.run(submission.task(), runs[0]?.order?.producer);
-      this.options.limit.learn(largest).then(start, (error: unknown) => listener.failed(error));
+      this.options.limit.learn(untestedBytes).then(start, (error: unknown) => listener.failed(error));
     } catch (error) {
       listener.failed(error);
     }
@@ -118,7 +121,7 @@ export class AppendRequests {
    * no test is needed. An entry's size is that of an AMQP message that carries only this entry.
    * @param cost the scheduler's cost of the whole request
    */
-  private unknownSize(entries: readonly NewEntry[], cost: number): number {
+  private largestUntestedSize(entries: readonly NewEntry[], cost: number): number {
     const { limit } = this.options;
     // An exact size requires encoding the entry, so a cheap upper bound is used if it is at most `enough`.
     // Normally, that is a size which needs no test. If encoding the request would take more than one turn,

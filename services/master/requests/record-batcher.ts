@@ -34,7 +34,7 @@ export class RecordBatcher {
    * like `LogStore.read`.
    */
   async read(index: number): Promise<readonly LogRecord[]> {
-    if (this.open?.range.to !== index - 1 || index - this.open.range.from >= TURN_COST_MAX) {
+    if (this.open === null || !canExtend(this.open.range, index)) {
       const range = { from: index, to: index };
       this.open = { range, records: Promise.resolve().then(() => this.readInTurn(range)) };
     }
@@ -46,14 +46,14 @@ export class RecordBatcher {
   private readInTurn(range: BatchedRead['range']): Promise<readonly LogRecord[]> {
     return new Promise((resolve) => {
       const start = (): void => {
-        resolve(this.readRun(range));
+        resolve(this.readRange(range));
         this.scheduler.spend(READ_COST + range.to - range.from + 1);
       };
       this.scheduler.run(oneSlice(start));
     });
   }
 
-  private async readRun(range: BatchedRead['range']): Promise<readonly LogRecord[]> {
+  private async readRange(range: BatchedRead['range']): Promise<readonly LogRecord[]> {
     if (this.open?.range === range) this.open = null;
     const { from, to } = range;
     let records: readonly LogRecord[] = [];
@@ -68,4 +68,9 @@ export class RecordBatcher {
     }
     return records;
   }
+}
+
+/** Returns whether `index` directly follows the range, and the range is still below the budget of a turn. */
+function canExtend({ from, to }: BatchedRead['range'], index: number): boolean {
+  return to === index - 1 && index - from < TURN_COST_MAX;
 }

@@ -57,6 +57,7 @@ export class StoreOpener {
   async open(logger: Logger, onDamage: (error: unknown) => void): Promise<LogStore> {
     this.user = { logger, onDamage };
     this.isPassedOn = false;
+    // The previous role's lease has a `next` only if the store has stayed open.
     this.lease = this.lease?.next ?? null;
     if (this.lease !== null) return this.lease.store;
     this.needsOpen = false;
@@ -72,7 +73,8 @@ export class StoreOpener {
   }
 
   private async openAnew(): Promise<LogStore> {
-    for (const retryInMs of this.newestStore === undefined ? [] : RETRY_DELAYS_MS) {
+    const isFirstOpen = this.newestStore === undefined;
+    for (const retryInMs of isFirstOpen ? [] : RETRY_DELAYS_MS) {
       try {
         return await this.openOnce();
       } catch (err) {
@@ -91,7 +93,7 @@ export class StoreOpener {
   private async openOnce(): Promise<LogStore> {
     const { settings } = this;
     this.opens += 1;
-    const open = this.opens;
+    const attempt = this.opens;
     const { store, report } = await openLogStore({
       kind: settings.store.kind,
       former: this.newestStore,
@@ -105,8 +107,9 @@ export class StoreOpener {
       },
       onVerified: (facts) => logEvent(this.logger, 'info', 'log.verified', facts),
       onDamage: (error) => {
+        const isReplaced = this.opens !== attempt;
         // Damage in a store that has been replaced is no reason to end the role that runs on its successor.
-        if (this.opens === open) this.user?.onDamage(error);
+        if (!isReplaced) this.user?.onDamage(error);
       },
       onRepair: (event, facts) => logEvent(this.logger, event === 'store.repaired' ? 'warn' : 'error', event, facts),
       scrubBytesPerSecond: settings.scrubBytesPerSecond,

@@ -33,6 +33,9 @@ const RESPONSE_HEADERS =
  */
 const WHOLE_BYTES_MAX = 64 * 1024;
 
+/** Matches the path at the start of a `Link` header of the form `</path>; rel="next"`. */
+const LINK_PATH = /(?<=^<)\/[^>]*/;
+
 /** The response of the other node. */
 export interface Relayed {
   readonly response: IncomingMessage;
@@ -125,8 +128,7 @@ export function passOn(
   );
   const proxiedLink = location === undefined ? null : proxiedLinkOf(location);
   if (proxiedLink !== null) headers.push(['Location', proxiedLink]);
-  if (typeof link === 'string')
-    headers.push(['Link', link.replace(/(?<=^<)\/[^>]*/, (path) => proxiedLinkOf(path) ?? path)]);
+  if (typeof link === 'string') headers.push(['Link', link.replace(LINK_PATH, (path) => proxiedLinkOf(path) ?? path)]);
   // The connection must close, or the rest of a stalled body would be parsed as the next request.
   if (status === 408) headers.push(['Connection', 'close']);
   if (bytes !== null) return respondWithText(ctx, { status, headers: headers.flat(), text: bytes });

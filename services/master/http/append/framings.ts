@@ -113,27 +113,27 @@ class UnitLines {
   /** Adds a line. Returns false if the body has too many entries, valid or not. */
   read(parsed: ParsedLine): boolean {
     const { units, uncounted } = this;
-    const explainedMax = FAULTS_EXPLAINED_MAX - units.problems.size - uncounted.faults;
-    if ('fault' in parsed) units.refuse(explainedMax > 0 ? invalid(`the line ${parsed.fault}`) : UNEXPLAINED);
-    else if (typeof parsed.value === 'string') this.readEntry({ message: parsed.value }, explainedMax);
+    const explanationsLeft = FAULTS_EXPLAINED_MAX - units.problems.size - uncounted.faults;
+    if ('fault' in parsed) units.refuse(explanationsLeft > 0 ? invalid(`the line ${parsed.fault}`) : UNEXPLAINED);
+    else if (typeof parsed.value === 'string') this.readEntry({ message: parsed.value }, explanationsLeft);
     else if (units.requestHead.framing === 'lines' && 'entries' in parsed.value)
-      this.readBulk(parsed.value, explainedMax);
-    else this.readEntry(parsed.value, explainedMax);
+      this.readBulk(parsed.value, explanationsLeft);
+    else this.readEntry(parsed.value, explanationsLeft);
     return units.count + uncounted.entries <= BULK_LINES_MAX;
   }
 
-  private readEntry(line: object, explainedMax: number): void {
+  private readEntry(line: object, explanationsLeft: number): void {
     const { units } = this;
-    if (explainedMax <= 0 && !isValidBody(line)) return units.refuse(UNEXPLAINED);
+    if (explanationsLeft <= 0 && !isValidBody(line)) return units.refuse(UNEXPLAINED);
     const read = readSingle(line, units.requestHead);
-    if ('faults' in read) units.refuse(explainedMax > 0 ? invalidRequest(read.faults) : UNEXPLAINED);
+    if ('faults' in read) units.refuse(explanationsLeft > 0 ? invalidRequest(read.faults) : UNEXPLAINED);
     else units.addSingle(read);
   }
 
   /**
    * Adds a line that holds a bulk append. Its entries are validated like the lines of a request of their own.
    */
-  private readBulk(line: BodyParams & { readonly entries: unknown }, explainedMax: number): void {
+  private readBulk(line: BodyParams & { readonly entries: unknown }, explanationsLeft: number): void {
     const { units, uncounted, messageBytesMax } = this;
     const { entries: values } = line;
     if (!Array.isArray(values)) return units.refuse(invalid('must be an array', 'entries'));
@@ -143,16 +143,17 @@ class UnitLines {
     const faults = paramFaults(line);
     const params = paramsOf(line, units.requestHead, faults);
     const unknown = Object.keys(line).filter((name) => !BULK_NAMES.includes(name));
-    if (explainedMax > 0) faults.push(...unknownNames(unknown, BULK_NAMES));
+    if (explanationsLeft > 0) faults.push(...unknownNames(unknown, BULK_NAMES));
     else if (unknown.length > 0) faults.push({ path: '', message: 'a name is not known' });
-    const parsed = readBulkValues(values, messageBytesMax, explainedMax);
+    const parsed = readBulkValues(values, messageBytesMax, explanationsLeft);
     uncounted.faults += Math.max(0, faults.length + ('faults' in parsed ? parsed.faults.length : 0) - 1);
     const bulk = orProblem(parsed, faults, messageBytesMax);
-    if ('kind' in bulk) units.refuse(bulk);
-    else if (sliceEnd(bulk.entries, 0) < bulk.entries.length) units.refuse(LINE_TOO_LARGE);
+    if ('kind' in bulk) return units.refuse(bulk);
+    const exceedsOneSlice = sliceEnd(bulk.entries, 0) < bulk.entries.length;
+    if (exceedsOneSlice) return units.refuse(LINE_TOO_LARGE);
     // `addBulk` is a generator. The line has at most one slice of entries, so `Array.from` can run it to its
     // end.
-    else Array.from(units.addBulk(bulk, params));
+    Array.from(units.addBulk(bulk, params));
   }
 }
 

@@ -22,7 +22,9 @@ export type ParsedLine =
 const ARRAY_HINT = "send one element per line, as jq -c '.[]' prints them";
 const SNIFFED_BYTES = 4_096;
 const LINE_FEED = 0x0a;
-const BLANKS: readonly number[] = [LINE_FEED, 0x20, 0x0d, 0x09];
+const SPACE = 0x20;
+/** The white space of JSON. `SPACE` has the highest code, so most characters need no lookup here. */
+const BLANKS: readonly number[] = [LINE_FEED, SPACE, 0x0d, 0x09];
 
 /**
  * A slice ends after this many lines, or with the line that reaches `SLICE_BYTES`. In the worst case, parsing
@@ -62,35 +64,34 @@ export function* everyLine(body: Buffer, visit: (parsed: ParsedLine, line: numbe
 
 /** Iterates over the lines of a body. It decodes the body in pieces, each of which ends with a whole line. */
 class LineCursor {
-  /** Whether the whole body is valid UTF-8. */
-  private readonly isValid: boolean;
+  private readonly isBodyUtf8: boolean;
   /** The offset in the body at which the current piece, `text`, ends. */
-  private decoded = 0;
+  private pieceEnd = 0;
   private text = '';
   /** The offset in `text` at which the next line starts. `line` is the number of that line. */
   private start = 0;
   private line = 1;
 
   constructor(private readonly body: Buffer) {
-    this.isValid = isUtf8(body);
+    this.isBodyUtf8 = isUtf8(body);
   }
 
   get isDone(): boolean {
-    return this.decoded === this.body.length && this.start >= this.text.length;
+    return this.pieceEnd === this.body.length && this.start >= this.text.length;
   }
 
   /** Visits the lines of one slice. Returns false as soon as `visit` does. */
   visitSlice(visit: (parsed: ParsedLine, line: number) => boolean): boolean {
     if (this.start >= this.text.length) this.decodePiece();
     const { text } = this;
-    const parse = this.isValid ? parseLine : parseLineBytes;
+    const parse = this.isBodyUtf8 ? parseLine : parseLineBytes;
     let count = 0;
     for (let at = this.start; at < text.length; at += 1) {
       const code = text.charCodeAt(at);
       if (code === LINE_FEED) {
         this.line += 1;
         this.start = at + 1;
-      } else if (code > 0x20 || !BLANKS.includes(code)) {
+      } else if (code > SPACE || !BLANKS.includes(code)) {
         if (count === SLICE_LINES_MAX) return true;
         const feed = text.indexOf('\n', at);
         const end = feed < 0 ? text.length : feed;
@@ -105,16 +106,16 @@ class LineCursor {
   }
 
   private decodePiece(): void {
-    const { body, decoded } = this;
-    const feed = body.indexOf(LINE_FEED, decoded + SLICE_BYTES);
-    this.decoded = feed < 0 ? body.length : feed + 1;
+    const { body, pieceEnd: pieceStart } = this;
+    const feed = body.indexOf(LINE_FEED, pieceStart + SLICE_BYTES);
+    this.pieceEnd = feed < 0 ? body.length : feed + 1;
     this.start = 0;
-    const piece = body.subarray(decoded, this.decoded);
+    const piece = body.subarray(pieceStart, this.pieceEnd);
     // In a body with invalid UTF-8, only the affected lines shall fail. Latin-1 keeps every byte, so that
     // each line can be checked and decoded on its own. In a valid body, `textOf` strips a byte order mark
     // from the first piece.
-    if (!this.isValid) this.text = piece.toString('latin1');
-    else this.text = decoded === 0 ? textOf(piece) : piece.toString();
+    if (!this.isBodyUtf8) this.text = piece.toString('latin1');
+    else this.text = pieceStart === 0 ? textOf(piece) : piece.toString();
   }
 }
 
