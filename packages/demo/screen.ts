@@ -32,7 +32,7 @@ export interface HttpResponse {
 /** The messages that each node lists, by node name. Null means that the node is not running. */
 export type Lists = Readonly<Record<string, readonly string[] | null>>;
 
-/** The part of the master's `/health` that the exercise is about. */
+/** The part of the master's `/health` that the demo prints. */
 export interface Health {
   readonly status: string;
   readonly secondaries: readonly { readonly id: string; readonly status: string }[];

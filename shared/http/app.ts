@@ -187,6 +187,7 @@ async function answer(adapter: HttpAdapter, ctx: Context, next: Next): Promise<v
     answerError(logger, ctx, error);
   }
   adapter.onResponse?.(ctx);
+  // If the connection closed while the client is still sending its body, the client could miss the response.
   const rest = restOfBody(ctx.req);
   if (rest !== null) await rest;
   send(adapter, ctx);

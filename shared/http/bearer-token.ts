@@ -3,9 +3,9 @@
  * `Authorization: Bearer …`. Only probes, CORS preflights and the static files of the console and `/docs` are
  * exempt.
  *
- * The token must also have the right that the request needs. READ_TOKEN reads, APPEND_TOKEN appends and
- * reads, and API_TOKEN may do everything. The tokens of GRANTS_FILE are limited to the streams of their grant
- * (see grants/).
+ * The token must also have the right that the request needs. There are three *token settings*: READ_TOKEN
+ * reads, APPEND_TOKEN appends and reads, and API_TOKEN may do everything. The tokens of GRANTS_FILE are
+ * limited to the streams of their grant (see grants/).
  *
  * The SHA-256 digest of the request's token is compared in constant time with the digest of every token
  * setting. The response time thus reveals neither a token, nor its length, nor which token was nearly right.
@@ -84,6 +84,7 @@ export function tokenGuard(
     const token = given === undefined ? null : strongestMatch(digestOf(given), known);
     if (token === null && (PROBE_PATHS.has(ctx.path) || isConsoleFile(ctx))) return null;
     if (token === null) return given === undefined ? NO_TOKEN : WRONG_TOKEN;
+    // The request is registered, so that replacing the token in its file can disconnect the request.
     token.admit(ctx.res);
     const { rightIndex } = token;
     const mayDoEverything = rightIndex === RIGHTS.length - 1;

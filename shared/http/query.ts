@@ -34,7 +34,7 @@ export function queryIn({ querystring }: Pick<Context, 'querystring'>): Query {
 /** A parameter with any text. A repeated parameter arrives as a list, and therefore fails. */
 export const singleParameter = z.string({ error: 'must be given once' });
 
-/** A parameter that is `true` or `false`, in any case: Python and .NET write `True`. */
+/** The schema of a boolean parameter. It ignores case, because Python and .NET write `True`. */
 export const isTrue = singleParameter
   .toLowerCase()
   .pipe(z.enum(['true', 'false'], { error: 'must be true or false' }))

@@ -128,8 +128,8 @@ export function serverCertificateFiles(values: Values): ServerCertificateFiles |
   const { HTTP_TLS_CERT_FILE: cert, HTTP_TLS_KEY_FILE: key, HTTP_TLS_CLIENT_CA_FILE: clientCa } = values;
   if (cert === null || key === null) return null;
   if (clientCa === null) return Object.freeze({ cert, key, clientCa });
-  // The peer files are read like the server's own. Here `clientCa` thus holds the CAs of the other nodes'
-  // servers.
+  // Each peer file defaults to the server's own. `readServerCertificate` takes the trusted CAs in the field
+  // `clientCa`, although these CAs verify the other nodes' servers.
   const files = {
     cert: values.HTTP_TLS_PEER_CERT_FILE ?? cert,
     key: values.HTTP_TLS_PEER_KEY_FILE ?? key,

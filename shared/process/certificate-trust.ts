@@ -16,9 +16,10 @@ export function mayBeAccepted(
   chain: readonly X509Certificate[],
   { authorities, purpose }: { authorities: readonly X509Certificate[]; purpose: keyof typeof PURPOSES },
 ): boolean {
-  // Nodes with self-signed certificates may each list the other nodes as authorities, but not themselves. A
-  // peer may then trust a certificate that this node's own list lacks. So any self-signed certificate passes
-  // if the list holds the certificate of a host, which is recognised by its subject alternative name.
+  // With self-signed certificates, each node may list the other nodes as authorities, but not itself. Its
+  // peers then trust its certificate, although its own list lacks it. So if the list names hosts rather than
+  // only CAs, a self-signed `chain[0]` is assumed to be trusted. A host's certificate is recognised by its
+  // subject alternative name.
   const listsHosts = authorities.some(({ subjectAltName }) => subjectAltName !== undefined);
   const leadsToRoot = (certificate: X509Certificate, issuers: readonly X509Certificate[]): boolean => {
     // Despite its name, `keyUsage` is the extended key usage. It is undefined for an unrestricted

@@ -59,6 +59,7 @@ export function isoTimeOf(
 /** Returns whether the date and the time of day exist. For example, 30 February and 25:00 do not. */
 function exists(date: string, timeOfDay: string): boolean {
   const text = `${date}T${timeOfDay}.000Z`;
-  // The year is left out of the comparison, because ISO 8601 may write it with four digits or with six.
+  // Only the last 20 characters, `-MM-DDThh:mm:ss.000Z`, are compared, because ISO 8601 may write the year
+  // with four digits or with six.
   return new Date(text).toJSON()?.slice(-20) === text.slice(-20);
 }

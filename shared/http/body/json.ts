@@ -3,8 +3,10 @@
  * is returned as a problem instead of being thrown, because the caller may add fields to the problem.
  *
  * Only UTF-8 is accepted. Decoding would replace invalid bytes with U+FFFD, but a message must be read back
- * exactly as it was sent. Nothing here keeps the body in memory after parsing, because its client may wait
- * for an hour.
+ * exactly as it was sent.
+ *
+ * An append may wait as long as an hour for its write concern. To save memory meanwhile, nothing here keeps a
+ * reference to the body after parsing it.
  *
  * Appends use this reader instead of koa-bodyparser, which replaces invalid bytes and has no budget for
  * concurrent bodies. The other routes use small-json.ts.

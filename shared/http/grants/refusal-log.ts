@@ -50,8 +50,8 @@ export class RefusalLog {
     if (performance.now() - tally.loggedAt < INTERVAL_MS) return;
     tally.loggedAt = performance.now();
     const request = { method: ctx.method, path: ctx.path, requestId: ctx.state.requestId as string };
-    // The team that has used up the slots is seldom the team that is refused, so the line lists all open
-    // requests.
+    // All grants share the node's limits, so the refused caller has seldom caused the overload. The line
+    // therefore counts the open requests of every grant.
     const load = isOverload && { openRequests: this.guard.openRequests };
     logEvent(this.logger, 'warn', 'http.request-refused', {
       grant,

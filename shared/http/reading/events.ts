@@ -65,7 +65,10 @@ export async function readStreamEvents(reader: LogReader, scan: EntryScan, maxBy
   return eventsOf(reader, await readScan(reader, scan, maxBytes));
 }
 
-/** Returns the events for the first `limit` matches in an ascending slice. */
+/**
+ * Returns the events for the first `limit` matches in a slice, which is a chunk of decoded entries. The
+ * entries must be in ascending order.
+ */
 export function matchingEvents(
   reader: LogReader,
   { bytes, entries }: Slice,
@@ -132,8 +135,8 @@ export interface Reset {
  * Returns the event that tells a client to drop every entry from the seq `from` on.
  *
  * The event's id is the token of the last entry that the client keeps. If the connection breaks now, the
- * client therefore resumes at `from` on any node. If `from` is 1, the id is a token with seq 0. Unlike an
- * empty id, that token takes precedence over the `from` of the query.
+ * client therefore resumes at `from` on any node. If the client keeps nothing, the id is a token with seq 0.
+ * With an empty id, the client would instead reconnect at the start that its URL names.
  *
  * A client that has resumed with a plain seq instead of a token may keep an entry that this node lacks. The
  * id is then only the seq of that entry.

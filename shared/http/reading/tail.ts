@@ -54,9 +54,9 @@ export interface EntryTailsOptions {
   readonly reader: LogReader;
   /** Aborts when the server stops. */
   readonly stopping: AbortSignal;
-  /** The pacing of filtered scans, which the tails share with the node's finite reads. */
+  /** Reads and paces the slices. The tails share it with the node's other scans. */
   readonly slices?: Slices;
-  /** The limits of all tails together. */
+  /** The read queue and the memory budget that the tails share. */
   readonly reads: Reads;
   readonly keepAliveMs?: number;
   readonly stalledMs?: number;
@@ -137,6 +137,7 @@ export class EntryTails {
     return stream === null ? from < window.first : reader.streams.isTrimmedFrom(stream, from, window);
   };
 
+  /** Returns whether the query would omit all trimmed entries from the seq `from` on anyway. */
   private readonly omitsTrimmed = (from: number, query: TailQuery): boolean => {
     const { stream = null, fromVersion = null, filter = null } = query;
     const { reader } = this.options;
@@ -175,6 +176,7 @@ export class EntryTails {
    */
   private async eventsOf(scan: EntryScan, { query, left, read }: Wanted): Promise<ChargedChunk> {
     const { filter = null, fromVersion = null } = query;
+    // A tail with a start time must check the time of each entry whose seq is less than `early.below`.
     const early = query.early && scan.from < query.early.below ? query.early : null;
     if (filter === null && fromVersion === null && early === null)
       return this.chunkOf({ ...scan, limit: Math.min(scan.limit, left) }, read.chunkBytes);

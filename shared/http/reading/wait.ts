@@ -1,4 +1,8 @@
-/** Delays a read until the node shows what its query requires with `minSeq` and `holds`. */
+/**
+ * Delays a read until the node has caught up with its client. The query's `minSeq` is a seq that must be
+ * visible. Its `holds` lists positions, such as those of the client's receipts, whose entries the log must
+ * contain.
+ */
 import type { Context } from 'koa';
 import { PROBLEM_KINDS, type Problem, ProblemError } from '../problem';
 import { waitSignal } from '../wait-signal';
@@ -17,8 +21,9 @@ interface WaitParts {
 }
 
 /**
- * Resolves with a pin of the positions in `holds`. Throws a `ProblemError`: 409 for a lost position, 503 if
- * the client should ask another node, and 504 after the timeout.
+ * Resolves with a `Pin`: a function that tells whether the log still has the entries of `holds`. Throws a
+ * `ProblemError`: 409 if the log has continued without one of those entries, 503 if the client should ask
+ * another node, and 504 after the timeout.
  */
 export async function waitUntilShown(ctx: Context, query: ReadingQuery, parts: WaitParts): Promise<Pin> {
   const { reader, stopping, waitMsMax } = parts;

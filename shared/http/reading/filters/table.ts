@@ -1,6 +1,7 @@
 /**
- * Defines the filters of `GET /messages`: the parameters that no index serves. A row declares its parameter
- * together with its test, so the query cannot accept a filter that is not applied.
+ * Defines the filters of `GET /messages`: the parameters that no index serves. Each filter is a row of the
+ * table `ROWS`. A row declares its parameter together with its test, so the query cannot accept a filter that
+ * is not applied.
  */
 import { z } from 'zod';
 import { isTrue } from '#http/query';
@@ -12,8 +13,8 @@ import { HEADER_NAME, HEADERS_MAX, hasPrefixIn, streamNameFault } from '#protoco
 import type { SliceEntry } from './slices';
 
 /**
- * Returns whether an entry passes a filter. `bytes` is the buffer of the slice that contains the entry's
- * line.
+ * Returns whether an entry passes a filter. The entry's JSON lies in `bytes`, from `line.start` to
+ * `line.end`.
  */
 export type EntryTest = (line: SliceEntry, bytes: Uint8Array) => boolean;
 

@@ -1,7 +1,7 @@
 /**
- * Wraps a `LogReader`, so that each lookup of a single entry runs as a step of the request's `Read`
- * (reads.ts). Lookups such as those of a search by time thus wait in the same queue as the node's finite
- * reads.
+ * Wraps a `LogReader`, so that its lookups of single entries wait in the node's read queue (reads.ts), like
+ * the reads of a response's body. A search by time makes such lookups, for example. `read.step` queues the
+ * work, and is told how many bytes the work has read.
  */
 import type { EntryLookups, LogReader } from '../log-reader';
 import { CHUNK_BYTES } from './chunks';
@@ -12,8 +12,8 @@ export function queuedLookups(reader: LogReader, read: Read): EntryLookups {
     outline: reader.outline,
     position: () => reader.position(),
     read: (range) => read.step(() => reader.read(range), bytesOf),
-    // `findId` reads an entry to compare its id, but does not report that entry's size. So it is charged a
-    // whole chunk.
+    // `findId` reads an entry to compare its id, but does not report that entry's size. So it counts as a
+    // read of `CHUNK_BYTES`.
     findId: (id) =>
       read.step(
         () => reader.findId(id),

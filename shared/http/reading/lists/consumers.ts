@@ -1,4 +1,11 @@
-/** Lists the consumers that are neither retired nor purged, with their lag at the commit. */
+/**
+ * Lists the consumers and their lag for `GET /consumers`. A consumer is omitted if an operator has retired it
+ * (`rlog consumer retire`) or purged its entries.
+ *
+ * A consumer's *backlog* is its committed input after its position (backlog.ts). An entry that has not been
+ * read yet is assumed to be input. The lag is thus an upper bound at first, and becomes exact as requests
+ * read the entries.
+ */
 import { setImmediate as yieldTurn } from 'node:timers/promises';
 import type { ConsumerInput } from '#protocol/consumer-input';
 import type { ReadWindow } from '#protocol/stream-lookup';
@@ -44,9 +51,10 @@ export class ConsumerList {
   ) {}
 
   /**
-   * Returns the consumers, sorted by name. Calls run one after another, so that each reuses the `input`
-   * objects of the previous call instead of keeping copies in memory. Rejects if a lookup or a read fails, or
-   * if the client leaves.
+   * Returns the consumers, sorted by name. Rejects if a lookup or a read fails, or if the client leaves.
+   *
+   * Calls run one after another, so that each starts from the backlogs of the previous call. Concurrent calls
+   * would each hold their own copy of every consumer's `input` in memory.
    */
   list(window: ReadWindow, read: Read): Promise<ConsumerSummary[]> {
     const listing = this.last.then(() => this.summaries(window, read));
@@ -112,7 +120,7 @@ export class ConsumerList {
 
   /**
    * Reads input to make the backlogs exact, until `READ_BYTES_MAX` is spent. The shortest backlogs come
-   * first, because an upper bound misleads most for a consumer that keeps up.
+   * first, because an overstated lag is most misleading for a consumer that has caught up.
    * @returns the cost in bytes
    */
   private async readInput(backlogs: Map<string, Backlog>, window: ReadWindow): Promise<number> {

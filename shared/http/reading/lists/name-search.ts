@@ -40,7 +40,10 @@ export class NameSearch {
     await Promise.race([ended, waited]).finally(() => clearTimeout(timer));
   }
 
-  /** Scans the log backwards, so that the running consumers are found at once. */
+  /**
+   * Scans the log backwards, one chunk (`Slice`) at a time. Running consumers have stored a position
+   * recently, so they are found first.
+   */
   private async run(): Promise<void> {
     const { reader, slices } = this;
     const { consumers } = reader;

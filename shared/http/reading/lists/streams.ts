@@ -1,7 +1,7 @@
 /**
  * Lists the streams for `GET /streams`, most recently written first. The index holds only hashes of names, so
  * the log is scanned backwards from one commit. A stream is listed when the scan meets its last entry up to
- * that commit.
+ * that commit. The scan reads one *slice*, a chunk of decoded entries, at a time.
  *
  * A *listing* is the series of pages for one commit, and its *cursor* is the seq at which the scan continues.
  * A page depends only on the commit and the cursor, so any node can serve the next page.
@@ -29,7 +29,7 @@ type Pacing = Pick<Read, 'step' | 'isPageOver'>;
 const UNPACED: Pacing = { step: (work) => work(), isPageOver: (deadlineMs) => performance.now() >= deadlineMs };
 
 export interface StreamsRequest {
-  /** The key of the listing, which identifies its commit in one history, and its prefixes. */
+  /** Identifies the listing. It consists of the commit's resume token and the prefixes. */
   readonly key: string;
   /** The seq of the commit. */
   readonly at: number;
@@ -57,8 +57,8 @@ export interface StreamsPage {
 interface Met {
   readonly names: Set<string>;
   /**
-   * Whether `names` has every matching stream above the cursor. A new name is then known to be at its last
-   * entry. Otherwise the index has to confirm that.
+   * Whether `names` has every matching stream above the cursor. The first entry that the scan meets of any
+   * other stream is then that stream's last entry. Otherwise the index has to confirm that.
    */
   isComplete: boolean;
 }
@@ -109,8 +109,8 @@ export class StreamLists {
       streams.push(...found.streams);
       await slices.pause();
       const after = found.next ?? next;
-      // A trim overtakes the listing if it has passed the cursor. After the last slice, the cursor is below
-      // `first` anyway, so the newest seq of that slice is checked instead.
+      // A trim overtakes the listing if it removes the entry at the new cursor. The final slice always leaves
+      // the cursor below `first`, so in that case the cursor from before the slice is checked.
       const cursor = after < first ? next : after;
       ({ first } = reader.position());
       if (cursor < first) return 'overtaken';
