@@ -104,8 +104,9 @@ export class Screen {
    */
   async control(action: Action, node: Node): Promise<void> {
     this.row(`! ${node.name}`, DONE[action], 'magenta');
+    const needsStart = action === 'start' || (action === 'resume' && !canPause());
     if (action === 'stop') await node.halt();
-    else if (action === 'start' || (action === 'resume' && !canPause())) node.start();
+    else if (needsStart) node.start();
     else if (canPause()) node.pause(action === 'pause');
     else if (node.pid !== null) process.kill(node.pid);
   }

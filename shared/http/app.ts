@@ -139,8 +139,8 @@ function guardOf(options: HttpAppOptions): Guard {
   return () => null;
 }
 
-const APPEND_PATH = '/messages';
-const APPEND_URL = /^\/messages(?:\?|$)/;
+const MESSAGES_PATH = '/messages';
+const MESSAGES_URL = /^\/messages(?:\?|$)/;
 
 /**
  * Returns the handler of `/messages` for `method`, so that the app can call it directly. Only this hot path
@@ -150,7 +150,7 @@ const APPEND_URL = /^\/messages(?:\?|$)/;
  * bypass also skips `refuseQueries`, so the handler must be marked as validating its own query.
  */
 function directHandler(router: Router, method: 'GET' | 'POST'): Middleware | undefined {
-  const { route, pathAndMethod } = router.match(APPEND_PATH, method);
+  const { route, pathAndMethod } = router.match(MESSAGES_PATH, method);
   const chain = pathAndMethod.flatMap(({ stack }) => stack);
   return route && chain.length === 1 && isQueryReader(chain[0] as Middleware) ? (chain[0] as Middleware) : undefined;
 }
@@ -204,8 +204,8 @@ function handle({ headers, guard, direct, forward }: HttpAdapter, ctx: Context, 
     return forwarded.answered;
   }
   const handler = direct[ctx.method];
-  if (handler === undefined || !APPEND_URL.test(ctx.url)) return next();
-  nameRoute(ctx, APPEND_PATH);
+  if (handler === undefined || !MESSAGES_URL.test(ctx.url)) return next();
+  nameRoute(ctx, MESSAGES_PATH);
   return handler(ctx, next);
 }
 
@@ -285,7 +285,7 @@ const GUESSED_PATH = /\/(?:appends?|messages?|msgs?|entry|entries|events?|logs?|
  * Returns '' if no route is likely, or if this app serves no log.
  */
 function hintFor(router: Router, path: string): string {
-  if (!router.match(APPEND_PATH, 'GET').route) return '';
+  if (!router.match(MESSAGES_PATH, 'GET').route) return '';
   if (/^\/faults\/?$/.test(path)) return '; GET and PUT /faults need a secondary with FAULT_INJECTION=true';
   return path === '/' || GUESSED_PATH.test(path) ? '; append with POST /messages, and read with GET /messages' : '';
 }

@@ -34,7 +34,9 @@ export function withoutBasePath(path: string, basePath: string): string {
 export function enterBasePath(ctx: Context, basePath: string, router: Router): void {
   ctx.state.basePath = basePath;
   const url = withoutBasePath(ctx.url, basePath);
-  if (url !== ctx.url && router.match(ctx.path, ctx.method).path.length === 0) ctx.url = url;
+  if (url === ctx.url) return;
+  const matchesRoute = router.match(ctx.path, ctx.method).path.length > 0;
+  if (!matchesRoute) ctx.url = url;
 }
 
 /** Adds the base path to the links in the response's headers. Absolute URLs are kept. */
@@ -47,6 +49,7 @@ export function prefixLinkHeaders(ctx: Context, basePath: string): void {
   }
   const response = textResponseOf(ctx);
   if (response === undefined) return;
+  // The list is flat, so the name of a header is the element before its value.
   const headers = response.headers.map((value, at, all) =>
     names.includes(all[at - 1] ?? '') ? prefixed(value) : value,
   );

@@ -50,7 +50,7 @@ export function tokenGuard(
   { logger, stopping, router }: { readonly logger: Logger; readonly stopping: AbortSignal; readonly router: Router },
   grants?: GrantsFile,
 ): (ctx: Context) => Problem | null {
-  const known = tokens.map((setting) => {
+  const activeTokens = tokens.map((setting) => {
     const { file } = setting;
     const token = ActiveToken.of(setting);
     if (file === null) return token;
@@ -81,7 +81,7 @@ export function tokenGuard(
       ctx.state.grant = grant;
       return rightFor(ctx) === 'operate' ? needsOperator(grant) : routeRefusal(ctx, grant, router);
     }
-    const token = given === undefined ? null : strongestMatch(digestOf(given), known);
+    const token = given === undefined ? null : strongestMatch(digestOf(given), activeTokens);
     if (token === null && (PROBE_PATHS.has(ctx.path) || isConsoleFile(ctx))) return null;
     if (token === null) return given === undefined ? NO_TOKEN : WRONG_TOKEN;
     // The request is registered, so that replacing the token in its file can disconnect the request.
@@ -110,9 +110,9 @@ function digestAndVariableOf(setting: AccessToken): [digest: string, variable: s
 }
 
 /** Returns the token with the highest right among those that match `digest`, or null if none matches. */
-function strongestMatch(digest: Buffer, known: readonly ActiveToken[]): ActiveToken | null {
+function strongestMatch(digest: Buffer, activeTokens: readonly ActiveToken[]): ActiveToken | null {
   let match: ActiveToken | null = null;
-  for (const token of known)
+  for (const token of activeTokens)
     if (timingSafeEqual(token.digest, digest) && (match === null || token.rightIndex > match.rightIndex)) match = token;
   return match;
 }

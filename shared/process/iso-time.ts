@@ -35,7 +35,8 @@ export function isoTimeOf(
 ): { readonly ms: number } | { readonly fault: string } | null {
   const match = TIME.exec(text);
   if (match === null) return null;
-  const [, year, month, day, hour, minute = '00', second = '00', fraction = '', utc, sign, hours, minutes] = match;
+  const [, year, month, day, hour, minute = '00', second = '00', fraction = '', ...zone] = match;
+  const [utc, sign, zoneHoursText, zoneMinutesText] = zone;
   const isBareDate = hour === undefined;
   const isLocal = !isBareDate && (utc ?? sign) === undefined;
   if ((isBareDate && !allowsMidnight) || (isLocal && !allowsLocalTime))
@@ -45,8 +46,8 @@ export function isoTimeOf(
   const date = `${year}-${month}-${day}`;
   const timeOfDay = `${hour ?? '00'}:${minute}:${second}`;
   const isEndOfDay = allowsMidnight && timeOfDay === '24:00:00' && !/[1-9]/.test(fraction);
-  const zoneHours = Number(hours ?? 0);
-  const zoneMinutes = Number(minutes ?? 0);
+  const zoneHours = Number(zoneHoursText ?? 0);
+  const zoneMinutes = Number(zoneMinutesText ?? 0);
   if (!exists(date, isEndOfDay ? '00:00:00' : timeOfDay) || zoneHours > 23 || zoneMinutes > 59)
     return { fault: 'must be a date, a time of day and a zone that exist' };
 

@@ -28,7 +28,7 @@ interface Section {
 const EXAMPLE_APPEND = { message: 'Hello', stream: 'greetings', type: 'Greeted' };
 
 const LINES = [EXAMPLE_APPEND, { ...EXAMPLE_APPEND, message: 'Hello again' }];
-const ADD_MEMBER = { id: 'secondary-2' };
+const MEMBER = { id: 'secondary-2' };
 const TRANSFER = { to: 'master' };
 const FAULTS = { delayMs: 0 };
 const MASTER = { node: 'master' };
@@ -77,8 +77,8 @@ export const SECTIONS: readonly Section[] = [
     description: 'The examples remove `secondary-2` and add it again.',
     examples: {
       'GET /members/:id': { parameters: { id: 'secondary-1' } },
-      'DELETE /members/:id': { parameters: ADD_MEMBER },
-      'POST /members': { json: ADD_MEMBER },
+      'DELETE /members/:id': { parameters: MEMBER },
+      'POST /members': { json: MEMBER },
       'GET /members': {},
       'GET /members/what-if': { parameters: { lose: 'secondary-1' } },
       'POST /members/transfer': { json: TRANSFER },
@@ -120,8 +120,8 @@ export const SECTIONS: readonly Section[] = [
       'GET /nodes/:node/faults': { parameters: SECONDARY },
       'PUT /nodes/:node/faults': { parameters: SECONDARY, json: FAULTS },
       'GET /nodes/:node/members/what-if': { parameters: { ...MASTER, lose: 'secondary-1' } },
-      'DELETE /nodes/:node/members/:id': { parameters: { ...MASTER, ...ADD_MEMBER } },
-      'POST /nodes/:node/members': { parameters: MASTER, json: ADD_MEMBER },
+      'DELETE /nodes/:node/members/:id': { parameters: { ...MASTER, ...MEMBER } },
+      'POST /nodes/:node/members': { parameters: MASTER, json: MEMBER },
       'POST /nodes/:node/members/transfer': { parameters: MASTER, json: TRANSFER },
       'POST /nodes/:node/stop': { parameters: { node: 'secondary-2' }, json: {} },
       'POST /nodes/:node/start': { parameters: { node: 'secondary-2' }, json: {} },

@@ -48,16 +48,16 @@ export async function readEvents(
 ): Promise<EventChunk> {
   const { bytes, count } = await reader.readJoined({ from, to, maxBytes, separator: LINE_FEED });
   const position = reader.position();
-  const heads: string[] = [];
+  const prefixes: string[] = [];
   for (let next = from; next < from + count; ) {
     const run = reignRunAt(reader.outline, next);
     if (run === null) return NOTHING;
     const end = Math.min(run.last + 1, from + count);
-    const rest = `${restOf(run, position)}\ndata: `;
-    for (; next < end; next += 1) heads.push(`id: ${next}${rest}`);
+    const afterSeq = `${idSuffixOf(run, position)}\ndata: `;
+    for (; next < end; next += 1) prefixes.push(`id: ${next}${afterSeq}`);
   }
   const lines = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  return { bytes: interleaved(heads, lines), count, last: count === 0 ? 0 : from + count - 1 };
+  return { bytes: interleaved(prefixes, lines), count, last: count === 0 ? 0 : from + count - 1 };
 }
 
 /** Reads the first entries of an ascending scan of one stream as events. The rules of `readEvents` apply. */
@@ -91,33 +91,33 @@ export function matchingEvents(
 /** Formats the records as events. Returns `NOTHING` if the log no longer has one of their seqs. */
 function eventsOf(reader: LogReader, records: readonly Pick<LogRecord, 'seq' | 'bytes'>[]): EventChunk {
   const position = reader.position();
-  const heads: string[] = [];
+  const prefixes: string[] = [];
   let run: ReignRun | null = null;
-  let rest = '';
+  let afterSeq = '';
   for (const { seq } of records) {
     if (run === null || seq > run.last) {
       run = reignRunAt(reader.outline, seq);
       if (run === null) return NOTHING;
-      rest = restOf(run, position);
+      afterSeq = idSuffixOf(run, position);
     }
-    heads.push(`id: ${seq}${rest}\ndata: `);
+    prefixes.push(`id: ${seq}${afterSeq}\ndata: `);
   }
-  const bytes = interleaved(heads, joinLines(records, LINE_FEED));
+  const bytes = interleaved(prefixes, joinLines(records, LINE_FEED));
   return { bytes, count: records.length, last: records.at(-1)?.seq ?? 0 };
 }
 
 /**
- * Builds one event from each head (`id: …\ndata: `) and the next line of `lines`, and ends it with an empty
+ * Builds one event from each prefix (`id: …\ndata: `) and the next line of `lines`, and ends it with an empty
  * line.
  */
-function interleaved(heads: readonly string[], lines: Buffer): Buffer {
-  const size = heads.reduce((sum, { length }) => sum + length + 1, lines.length);
+function interleaved(prefixes: readonly string[], lines: Buffer): Buffer {
+  const size = prefixes.reduce((sum, { length }) => sum + length + 1, lines.length);
   const events = Buffer.allocUnsafe(size);
   let end = 0;
   let start = 0;
-  for (const head of heads) {
+  for (const prefix of prefixes) {
     const lineEnd = lines.indexOf(LINE_FEED, start) + 1;
-    end += events.write(head, end, 'latin1');
+    end += events.write(prefix, end, 'latin1');
     end += lines.copy(events, end, start, lineEnd);
     events[end++] = LINE_FEED;
     start = lineEnd;
@@ -169,6 +169,6 @@ export function errorEvent(problem: Problem): string {
 }
 
 /** Returns the part of an event's id after the seq. All entries that one reign wrote share that part. */
-function restOf({ epoch, reign }: ReignRun, { commit, log }: ReaderPosition): string {
+function idSuffixOf({ epoch, reign }: ReignRun, { commit, log }: ReaderPosition): string {
   return tokenRest({ epoch, reign, commit, log: log ?? '' });
 }

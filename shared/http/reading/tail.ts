@@ -216,7 +216,7 @@ export class EntryTails {
     this.noticeTruncation();
     const foreign = this.options.reader.foreign();
     for (const tail of this.tails) {
-      if (foreign !== null && tail.query.log === null) tail.cutOff(foreignLog(foreign));
+      if (foreign !== null && !namesLog(tail)) tail.cutOff(foreignLog(foreign));
       else tail.moved();
     }
     this.watches.head.moved();
@@ -253,7 +253,7 @@ export class EntryTails {
     const stale = this.options.reader.staleness();
     if (stale !== 'lagging' && !isDetached(stale)) return;
     for (const tail of this.tails) {
-      if (stale === 'removed' && tail.query.log === null) tail.cutOff(staleNode(stale));
+      if (stale === 'removed' && !namesLog(tail)) tail.cutOff(staleNode(stale));
       else tail.comment(staleComment(stale));
     }
   }
@@ -265,6 +265,11 @@ export class EntryTails {
   private cutOffAll(problem: Problem): void {
     for (const tail of this.tails) tail.cutOff(problem);
   }
+}
+
+/** Returns whether the client has asked for a specific log with `?log=`, rather than for the master's log. */
+function namesLog({ query }: Tail): boolean {
+  return query.log !== null;
 }
 
 function chargedChunk(chunk: EventChunk, readBytes: number): ChargedChunk {

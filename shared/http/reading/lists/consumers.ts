@@ -73,16 +73,22 @@ export class ConsumerList {
     );
     this.backlogs = backlogs;
     const listed = [...backlogs].filter(([, { isRetired }]) => !isRetired);
-    return listed.map(([name, { input, position, count, unread, oldestMs, isCounted, isTrimmed }]) => ({
-      name,
-      input,
-      position: position as number,
-      lag: count + unread,
-      lagExact: isCounted && !isTrimmed && (input !== null || count + unread === 0),
-      waitingMs: count + unread === 0 && !isTrimmed ? 0 : ageMsOf(oldestMs),
-      trimmed: isTrimmed,
-      active: this.isActive(name),
-    }));
+    return listed.map(([name, { input, position, count, unread, oldestMs, isCounted, isTrimmed }]) => {
+      const lag = count + unread;
+      // If the input is not known, the whole log counts as input, so only a lag of 0 can be exact.
+      const lagExact = isCounted && !isTrimmed && (input !== null || lag === 0);
+      const isCaughtUp = lag === 0 && !isTrimmed;
+      return {
+        name,
+        input,
+        position: position as number,
+        lag,
+        lagExact,
+        waitingMs: isCaughtUp ? 0 : ageMsOf(oldestMs),
+        trimmed: isTrimmed,
+        active: this.isActive(name),
+      };
+    });
   }
 
   private async measured(window: ReadWindow, read: Read): Promise<Map<string, Backlog>> {
@@ -128,9 +134,9 @@ export class ConsumerList {
     for (let [name, backlog] of [...backlogs].sort(([, a], [, b]) => a.unread - b.unread)) {
       while (needsReading(backlog) && bytesLeft > 0) {
         // A backlog that the index has counted needs only the time of its first entry.
-        const read = await readMoreBacklog(backlog, this.reader, window, backlog.isCounted ? 1 : backlog.unread);
-        bytesLeft -= read.bytes + READ_COST_BYTES;
-        ({ backlog } = read);
+        const more = await readMoreBacklog(backlog, this.reader, window, backlog.isCounted ? 1 : backlog.unread);
+        bytesLeft -= more.bytes + READ_COST_BYTES;
+        backlog = more.backlog;
         backlogs.set(name, backlog);
       }
     }

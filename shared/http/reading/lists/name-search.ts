@@ -49,16 +49,15 @@ export class NameSearch {
     const { consumers } = reader;
     let slice: Slice | undefined;
     while (this.left > 0 && !this.stopping.aborted) {
-      slice = await slices.readBack(
-        { from: reader.position().first, to: consumers.unknownTo },
-        slice && densityOf(slice),
-      );
+      const unsearched = { from: reader.position().first, to: consumers.unknownTo };
+      const previousDensity = slice && densityOf(slice);
+      slice = await slices.readBack(unsearched, previousDensity);
       const { entries, bytes } = slice;
-      const last = entries.at(-1);
-      if (last === undefined) return;
+      const oldest = entries.at(-1);
+      if (oldest === undefined) return;
       for (const { fields } of entries)
         if (fields.stream !== undefined && isBookkeeping(fields)) consumers.note(fields.stream, fields.seq);
-      consumers.markSearched(last.fields.seq - 1, bytes.length);
+      consumers.markSearched(oldest.fields.seq - 1, bytes.length);
       await slices.pause();
     }
   }

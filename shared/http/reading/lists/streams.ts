@@ -100,6 +100,7 @@ export class StreamLists {
     let next = from;
     let density: Density | undefined;
     let { first } = reader.position();
+    // The deadline applies only once the cursor has moved, so that every page makes progress.
     while (next >= first && streams.length < limit && (next === from || !read.isPageOver(deadlineMs))) {
       const range = { from: first, to: next };
       const rest = { ...request, limit: limit - streams.length };
@@ -108,13 +109,14 @@ export class StreamLists {
       ({ density } = found);
       streams.push(...found.streams);
       await slices.pause();
-      const after = found.next ?? next;
+      const nextCursor = found.next ?? next;
       // A trim overtakes the listing if it removes the entry at the new cursor. The final slice always leaves
       // the cursor below `first`, so in that case the cursor from before the slice is checked.
-      const cursor = after < first ? next : after;
+      const isFinalSlice = nextCursor < first;
+      const checkedSeq = isFinalSlice ? next : nextCursor;
       ({ first } = reader.position());
-      if (cursor < first) return 'overtaken';
-      next = after;
+      if (checkedSeq < first) return 'overtaken';
+      next = nextCursor;
     }
     if (!mayContinue()) return null;
     if (next < first) return { streams, next: 0 };
@@ -128,12 +130,12 @@ export class StreamLists {
    */
   private async scanSlice(
     range: { readonly from: number; readonly to: number },
-    before: Density | undefined,
+    previousDensity: Density | undefined,
     met: Met,
     request: StreamsRequest,
   ): Promise<Scanned | null> {
     const { reader, slices } = this;
-    const slice = await slices.readBack(range, before);
+    const slice = await slices.readBack(range, previousDensity);
     const { entries } = slice;
     if (!request.mayContinue() || (entries.length === 0 && reader.position().first === range.from)) return null;
     const startMs = performance.now();
@@ -167,7 +169,9 @@ export class StreamLists {
     const { reader } = this;
     const summaries = await lookUpEach(reader, candidates, ({ stream, version, seq }) => {
       const { first } = reader.position();
-      if (seq < first || !(met.isComplete || reader.streams.headAt(stream, at).seq === seq)) return null;
+      if (seq < first) return null;
+      const isLastEntry = met.isComplete || reader.streams.headAt(stream, at).seq === seq;
+      if (!isLastEntry) return null;
       return reader.streams.summary(stream, { first, end: at }, { version, seq });
     });
     return { streams: summaries.filter((summary) => summary !== null), next };
