@@ -5,7 +5,7 @@
  * Only UTF-8 is accepted. Decoding would replace invalid bytes with U+FFFD, but a message must be read back
  * exactly as it was sent.
  *
- * An append may wait as long as an hour for its write concern. To save memory meanwhile, nothing here keeps a
+ * An append may wait an hour for its write concern. To save memory meanwhile, nothing here keeps a
  * reference to the body after parsing it.
  *
  * Appends use this reader instead of koa-bodyparser, which replaces invalid bytes and has no budget for

@@ -41,7 +41,7 @@ export class NameSearch {
   }
 
   /**
-   * Scans the log backwards, one chunk (`Slice`) at a time. Running consumers have stored a position
+   * Scans the log backwards, one chunk (`Slice`) at a time. Running consumers have usually stored a position
    * recently, so they are found first.
    */
   private async run(): Promise<void> {
