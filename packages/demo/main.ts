@@ -87,8 +87,10 @@ async function playAll(chosen: readonly Requirement[], stdinLines: AsyncIterator
       if (stdinLines !== null) screen.say('Press Enter to run it.', 'dim');
       await stdinLines?.next();
       signal.throwIfAborted();
-      const step = STEPS.find((each) => each === requirement);
-      await (step === undefined ? playEcho(screen, signal) : play(step, venue)).catch((cause: unknown) => {
+      // The echo step is the only one that needs no cluster, and is not in `STEPS`.
+      const clusterStep = STEPS.find((each) => each === requirement);
+      const playing = clusterStep === undefined ? playEcho(screen, signal) : play(clusterStep, venue);
+      await playing.catch((cause: unknown) => {
         if (!signal.aborted) screen.say(`✗ failed: ${messageOf(cause)}`, 'red', '  ');
         throw new Error(`${name} failed.`, { cause });
       });
@@ -99,8 +101,9 @@ async function playAll(chosen: readonly Requirement[], stdinLines: AsyncIterator
   }
   const seconds = Math.round((performance.now() - startedAt) / 1_000);
   screen.say(`\n${chosen.length} of ${chosen.length} steps passed in ${seconds} s.`, 'bold');
+  const startWithoutOptions = START.replace(/ --$/, '');
   screen.say(
-    `For a cluster of your own, run "${START.replace(/ --$/, '')}". In a clone, "docker compose up" runs it in Docker.`,
+    `For a cluster of your own, run "${startWithoutOptions}". In a clone, "docker compose up" runs it in Docker.`,
   );
 }
 

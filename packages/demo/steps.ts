@@ -29,8 +29,9 @@ const upTo = (count: number): string[] => Array.from({ length: count }, (_, at) 
 const everywhere = (count: number): Lists => Object.fromEntries(NODES.map((name) => [name, upTo(count)]));
 
 async function blocking(stage: Stage): Promise<void> {
-  await stage.inject(S2, { delayMs: 2_000 });
-  await stage.expectAcks(stage.post({ message: 'Msg1' }), NODES, 2_000);
+  const delayMs = 2_000;
+  await stage.inject(S2, { delayMs });
+  await stage.expectAcks(stage.post({ message: 'Msg1' }), NODES, delayMs);
   await stage.expectLists(everywhere(1));
   await stage.expectLogs(
     [MASTER, 'replication.appended', { seq: 1 }],
@@ -111,7 +112,8 @@ async function selfCheck(stage: Stage): Promise<void> {
   await stage.expectAcks(stage.post({ message: 'Msg1', w: 1 }), [MASTER]);
   await stage.expectAcks(stage.post({ message: 'Msg2', w: 2 }), [MASTER, S1]);
   let isWaiting = true;
-  const third = stage.post({ message: 'Msg3', w: 3 }, true);
+  const isBackground = true;
+  const third = stage.post({ message: 'Msg3', w: 3 }, isBackground);
   const noteEnd = (): void => {
     isWaiting = false;
   };

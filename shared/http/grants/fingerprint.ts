@@ -19,9 +19,10 @@ const DIGITS = 12;
  * a team could test guesses of other teams' tokens against it.
  */
 export function grantsFingerprint({ grants, tokens }: Pick<NodeSettings['http'], 'grants' | 'tokens'>): string | null {
-  const key = grants && tokens.find(({ right }) => right === 'operate');
-  if (grants === undefined || key === undefined) return null;
-  const hmac = createHmac('sha256', ActiveToken.of(key).digest).update(grants.contentDigest);
+  if (grants === undefined) return null;
+  const apiToken = tokens.find(({ right }) => right === 'operate');
+  if (apiToken === undefined) return null;
+  const hmac = createHmac('sha256', ActiveToken.of(apiToken).digest).update(grants.contentDigest);
   for (const token of tokens) hmac.update(token.right).update(ActiveToken.of(token).digest);
   return hmac.digest('hex').slice(0, DIGITS);
 }

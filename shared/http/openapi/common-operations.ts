@@ -7,7 +7,7 @@ import { READINESS_QUERY } from '../probe-routes';
 import { PROBLEM_KINDS } from '../problem-kinds';
 import { jsonResponse, type Operations } from './operation';
 
-const PAGE = z.string();
+const TEXT = z.string();
 
 const EXPLANATION = z
   .strictObject({
@@ -31,7 +31,7 @@ export const COMMON_OPERATIONS: Operations = {
     summary: 'The endpoints of this node',
     description: 'Browsers get the console. The page needs no token, but its data does.',
     responses: {
-      200: { description: 'Links.', content: { 'application/json': INDEX, 'text/html': PAGE } },
+      200: { description: 'Links.', content: { 'application/json': INDEX, 'text/html': TEXT } },
       304: { description: 'Not modified.' },
     },
   },
@@ -41,7 +41,7 @@ export const COMMON_OPERATIONS: Operations = {
     responses: {
       200: {
         description: 'The file.',
-        content: { 'text/javascript': PAGE, 'text/css': PAGE, 'image/svg+xml': PAGE, 'text/html': PAGE },
+        content: { 'text/javascript': TEXT, 'text/css': TEXT, 'image/svg+xml': TEXT, 'text/html': TEXT },
       },
       304: { description: 'Not modified.' },
     },
@@ -52,7 +52,7 @@ export const COMMON_OPERATIONS: Operations = {
     responses: {
       200: {
         description: 'The explanations.',
-        content: { 'application/json': z.array(EXPLANATION), 'text/html': PAGE },
+        content: { 'application/json': z.array(EXPLANATION), 'text/html': TEXT },
       },
     },
   },
@@ -61,7 +61,7 @@ export const COMMON_OPERATIONS: Operations = {
     description: 'This is the `type` of a problem.',
     path: z.strictObject({ name: z.string().describe('The name of the problem.') }),
     responses: {
-      200: { description: 'The explanation.', content: { 'application/json': EXPLANATION, 'text/html': PAGE } },
+      200: { description: 'The explanation.', content: { 'application/json': EXPLANATION, 'text/html': TEXT } },
     },
     problems: [PROBLEM_KINDS.notFound],
   },
@@ -74,13 +74,13 @@ export const COMMON_OPERATIONS: Operations = {
     responses: {
       200: {
         description: 'A page that loads nothing from other hosts, and needs no token.',
-        content: { 'text/html': PAGE },
+        content: { 'text/html': TEXT },
       },
     },
   },
   'GET /metrics': {
     summary: 'Metrics for Prometheus',
-    responses: { 200: { description: "Prometheus' text format, 0.0.4.", content: { 'text/plain': PAGE } } },
+    responses: { 200: { description: "Prometheus' text format, 0.0.4.", content: { 'text/plain': TEXT } } },
   },
   'GET /livez': {
     summary: 'Liveness probe',

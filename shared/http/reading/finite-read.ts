@@ -64,14 +64,15 @@ export async function sendPage(ctx: Context, view: View, format: EntryFormat, re
   const { query, window, filter, isIntact } = view;
   const { stream, order } = query;
   const read = reads.of(ctx);
-  const page =
-    view.page ??
-    (await pageOf(filter === null ? query : { ...query, limit: null }, window, queuedLookups(reader, read)));
+  // With a filter, `limit` counts the matches, so it must not shorten the range that is scanned.
+  const rangeQuery = filter === null ? query : { ...query, limit: null };
+  const page = view.streamPage ?? (await pageOf(rangeQuery, window, queuedLookups(reader, read)));
   const needsPermit = page.count > 0 && isRestricted(ctx) && isLookup(query);
   if (needsPermit && !(await permitLookup(ctx, page.from, isIntact, queuedLookups(reader, read)))) return false;
   const scan = { stream, order, from: page.from, to: page.to, limit: page.count };
   read.admit();
-  const selected = filter === null ? { page, scan } : await filtered(ctx, { page, scan }, { ...view, filter }, reading);
+  const selected =
+    filter === null ? { page, scan } : await selectMatches(ctx, { page, scan }, { ...view, filter }, reading);
   const body = selected && (await bodyOf(selected.scan, format, read, reader));
   if (!isIntact()) return false;
   if (selected === null || body === null) {
@@ -110,7 +111,7 @@ interface View {
   readonly position: ReaderPosition;
   readonly window: ReadWindow;
   /** The entries of the query's stream before any filter is applied, or null if the query names no stream. */
-  readonly page: Page | null;
+  readonly streamPage: Page | null;
   /** The newest entry of the query's stream, or null if the query names no stream. */
   readonly streamHead: { readonly version: number; readonly seq: number } | null;
   readonly isIntact: Pin;
@@ -123,7 +124,7 @@ interface View {
 export function viewOf(request: ReadRequest, position: ReaderPosition, reader: LogReader): View {
   const window = windowOf(position, request.query);
   const started = withStart(request.query, position, reader);
-  const page = checkedStart({ ...request, query: started }, position, reader);
+  const streamPage = checkedStart({ ...request, query: started }, position, reader);
   const query = pastBookkeeping(started, position);
   const streamHead = query.stream === null ? null : reader.streams.headAt(query.stream, window.end);
   return {
@@ -131,7 +132,7 @@ export function viewOf(request: ReadRequest, position: ReaderPosition, reader: L
     filter: filterOf(query),
     position,
     window,
-    page,
+    streamPage,
     streamHead,
     isIntact: pinHistory(reader, window.end),
     attempt: request.attempt,
@@ -147,13 +148,14 @@ interface Selection {
  * Scans the `candidates` (the range of the read, before filtering), and selects the entries that match the
  * filter. Returns null if entries were dropped or truncated during the scan.
  */
-async function filtered(
+async function selectMatches(
   ctx: Context,
   candidates: Selection,
   { query, filter, position, window, isIntact }: View & { readonly filter: EntryFilter },
   { reader, reads, slices, stopping }: PageParts,
 ): Promise<Selection | null> {
   const search = { slices, filter, read: reads.of(ctx), mayContinue: isIntact };
+  // A shutdown ends the counting of the matches, but not the search that continues while the body is sent.
   const counting = { ...search, mayContinue: () => search.mayContinue() && !stopping.aborted };
   const limit = query.limit ?? Number.POSITIVE_INFINITY;
   const found = await findMatches(candidates.scan, counting, { limit, isPartial: query.partial });
@@ -182,7 +184,8 @@ async function bodyOf(
   reader: LogReader,
 ): Promise<Buffer | Readable | null> {
   const body = await entriesBody(reader, scan, format, read);
-  return body === format.empty && scan.limit > 0 ? null : body;
+  const areEntriesGone = body === format.empty && scan.limit > 0;
+  return areEntriesGone ? null : body;
 }
 
 function pageHeaders(ctx: Context, page: Page, view: View, reader: LogReader): string[] {

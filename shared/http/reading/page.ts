@@ -57,9 +57,12 @@ export function streamCandidates(
 ): Page {
   const all = { from, order, limit: null };
   if (order === 'asc') return streamPage(stream, all, window, reader);
-  const newest = reader.streams.headAt(stream, Math.min(Math.max(from ?? window.end, window.first - 1), window.end));
-  const retained = newest.version - reader.streams.summary(stream, window).firstVersion + 1;
-  return streamPage(stream, retained > 0 ? { ...all, limit: retained } : all, window, reader);
+  const start = from ?? window.end;
+  const clampedStart = Math.min(Math.max(start, window.first - 1), window.end);
+  const newest = reader.streams.headAt(stream, clampedStart);
+  const retainedCount = newest.version - reader.streams.summary(stream, window).firstVersion + 1;
+  // The limit ends the page at the oldest retained entry, so that `streamPage` does not throw for older ones.
+  return streamPage(stream, retainedCount > 0 ? { ...all, limit: retainedCount } : all, window, reader);
 }
 
 /** Returns the error (410) for a seq below the first retained one. */

@@ -141,10 +141,10 @@ const startsField = z
     const texts = [given].flat();
     const starts: StreamStart[] = [];
     for (const text of texts) {
-      const [stream = '', version = '1', more] = text.split(',');
-      const isVersion = more === undefined && /^[1-9][0-9]{0,15}$/.test(version);
-      const noVersion = `"${stream}," must be followed by a version of 1 or more; repeat stream= for another stream`;
-      const fault = streamNameFault(stream) ?? (isVersion ? null : noVersion);
+      const [stream = '', version = '1', extraPart] = text.split(',');
+      const isValidVersion = extraPart === undefined && /^[1-9][0-9]{0,15}$/.test(version);
+      const versionRule = `"${stream}," must be followed by a version of 1 or more; repeat stream= for another stream`;
+      const fault = streamNameFault(stream) ?? (isValidVersion ? null : versionRule);
       const message = texts.length > STARTS_MAX ? STARTS_RULE : fault;
       if (message !== null) {
         context.addIssue({ code: 'custom', message });

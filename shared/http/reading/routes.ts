@@ -248,16 +248,23 @@ function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean
   const query = resume === null ? withStart(request.query, position, reader) : request.query;
   const from = query.from ?? (query.stream === null ? position.first : 1);
   if (resume === null) checkedStart({ ...request, query }, position, reader);
-  // `Rlog-Position` gives a client without a token one to resume with, so that it notices another history
-  // even if it has received no event. A new client gets the token of the last committed entry before its
-  // start. A client that resumes with a plain seq gets the token of that seq, if the seq is committed.
-  const plainSeq = resume?.kind === 'seq' ? resume.seq : null;
-  const seq = resume === null ? Math.min(from - 1, position.commit) : plainSeq;
-  const before = seq === null || seq > position.commit ? null : tokenAt(seq, position, reader.outline);
-  if (before !== null) ctx.set('Rlog-Position', tokenText(before));
+  // A client that has no resume token gets one in `Rlog-Position`. If it reconnects before its first event, it
+  // can then still notice that the log has another history.
+  const seq = seqBeforeTail(resume, from, position.commit);
+  const token = seq === null ? null : tokenAt(seq, position, reader.outline);
+  if (token !== null) ctx.set('Rlog-Position', tokenText(token));
   setPosition(ctx, position);
   follow(ctx, { ...query, from, early: request.early ?? null }, reading);
   return true;
+}
+
+/**
+ * Returns the last committed seq before the start of a new tail, or the bare seq with which a client resumes.
+ * Returns null if that bare seq is not committed, or if the client resumes with a token.
+ */
+function seqBeforeTail(resume: ResumePoint | null, from: number, commit: number): number | null {
+  if (resume === null) return Math.min(from - 1, commit);
+  return resume.kind === 'seq' && resume.seq <= commit ? resume.seq : null;
 }
 
 /**
@@ -345,7 +352,8 @@ function etagOf(entry: Uint8Array): string {
 
 function formatFor(ctx: Context): EntryFormat | 'events' {
   const { accept = JSON_ARRAY.mediaType } = ctx.headers;
-  const accepted = CONTENT_TYPES[MEDIA_TYPES.indexOf(accept)] ?? ctx.accepts(CONTENT_TYPES);
+  const exactMatch = CONTENT_TYPES[MEDIA_TYPES.indexOf(accept)];
+  const accepted = exactMatch ?? ctx.accepts(CONTENT_TYPES);
   if (accepted === EVENT_STREAM) return 'events';
   const format = FORMATS.find(({ mediaType }) => mediaType === accepted);
   if (format !== undefined) return format;

@@ -40,9 +40,11 @@ export async function startAtTime(
   // exist yet.
   let low = first;
   let high = Math.max(first, end + 1);
-  // `isAfterEarlier` is true if the entry before `low` is known to be earlier than `ms`. The times of trimmed
-  // entries are not known, so the flag starts as true only if no entry is retained and `ms` is in the future.
-  let isAfterEarlier = first > end && ms > Date.now();
+  const isWindowEmpty = first > end;
+  // The times of trimmed entries are unknown, so the start may lie among them until the search finds an entry
+  // that is earlier than `ms`. An empty window has no such entry, but a time in the future is taken to be later
+  // than all trimmed entries.
+  let isPastTrimmed = isWindowEmpty && ms > Date.now();
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     const stamp = await stampAt(reader, middle);
@@ -50,7 +52,7 @@ export async function startAtTime(
     if (stamp === undefined) {
       if (middle >= reader.position().first) throw new ProblemError(staleNode('catching-up'));
       low = Math.min(reader.position().first, high);
-      isAfterEarlier = false;
+      isPastTrimmed = false;
       continue;
     }
     const { ts, part: [at, count] = [1, 1] } = stamp;
@@ -58,12 +60,12 @@ export async function startAtTime(
     // a read never starts inside an atomic append.
     if (Date.parse(ts) < ms) {
       low = middle + count - at + 1;
-      isAfterEarlier = true;
+      isPastTrimmed = true;
     } else {
       high = middle - at + 1;
     }
   }
-  return { from: isAfterEarlier ? low : 1, isAtEnd: low > end, isIntact };
+  return { from: isPastTrimmed ? low : 1, isAtEnd: low > end, isIntact };
 }
 
 /**

@@ -29,19 +29,19 @@ export class ProgressReports {
 
   constructor(
     /** The seq in the id of the client's last event. */
-    private sent: number,
+    private resumeSeq: number,
     /** Called when a postponed report is due. */
     private readonly wake: () => void,
   ) {}
 
   /** Notes that the client would resume after `seq`. */
   recordEvent(seq: number): void {
-    this.sent = seq;
+    this.resumeSeq = seq;
   }
 
   /** Notes a reset, after which the client keeps no entry above `seq`. */
   recordReset(seq: number): void {
-    this.sent = seq;
+    this.resumeSeq = seq;
     this.input = Math.min(this.input, seq);
   }
 
@@ -52,7 +52,7 @@ export class ProgressReports {
   /** Returns the report to send in the middle of a scan, or null if no report is due. */
   whileScanning(seq: number): Progress | null {
     const isDue = performance.now() - Math.max(this.reportedAtMs, this.startMs) >= SCANNING_MS;
-    return isDue && seq > this.sent ? this.report(seq) : null;
+    return isDue && seq > this.resumeSeq ? this.report(seq) : null;
   }
 
   /**
@@ -60,7 +60,7 @@ export class ProgressReports {
    * early for another report. In the second case, `wake` is called later.
    */
   atEnd(seq: number): Progress | null {
-    return seq > this.sent && this.isDueElseWake() ? this.report(seq) : null;
+    return seq > this.resumeSeq && this.isDueElseWake() ? this.report(seq) : null;
   }
 
   /** Whether a report may be sent now. If it may not, a timer calls `wake` when the report is due. */
@@ -80,7 +80,7 @@ export class ProgressReports {
   }
 
   private report(seq: number): Progress {
-    this.sent = seq;
+    this.resumeSeq = seq;
     this.reportedAtMs = performance.now();
     return { seq, input: this.input };
   }

@@ -28,7 +28,7 @@ const FINITE_STEPS_PER_TICKET = 16;
  * While at least this many steps hang, new steps read small chunks, because the hanging steps may all resume
  * at once.
  */
-const WRITTEN_OFF_MANY = 32;
+const MANY_HUNG_STEPS = 32;
 
 interface ReadLimits {
   readonly readersMax: number;
@@ -115,8 +115,9 @@ export class Read {
   /** The bytes of entries that a step should read now. Chunks shrink while memory is short. */
   get chunkBytes(): number {
     const { held, queue, limits } = this.reads;
-    const isShort = held.bytes >= limits.readBytesMax / 2 || queue.writtenOff >= WRITTEN_OFF_MANY;
-    return isShort ? SMALL_CHUNK_BYTES : CHUNK_BYTES;
+    const isMemoryShort = held.bytes >= limits.readBytesMax / 2;
+    const hasManyHungSteps = queue.writtenOff >= MANY_HUNG_STEPS;
+    return isMemoryShort || hasManyHungSteps ? SMALL_CHUNK_BYTES : CHUNK_BYTES;
   }
 
   /**

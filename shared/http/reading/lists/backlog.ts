@@ -71,18 +71,28 @@ export async function backlogOf(reader: LogReader, window: ReadWindow, measured:
   const { summary, stream = null } = measured;
   const { seq, position } = summary;
   const { log } = reader.position();
-  const known = measured.known?.log === log ? measured.known : undefined;
-  const { input: stated, isRetired } = known?.seq === seq ? known : await factsOf(reader, summary, window);
-  const named = stated ?? known?.input ?? null;
-  const input = stream === null ? named : { ...named, stream };
-  const isSame =
-    known?.position === position && (known.input === input || JSON.stringify(known.input) === JSON.stringify(input));
-  if (isSame && known.next <= window.end + 1) return counted({ ...known, seq, isRetired }, reader, window);
-  const after = position === null ? window.first : position + 1;
-  // If the entry after the position is the consumer's own last entry, it is skipped. The index knows its seq
-  // even after a trim, so trimming it does not look like lost input.
-  const next = after === seq ? after + 1 : after;
-  return counted({ log, seq, position, input, isRetired, next, count: 0, oldestMs: null }, reader, window);
+  const previous = measured.known?.log === log ? measured.known : undefined;
+  const facts = previous?.seq === seq ? previous : await factsOf(reader, summary, window);
+  const { isRetired } = facts;
+  const declaredInput = facts.input ?? previous?.input ?? null;
+  const input = stream === null ? declaredInput : { ...declaredInput, stream };
+  const isUnchanged = previous?.position === position && isSameInput(previous.input, input);
+  const canContinue = isUnchanged && previous.next <= window.end + 1;
+  if (canContinue) return withCounts({ ...previous, seq, isRetired }, reader, window);
+  const next = skipOwnEntry(position === null ? window.first : position + 1, seq);
+  return withCounts({ log, seq, position, input, isRetired, next, count: 0, oldestMs: null }, reader, window);
+}
+
+function isSameInput(a: ConsumerInput | null, b: ConsumerInput | null): boolean {
+  return a === b || JSON.stringify(a) === JSON.stringify(b);
+}
+
+/**
+ * Returns `from`, or the seq after it if `from` is the last entry of the consumer's own stream (`ownSeq`). The
+ * index knows that seq even after a trim, so trimming the entry does not look like lost input.
+ */
+function skipOwnEntry(from: number, ownSeq: number): number {
+  return from === ownSeq ? from + 1 : from;
 }
 
 /**
@@ -116,7 +126,7 @@ export async function readMoreBacklog(
     oldestMs: oldestMs ?? (oldest === undefined ? null : Date.parse(entryOf(oldest.bytes).ts)),
   };
   const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
-  return { backlog: await counted(read, reader, window), bytes };
+  return { backlog: await withCounts(read, reader, window), bytes };
 }
 
 /**
@@ -154,7 +164,7 @@ async function factsOf(
  * is counted in full only for an unfiltered consumer of the whole log. For other consumers it counts as one
  * entry, because the number of matches is unknown.
  */
-function counted(
+function withCounts(
   backlog: Omit<Backlog, 'unread' | 'isCounted' | 'isTrimmed'>,
   reader: LogReader,
   { end }: ReadWindow,
@@ -163,15 +173,19 @@ function counted(
   const { stream, prefix, types } = backlog.input ?? {};
   const isUnfiltered = prefix === undefined && types === undefined;
   return reader.lookUp(() => {
-    const { first, lastInput } = reader.position();
+    const { first, lastInput: lastTrimmedInput } = reader.position();
     const window = { first, end: Math.max(end, first - 1) };
-    const isLostFrom = (from: number): boolean =>
-      from < first && from <= lastInput && (stream === undefined || streams.isTrimmedFrom(stream, from, window));
-    const trimmedCount = stream === undefined && isUnfiltered ? lastInput - backlog.next + 1 : 1;
-    const lost = isLostFrom(backlog.next) ? trimmedCount : 0;
+    const mayHaveLostInputFrom = (from: number): boolean =>
+      from < first && from <= lastTrimmedInput && (stream === undefined || streams.isTrimmedFrom(stream, from, window));
+    const readsEverything = stream === undefined && isUnfiltered;
+    const trimmedCount = readsEverything ? lastTrimmedInput - backlog.next + 1 : 1;
+    const lost = mayHaveLostInputFrom(backlog.next) ? trimmedCount : 0;
     const next = Math.max(backlog.next, first);
-    const source = stream === undefined || next > end ? null : streams.summary(stream, window);
-    const unread = source === null ? end - next + 1 : source.version - streams.headAt(source.stream, next - 1).version;
+    const inputStream = stream === undefined || next > end ? null : streams.summary(stream, window);
+    const unread =
+      inputStream === null
+        ? end - next + 1
+        : inputStream.version - streams.headAt(inputStream.stream, next - 1).version;
     const oldestMs = backlog.oldestMs ?? (lost > 0 ? Number.NEGATIVE_INFINITY : null);
     const { position, seq } = backlog;
     return {
@@ -181,9 +195,9 @@ function counted(
       unread: Math.max(0, unread),
       // An input stream that stores no position is taken to have no bookkeeping, so the index counts it
       // exactly.
-      isCounted: unread <= 0 || (isUnfiltered && source?.position === null),
+      isCounted: unread <= 0 || (isUnfiltered && inputStream?.position === null),
       oldestMs,
-      isTrimmed: position !== null && isLostFrom(position + 1 === seq ? seq + 1 : position + 1),
+      isTrimmed: position !== null && mayHaveLostInputFrom(skipOwnEntry(position + 1, seq)),
     };
   });
 }
