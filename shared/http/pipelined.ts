@@ -26,6 +26,7 @@ function queueOf(socket: Socket): Set<ServerResponse> {
 }
 
 function close(response: ServerResponse): void {
+  // Handlers read `closed` to learn that the client has left, and the property has no setter.
   Object.defineProperty(response, 'closed', { value: true });
   response.destroy().emit('close');
 }

@@ -62,8 +62,8 @@ export const TICK_MS = 20;
  */
 const HEARTBEAT_MS = 500;
 /**
- * The shortest election timeout. The master announces itself at least eight times per timeout, and only at a
- * tick, so the timeout must be at least that many ticks long.
+ * The shortest election timeout. The master has to announce itself eight times per timeout, and its timers
+ * fire only at ticks. The timeout must therefore last at least eight ticks.
  */
 const ELECTION_MS_MIN = 10 * TICK_MS;
 
@@ -81,9 +81,9 @@ export interface ClientLimits {
   /** A client is disconnected if it reads none of its response, or sends none of its body, for this long. */
   readonly stalledMs: number;
   /**
-   * The grace period for a client that resumes following the log at a bare seq (not a resume token) beyond
-   * the head. The node waits this long before it sends the client a reset. The client may have read that
-   * entry at the master, and a secondary's knowledge of the master's head may be stale.
+   * The grace period for a client that resumes a tail at a bare seq (not a resume token) beyond the head. The
+   * client may have read that entry at the master, and this node may not have heard of it yet. So the node
+   * waits this long before it sends `event: reset`, which makes the client discard entries.
    */
   readonly seqGraceMs: number;
 }
@@ -258,7 +258,7 @@ export const NODE_RELATIONS: readonly SettingRelation<ReturnType<typeof nodeFiel
     variable: 'FORWARD_TO_MASTER',
     needs: ['PEER_URLS', ...HTTP_TLS_VARIABLES],
     fault: (values) => {
-      // A node that forwards over plain HTTP needs no client certificate, so the check is skipped for it.
+      // If any peer has a plain HTTP URL, forwarding may need no client certificate, so the check is skipped.
       const hasPlainPeer = Object.values(values.PEER_URLS).some((url) => url.startsWith('http:'));
       return values.FORWARD_TO_MASTER && !hasPlainPeer ? peerFault(values) : null;
     },

@@ -15,8 +15,8 @@ const DIGITS = 12;
  * Returns the fingerprint, or null without GRANTS_FILE. The fingerprint also covers APPEND_TOKEN and
  * READ_TOKEN.
  *
- * It is an HMAC keyed with the current API_TOKEN. Every grant can read the fingerprint, so with a plain hash
- * a team could test guesses of other teams' tokens against it.
+ * It is an HMAC keyed with the current API_TOKEN. Every caller with a grant can read the fingerprint. With a
+ * plain hash, such a caller could test guesses of the other tokens against it.
  */
 export function grantsFingerprint({ grants, tokens }: Pick<NodeSettings['http'], 'grants' | 'tokens'>): string | null {
   if (grants === undefined) return null;

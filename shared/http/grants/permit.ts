@@ -14,14 +14,19 @@ export const INSUFFICIENT_SCOPE = { 'WWW-Authenticate': 'Bearer error="insuffici
 
 /**
  * Returns the caller's grant. Returns undefined without GRANTS_FILE, for API_TOKEN, and for a request without
- * a valid token. With GRANTS_FILE, APPEND_TOKEN and READ_TOKEN get a nameless grant for all streams
- * (`UNNAMED`), except on probes.
+ * a valid token.
+ *
+ * With GRANTS_FILE, a request with APPEND_TOKEN or READ_TOKEN has the grant `UNNAMED`, which covers all
+ * streams. If that request is a probe, it has no grant.
  */
 export function grantOf(ctx: Context): Grant | undefined {
   return ctx.state.grant as Grant | undefined;
 }
 
-/** Returns whether the caller's grant reads less than the whole log. */
+/**
+ * Returns whether the caller's grant reads less than the whole log. Without a name, `covers` tests for the
+ * whole log.
+ */
 export function isRestricted(ctx: Context): boolean {
   const grant = grantOf(ctx);
   return grant !== undefined && !covers(grant.read);
@@ -60,8 +65,8 @@ export function permitEntry(ctx: Context, line: Uint8Array): void {
 }
 
 /**
- * Checks that the caller may use a consumer's lease, which needs the right to append to the stream of that
- * name.
+ * Checks that the caller may take or release a consumer's lease, which tells standby instances that the
+ * consumer is running. The caller needs the right to append to the stream with the consumer's name.
  */
 export function permitLease(ctx: Context, consumer: string): void {
   const grant = grantOf(ctx);

@@ -43,9 +43,10 @@ interface PageParts {
 }
 
 /**
- * Whether the query names no stream or prefix, and can return at most one entry, selected by id or seq. The
- * caller's grant is then checked against that entry instead of the whole log. This includes a read from
- * `Number.MAX_SAFE_INTEGER`, which clients send to get only the headers.
+ * Whether the query is a *lookup*: it selects at most one entry by id or seq, and names no stream or prefix.
+ * For a lookup, the caller's grant has to cover only the entry that is found, rather than the whole log.
+ *
+ * A read from `Number.MAX_SAFE_INTEGER` is a lookup too. Clients send it to get only the headers.
  */
 export function isLookup(query: ReadingQuery): boolean {
   const { stream, prefix, id, from, limit, order } = query;
@@ -114,6 +115,7 @@ interface View {
   readonly streamPage: Page | null;
   /** The newest entry of the query's stream, or null if the query names no stream. */
   readonly streamHead: { readonly version: number; readonly seq: number } | null;
+  /** Returns false once entries of the window have been truncated or replaced. A trim does not count. */
   readonly isIntact: Pin;
   readonly attempt: number;
 }

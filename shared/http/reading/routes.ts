@@ -114,8 +114,9 @@ export function addReadingRoutes(router: Router, options: ReadingOptions): Reads
 }
 
 /**
- * Waits until the log shows what the query requires, and returns its position then. The wait starts again if
- * a required entry has been truncated meanwhile. Throws a `ProblemError`.
+ * Waits until the entries that the query requires are visible, and returns the state of the log (head, commit
+ * and so on) at that moment. The wait starts again if a required entry has been truncated meanwhile. Throws a
+ * `ProblemError`.
  */
 async function positionOnceShown(ctx: Context, asked: ReadingQuery, reading: Reading): Promise<ReaderPosition> {
   checkLog(asked.log, reading.reader);
@@ -188,7 +189,10 @@ async function sendFinite(ctx: Context, request: ReadRequest, format: EntryForma
   return view !== null && sendPage(ctx, view, format, reading);
 }
 
-/** Returns the position to read at, and sets `Rlog-Stale` if needed. Throws like `checkLog`. */
+/**
+ * Returns the state of the log to read, and sets `Rlog-Stale` if needed. Throws a `ProblemError` if this node
+ * does not hold the requested log.
+ */
 function positionFor(ctx: Context, { log }: ReadingQuery, reader: LogReader): ReaderPosition {
   checkLog(log, reader);
   setStaleness(ctx, reader);
@@ -217,8 +221,8 @@ async function sendStream(ctx: Context, reading: Reading): Promise<void> {
 }
 
 /**
- * Waits for `minSeq` and `holds`, if the query has them. Resolves with a pin of the positions in `holds`, or
- * throws a `ProblemError`.
+ * Waits for `minSeq` and `holds`, if the query has them. Resolves with a function that tells whether the log
+ * still has the entries in `holds`. Throws a `ProblemError`.
  */
 async function waitForRequired(ctx: Context, query: ReadingQuery, reading: Reading): Promise<Pin> {
   if (query.minSeq === 0 && query.holds.length === 0) return () => true;
@@ -343,8 +347,8 @@ async function sendEntry(ctx: Context, reading: Reading, seq: number): Promise<v
 }
 
 /**
- * The ETag is a hash of the entry's bytes, so it is the same on every node. An entry can change until it is
- * committed, because a later master may truncate it.
+ * The ETag is a hash of the entry's bytes, so it is the same on every node. The seq would not do, because a
+ * later master may replace an uncommitted entry with another one at the same seq.
  */
 function etagOf(entry: Uint8Array): string {
   return `"${createHash('sha256').update(entry).digest('base64url')}"`;

@@ -14,8 +14,9 @@ export interface Progress {
   /** Every match up to this seq has been sent. */
   readonly seq: number;
   /**
-   * The highest seq that was scanned on this connection, or 0 if there is none. The positions and fences of
-   * consumers do not count.
+   * The highest seq that was scanned on this connection, not counting bookkeeping, or 0 if there is none. A
+   * consumer uses it to tell whether it has a new position to store, because bookkeeping alone is no reason
+   * to store one.
    */
   readonly input: number;
 }
@@ -39,7 +40,7 @@ export class ProgressReports {
     this.resumeSeq = seq;
   }
 
-  /** Notes a reset, after which the client keeps no entry above `seq`. */
+  /** Notes an `event: reset`, which tells the client to discard its entries above `seq`. */
   recordReset(seq: number): void {
     this.resumeSeq = seq;
     this.input = Math.min(this.input, seq);

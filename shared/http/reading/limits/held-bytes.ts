@@ -11,8 +11,8 @@ import { SMALL_CHUNK_BYTES } from './chunks';
  */
 const EXEMPT_BYTES = 2 * SMALL_CHUNK_BYTES;
 /**
- * Large chunks wait once the held bytes reach this multiple of `MAX_READ_BYTES`. It is above 1, so that
- * admitted reads continue while new reads are refused.
+ * Large chunks wait once the held bytes reach this multiple of `MAX_READ_BYTES`. New reads are refused from
+ * `MAX_READ_BYTES` on, so the margin above 1 lets the reads that have begun continue.
  */
 const ROOM_FACTOR = 1.25;
 /**
@@ -40,8 +40,9 @@ export class HeldBytes {
   constructor(private readonly readBytesMax: number) {}
 
   /**
-   * Whether the chunk may be held without a wait. The last chunk that fits may exceed the limit. A chunk that
-   * another reader already holds always fits, because it takes no more memory.
+   * Whether the chunk may be held without a wait. Only the bytes that are held already are compared with the
+   * limit, so one chunk can take the total past it. A chunk that another reader holds always fits, because it
+   * takes no more memory.
    * @param hasCaughtUp whether the reader is a tail that has reached the end of the log at least once
    */
   fits({ bytes, holders }: Charge, hasCaughtUp: boolean): boolean {

@@ -63,7 +63,8 @@ export class Reads {
   }
 
   open(response: ServerResponse): Read {
-    // A socket on which nothing has been written is a new connection. See `StepQueue.refillSoon`.
+    // A socket on which nothing has been written is a new connection. The queues count such arrivals, and
+    // slow their steps during a burst so that Node can accept the other connections (`StepQueue.refillSoon`).
     if (response.req.socket.bytesWritten === 0) this.arrivals.count += 1;
     return new Read(response, this);
   }
@@ -123,7 +124,8 @@ export class Read {
   /**
    * Takes `count` of the `MAX_READERS` slots, unless the read has been admitted already. Throws a
    * `ProblemError` (503 `overloaded`) if no slot is free, or if slow readers hold `MAX_READ_BYTES`.
-   * @param count the number of streams that the response reads concurrently
+   * @param count `GET /stream-pages` takes one slot for each of its streams, because it reads them
+   * concurrently
    */
   admit(count = 1): void {
     const { held, concurrency, limits } = this.reads;
@@ -170,6 +172,7 @@ export class Read {
     // The response to a pipelined request has no socket until the earlier response has ended. It must not
     // take room that the earlier response needs.
     if (this.response.socket === null) return this.waitFor('socket').then(() => this.hold(produce, chargeOf));
+    // The newest chunk stays charged, because it may still be waiting for the client.
     this.release(1);
     return produce().then((result) => {
       this.checkWanted();
@@ -192,9 +195,9 @@ export class Read {
    * Whether a scan with a deadline (`partial=true`, or `GET /streams`) should stop and send what it has
    * found.
    *
-   * While other readers wait, most of the time passes in the queue, and the request for the next page would
-   * have to queue again. The scan then continues past its deadline until it has used half of its ticket's
-   * steps. The other half is left for sending the page.
+   * On a busy node, a scan spends most of its time in the queue. Stopping at the deadline would give a nearly
+   * empty page, and the client would have to queue again for the next. So while other readers wait, the scan
+   * continues until it has used half of its ticket's steps. The other half is left for sending the page.
    */
   isPageOver(deadlineMs: number): boolean {
     const { queue, stepsPerTicket } = this.reads;

@@ -152,8 +152,8 @@ async function factsOf(
   const named = namingEntry === undefined ? stored.input : consumerInputIn(namingEntry.message);
   const input = JSON.stringify(named).length > POSITION_BYTES_MAX ? null : named;
   const isRetired = isRetirement(entries[0]);
-  // The facts are saved in the store's list. That list has only the name if it comes from a search
-  // (name-search.ts) or from a checkpoint of 0.5.0.
+  // The store's list may know only the consumer's name, if the name comes from a search (name-search.ts) or
+  // from a checkpoint of release 0.5.0. So the facts that were read here are added to the list.
   if (input !== null || isRetired)
     reader.consumers.note(stream, seq, { input: input && JSON.stringify(input), isRetired, since: seq });
   return { input, isRetired };
@@ -193,8 +193,8 @@ function withCounts(
       next,
       count: backlog.count + lost,
       unread: Math.max(0, unread),
-      // An input stream that stores no position is taken to have no bookkeeping, so the index counts it
-      // exactly.
+      // If the input stream has no position entry, it is assumed to be no consumer's own stream, and so to
+      // have no bookkeeping. Without a filter, all its entries are then input.
       isCounted: unread <= 0 || (isUnfiltered && inputStream?.position === null),
       oldestMs,
       isTrimmed: position !== null && mayHaveLostInputFrom(skipOwnEntry(position + 1, seq)),
