@@ -252,8 +252,8 @@ function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean
   const query = resume === null ? withStart(request.query, position, reader) : request.query;
   const from = query.from ?? (query.stream === null ? position.first : 1);
   if (resume === null) checkedStart({ ...request, query }, position, reader);
-  // A client that has no resume token gets one in `Rlog-Position`. If it reconnects before its first event, it
-  // can then still notice that the log has another history.
+  // A client that has no resume token gets one in `Rlog-Position`. If it reconnects before its first event,
+  // it can then still notice that the log has another history.
   const seq = seqBeforeTail(resume, from, position.commit);
   const token = seq === null ? null : tokenAt(seq, position, reader.outline);
   if (token !== null) ctx.set('Rlog-Position', tokenText(token));

@@ -42,8 +42,8 @@ export async function startAtTime(
   let high = Math.max(first, end + 1);
   const isWindowEmpty = first > end;
   // The times of trimmed entries are unknown, so the start may lie among them until the search finds an entry
-  // that is earlier than `ms`. An empty window has no such entry, but a time in the future is taken to be later
-  // than all trimmed entries.
+  // that is earlier than `ms`. An empty window has no such entry, but a time in the future is taken to be
+  // later than all trimmed entries.
   let isPastTrimmed = isWindowEmpty && ms > Date.now();
   while (low < high) {
     const middle = Math.floor((low + high) / 2);

@@ -195,7 +195,7 @@ export class Read {
    * Whether a scan with a deadline (`partial=true`, or `GET /streams`) should stop and send what it has
    * found.
    *
-   * On a busy node, a scan spends most of its time in the queue. Stopping at the deadline would give a nearly
+   * On a busy node, a scan spends most of its time in the queue. Stopping at the deadline could give a nearly
    * empty page, and the client would have to queue again for the next. So while other readers wait, the scan
    * continues until it has used half of its ticket's steps. The other half is left for sending the page.
    */

@@ -88,8 +88,8 @@ function isSameInput(a: ConsumerInput | null, b: ConsumerInput | null): boolean 
 }
 
 /**
- * Returns `from`, or the seq after it if `from` is the last entry of the consumer's own stream (`ownSeq`). The
- * index knows that seq even after a trim, so trimming the entry does not look like lost input.
+ * Returns `from`, or the seq after it if `from` is the last entry of the consumer's own stream (`ownSeq`).
+ * The index knows that seq even after a trim, so trimming the entry does not look like lost input.
  */
 function skipOwnEntry(from: number, ownSeq: number): number {
   return from === ownSeq ? from + 1 : from;
