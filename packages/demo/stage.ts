@@ -71,8 +71,8 @@ export class Stage {
   async expectAcks(sent: Promise<HttpResponse>, acks: readonly Name[], delayMs = 0): Promise<void> {
     const { status, body, elapsedMs } = await sent;
     check(status === 201, `the append was answered with ${status}, not 201`);
-    const isNamed = acks.every((name) => body.acks?.includes(name));
-    check(isNamed, `the append was acknowledged by ${body.acks?.join(', ')}, not by ${acks.join(', ')}`);
+    const hasAllAcks = acks.every((name) => body.acks?.includes(name));
+    check(hasAllAcks, `the append was acknowledged by ${body.acks?.join(', ')}, not by ${acks.join(', ')}`);
     check(elapsedMs >= delayMs, `the append returned before the delay of ${delayMs} ms had passed`);
   }
 
@@ -192,7 +192,7 @@ function take(lines: LogLine[], [node, event, facts = {}]: Expected): LogLine {
   // The failure also mentions if the node has rejected a batch that conflicts with its log. That happens when
   // a reader of docs/code-tour.md breaks deduplication.
   const isContradicted = lines.some((line) => line.node === node && line.event === 'entries.contradiction');
-  const instead = isContradicted ? ', but entries.contradiction' : '';
-  check(at >= 0, `${node} has not logged ${event} ${JSON.stringify(facts)}${instead}`);
+  const hint = isContradicted ? ', but entries.contradiction' : '';
+  check(at >= 0, `${node} has not logged ${event} ${JSON.stringify(facts)}${hint}`);
   return lines.splice(at, 1)[0] as LogLine;
 }

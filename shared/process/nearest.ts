@@ -23,9 +23,8 @@ export function nearestName(typed: string, names: readonly string[]): string | n
     .sort((a, b) => a.distance - b.distance);
   const [nearest] = byDistance;
   if (nearest === undefined) return null;
-  return nearest.distance <= Math.max(1, Math.min(ERRORS_MAX, typed.length / CHARACTERS_PER_ERROR))
-    ? nearest.name
-    : null;
+  const toleratedErrors = Math.max(1, Math.min(ERRORS_MAX, typed.length / CHARACTERS_PER_ERROR));
+  return nearest.distance <= toleratedErrors ? nearest.name : null;
 }
 
 function distanceOf(from: string, to: string): number {

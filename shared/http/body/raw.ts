@@ -127,7 +127,8 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
       if (settle === null) return;
       if (size > bytesMax) return end({ problem: tooLarge(bytesMax) });
       if (budget?.take(chunk.length, overdraftBytes) === false) return end({ problem: NO_ROOM });
-      if (taken <= SLICE_BYTES && size > SLICE_BYTES) bounds.onLarge?.(request);
+      const hasJustBecomeLarge = taken <= SLICE_BYTES && size > SLICE_BYTES;
+      if (hasJustBecomeLarge) bounds.onLarge?.(request);
       taken = size;
       chunks.push(chunk);
     });

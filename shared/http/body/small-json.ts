@@ -36,8 +36,8 @@ export function createSmallBodyReader(bounds: Partial<Omit<BodyBounds, 'budget'>
     try {
       await parser(ctx, () => Promise.resolve());
     } catch (error) {
-      const { status, body } = error as Error & { status?: number; body?: string };
-      if (body !== undefined) return unparsedBody(body, error);
+      const { status, body: invalidJson } = error as Error & { status?: number; body?: string };
+      if (invalidJson !== undefined) return unparsedBody(invalidJson, error);
       return { problem: status === 413 ? tooLarge(bytesMax) : broken() };
     }
     const { rawBody, body } = ctx.request;

@@ -175,15 +175,15 @@ function responseOf({ description, content, headers }: DescribedResponse, schema
  * Otherwise NDJSON gets the schema of one line.
  */
 function contentOf(contents: Contents, io: 'input' | 'output', schemas: Record<string, Json>): Json {
-  const jsonBody = io === 'output' ? contents['application/json'] : undefined;
-  const list = jsonBody instanceof z.ZodArray ? jsonOf(jsonBody, io, schemas) : null;
+  const jsonResponse = io === 'output' ? contents['application/json'] : undefined;
+  const listSchema = jsonResponse instanceof z.ZodArray ? jsonOf(jsonResponse, io, schemas) : null;
   const entries = Object.entries(contents).map(([mediaType, schema]) => {
-    const json = jsonOf(schema, io, schemas);
-    if (mediaType === 'text/event-stream' && list !== null)
-      return [mediaType, { schema: { ...list, description: 'Each item is the data of one event.' } }];
-    if (mediaType !== NDJSON) return [mediaType, { schema: json }];
-    const data = jsonBody === undefined ? { type: 'string' } : (list ?? json);
-    return [mediaType, { schema: { ...data, description: 'One JSON value per line.' }, 'x-itemSchema': json }];
+    const ownSchema = jsonOf(schema, io, schemas);
+    if (mediaType === 'text/event-stream' && listSchema !== null)
+      return [mediaType, { schema: { ...listSchema, description: 'Each item is the data of one event.' } }];
+    if (mediaType !== NDJSON) return [mediaType, { schema: ownSchema }];
+    const data = jsonResponse === undefined ? { type: 'string' } : (listSchema ?? ownSchema);
+    return [mediaType, { schema: { ...data, description: 'One JSON value per line.' }, 'x-itemSchema': ownSchema }];
   });
   return Object.fromEntries(entries) as Json;
 }

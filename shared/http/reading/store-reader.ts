@@ -25,7 +25,7 @@ interface Waiter {
   readonly wake: () => void;
 }
 
-/** The reader of one node. `look` returns the current positions from the node's state machine. */
+/** The reader of one node. `currentPosition` asks the node's state machine. */
 export class StoreReader implements LogReader {
   readonly streams: StreamLookup;
   private readonly waiters = new Set<Waiter>();
@@ -39,7 +39,7 @@ export class StoreReader implements LogReader {
   constructor(
     private readonly store: LogStore,
     readonly outline: OutlineView,
-    private readonly look: () => ReaderPosition,
+    private readonly currentPosition: () => ReaderPosition,
     /** Called for each read that meets a damaged record. */
     private readonly onDamage: (error: StorageError) => void = () => undefined,
     /** Implements `LogReader.foreign`. The owner must call `moved` when the result changes. */
@@ -58,7 +58,7 @@ export class StoreReader implements LogReader {
   }
 
   position(): ReaderPosition {
-    return this.look();
+    return this.currentPosition();
   }
 
   async read({ from, to, maxBytes }: ReadRange): Promise<readonly Uint8Array[]> {
@@ -90,7 +90,7 @@ export class StoreReader implements LogReader {
    * outline.
    */
   private indexesOf(seqs: readonly number[]): readonly number[] {
-    const { head } = this.look();
+    const { head } = this.currentPosition();
     const indexes = seqs.map((seq) => (seq > head ? null : this.outline.indexOf(seq)));
     return indexes.every((index) => index !== null) ? indexes : [];
   }
@@ -105,9 +105,9 @@ export class StoreReader implements LogReader {
       get baseIndex() {
         return store.baseIndex;
       },
-      streamAt: (stream, index) => this.inOwnLog(() => store.streamAt(stream, index)),
-      positionAt: (stream, index) => this.inOwnLog(() => store.positionAt(stream, index)),
-      streamPostings: (stream, scan) => this.inOwnLog(() => store.streamPostings(stream, scan)),
+      streamAt: (stream, index) => this.unlessInstallingSnapshot(() => store.streamAt(stream, index)),
+      positionAt: (stream, index) => this.unlessInstallingSnapshot(() => store.positionAt(stream, index)),
+      streamPostings: (stream, scan) => this.unlessInstallingSnapshot(() => store.streamPostings(stream, scan)),
     };
   }
 
@@ -116,11 +116,11 @@ export class StoreReader implements LogReader {
    * The store installs a snapshot before the state machine learns of it. In between, the store's index and
    * the outline describe different logs.
    */
-  private inOwnLog<T>(find: () => T): T {
+  private unlessInstallingSnapshot<T>(find: () => T): T {
     const { baseIndex } = this.store;
-    if (baseIndex > this.outline.lastIndex || this.outline.seqAt(baseIndex) >= this.look().first) {
-      throw new ProblemError(staleNode('catching-up'));
-    }
+    const isStoreAhead =
+      baseIndex > this.outline.lastIndex || this.outline.seqAt(baseIndex) >= this.currentPosition().first;
+    if (isStoreAhead) throw new ProblemError(staleNode('catching-up'));
     return this.reportingDamage(find);
   }
 
@@ -139,7 +139,7 @@ export class StoreReader implements LogReader {
    */
   private visible(from: number, to: number): { readonly first: number; readonly last: number } | null {
     const first = this.outline.indexOf(from);
-    const last = this.outline.indexOf(Math.min(to, this.look().head));
+    const last = this.outline.indexOf(Math.min(to, this.currentPosition().head));
     return first === null || last === null || last < first ? null : { first, last };
   }
 
@@ -165,7 +165,7 @@ export class StoreReader implements LogReader {
     const seq = this.reportingDamage(() => this.store.seqOfId(id));
     // For an id in the generated format, the store only derives the seq from the id. The entry at that seq
     // may have another id, so it is read and compared. A trimmed entry cannot be compared.
-    if (seq === null || seq < this.look().first) return seq;
+    if (seq === null || seq < this.currentPosition().first) return seq;
     const [entry] = await this.read({ from: seq, to: seq, maxBytes: 1 });
     return entry !== undefined && entryOf(entry).id === id ? seq : null;
   }
@@ -178,7 +178,7 @@ export class StoreReader implements LogReader {
       committed = false,
     }: { readonly timeoutMs: number | null; readonly signal: AbortSignal; readonly committed?: boolean },
   ): Promise<boolean> {
-    if (isReached({ seq, committed }, this.look())) return Promise.resolve(true);
+    if (isReached({ seq, committed }, this.currentPosition())) return Promise.resolve(true);
     if (signal.aborted) return Promise.resolve(false);
     return new Promise((resolve) => {
       const end = (visible: boolean) => {
@@ -206,7 +206,7 @@ export class StoreReader implements LogReader {
    */
   moved(): void {
     for (const watcher of this.watchers) watcher();
-    const position = this.look();
+    const position = this.currentPosition();
     if (position.head < this.lowestAwaited) return;
     for (const waiter of [...this.waiters]) if (isReached(waiter, position)) waiter.wake();
     this.lowestAwaited = Number.POSITIVE_INFINITY;

@@ -80,10 +80,10 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
   read.admit(starts.length);
   // All pages are read in one step of the read queue (limits/step-queue.ts). A stream with a step of its own
   // could wait in that queue, and be dropped as a straggler although it is not slow.
-  const work = async () =>
-    at === null && isOvertaken(position, reader)
-      ? null
-      : readPages(starts, position, { reader, chunkBytes: read.chunkBytes });
+  const work = async () => {
+    const needsNewerCommit = at === null && isOvertaken(position, reader);
+    return needsNewerCommit ? null : readPages(starts, position, { reader, chunkBytes: read.chunkBytes });
+  };
   const pages = await read.hold(
     () => read.step(work, (each) => each?.readBytes ?? 0),
     (each) => new Charge(each?.text.length ?? 0),
@@ -164,7 +164,8 @@ async function withoutStragglers(reading: readonly Promise<Page>[]): Promise<rea
 function bodyOf(starts: readonly StreamStart[], pages: readonly Page[]): Buffer {
   const pieces = starts.flatMap(({ stream, fromVersion }, at) => {
     const { version, token, count, bytes } = pages[at] as Page;
-    const next = version === null || fromVersion + count <= version ? fromVersion + count : null;
+    const mayHaveMore = version === null || fromVersion + count <= version;
+    const next = mayHaveMore ? fromVersion + count : null;
     const members = JSON.stringify({ stream, version, token, next }).slice(0, -1);
     return [Buffer.from(`${at === 0 ? '[' : ']},'}${members},"entries":[`), bytes];
   });

@@ -161,11 +161,13 @@ export class Tail {
    * Handles a truncation that has lowered the log's head from `before` to `head`. Schedules a reset if the
    * tail has already passed one of the removed entries.
    *
-   * If `next` is above `before` + 1, the client has asked to start beyond the old head, and the tail has sent
-   * none of the removed entries. For a tail that is still resuming, `hasResumed` overwrites the outcome.
+   * A client that has asked to start beyond the old head needs no reset, because it was sent none of the
+   * removed entries. For a tail that is still resuming, `tryResume` overwrites the outcome.
    */
   recordTruncation({ before, head }: { readonly before: number; readonly head: number }): void {
-    if (this.next <= head + 1 || this.next > before + 1) return;
+    const hasPassedRemoved = this.next > head + 1;
+    const startsBeyondOldHead = this.next > before + 1;
+    if (!hasPassedRemoved || startsBeyondOldHead) return;
     this.next = head + 1;
     this.pendingReset ??= 'cut';
   }
@@ -215,7 +217,7 @@ export class Tail {
 
   /** Sends the resets and reports that are due. Returns null if there are no entries to send now. */
   private nextScan(): EntryScan | null {
-    if (!this.hasResumed()) return null;
+    if (!this.tryResume()) return null;
     // A reset for a truncation precedes a reset for a trim, so that the client learns which entries to drop.
     this.sendPendingReset();
     this.skipTrimmed();
@@ -238,11 +240,13 @@ export class Tail {
     const { query, left, parts } = this;
     const chunk = await parts.nextChunk(scan, { query, left, read: parts.read });
     if (this.isOver || chunk === null) return true;
-    // The entries were gone. If they were trimmed, the next round skips them. Otherwise the tail waits until
-    // it is woken.
-    if ((chunk.scanned?.seq ?? chunk.last) === 0) return parts.isTrimmedFrom(this.next, query);
+    const areEntriesGone = (chunk.scanned?.seq ?? chunk.last) === 0;
+    // If the entries were trimmed, the next round skips them. Otherwise the tail waits until it is woken.
+    if (areEntriesGone) return parts.isTrimmedFrom(this.next, query);
     this.sendChunk(chunk);
-    if (chunk.scanned === undefined || this.next > scan.to || this.left === 0) return true;
+    const isFiltered = chunk.scanned !== undefined;
+    const isScanOver = this.next > scan.to || this.left === 0;
+    if (!isFiltered || isScanOver) return true;
     this.sendProgress(this.progress?.whileScanning(this.next - 1));
     return parts.pause(chunk.count).then(() => true);
   }
@@ -278,7 +282,7 @@ export class Tail {
   }
 
   /** Tries to decide where a resuming client continues. Returns false if the tail has to wait. */
-  private hasResumed(): boolean {
+  private tryResume(): boolean {
     if (this.resume === null) return true;
     const verdict = this.parts.judge(this.resume, this.query);
     if (verdict.verdict === 'wait' || (verdict.verdict === 'reset' && !this.mayReset(this.resume))) return false;

@@ -277,7 +277,8 @@ function faultOf(program: UntypedProgram, name: string, { rawName, value, inline
     return near === null ? UNKNOWN : `${UNKNOWN}; did you mean ${near}?`;
   }
   if (known.shows === null) return value === undefined ? null : 'takes no value';
-  const isMissing = value === undefined || value === '' || (inlineValue === false && value.startsWith('--'));
+  const isValueAnotherOption = inlineValue === false && value?.startsWith('--');
+  const isMissing = value === undefined || value === '' || isValueAnotherOption;
   return isMissing ? 'needs a value' : null;
 }
 
@@ -297,10 +298,11 @@ function isUnknownLetter({ options }: UntypedProgram, rawName: string): boolean 
 
 /** Returns the fault for an argument such as `-x` or `-100`, which has one dash and an unknown letter. */
 function unknownLetterFault(program: UntypedProgram, word: string): SettingFault {
-  const isOperandLike = program.operands !== undefined && /^-(?:\d|..)/s.test(word);
+  const isNumberOrWord = /^-(?:\d|..)/s.test(word);
+  const mayBeOperand = program.operands !== undefined && isNumberOrWord;
   const fault = faultOf(program, word, { rawName: word }) ?? UNKNOWN;
   const advice = ' (if it is not an option, move it to the end and put -- before it)';
-  return { variable: word, message: isOperandLike ? fault + advice : fault };
+  return { variable: word, message: mayBeOperand ? fault + advice : fault };
 }
 
 function operandFaults(

@@ -67,8 +67,9 @@ export async function findMatches(scan: EntryScan, search: Search, bounds: Bound
       (bytes) => bytes,
     );
     if (readBytes === 0 || !search.mayContinue()) return null;
-    const isSpent = bounds.isPartial && (found.bytes >= PARTIAL_BYTES_MAX || search.read.isPageOver(deadlineMs));
-    if (found.count === bounds.limit || found.rest.limit === 0 || isSpent) break;
+    const isPartialPageOver =
+      bounds.isPartial && (found.bytes >= PARTIAL_BYTES_MAX || search.read.isPageOver(deadlineMs));
+    if (found.count === bounds.limit || found.rest.limit === 0 || isPartialPageOver) break;
     await search.slices.pause();
   }
   return found;
@@ -107,18 +108,19 @@ export function matchesOf(scan: EntryScan, found: Found, search: Search): { page
   const restStart = isAscending ? rest.from : rest.to;
   const next = rest.limit === 0 ? null : restStart;
   let { known } = found;
-  let knownFrom = 0;
+  let sentBeforeKnown = 0;
   const select = async (unsent: EntryScan): Promise<readonly number[]> => {
     const sent = count - unsent.limit;
-    if (sent === knownFrom + known.length) {
-      const limit = Math.min(unsent.limit, KNOWN_MAX);
-      // For a stream, this `limit` overstates the number of candidates. That is harmless, because the search
-      // stops once it has found the matches that it needs.
+    const areKnownSent = sent === sentBeforeKnown + known.length;
+    if (areKnownSent) {
+      const wanted = Math.min(unsent.limit, KNOWN_MAX);
+      // If the scan names a stream, the size of the range overstates the number of candidates. That is
+      // harmless, because the search stops once it has found the `wanted` matches.
       const candidates = { ...scan, from: unsent.from, to: unsent.to, limit: unsent.to - unsent.from + 1 };
-      known = (await findMatches(candidates, search, { limit, isPartial: false }))?.known ?? [];
-      knownFrom = sent;
+      known = (await findMatches(candidates, search, { limit: wanted, isPartial: false }))?.known ?? [];
+      sentBeforeKnown = sent;
     }
-    return known.slice(sent - knownFrom);
+    return known.slice(sent - sentBeforeKnown);
   };
   return { page: { kind: 'range', from, to, count, next }, scan: { ...scan, from, to, limit: count, select } };
 }

@@ -33,8 +33,8 @@ const BUSY_MS = 10;
  * The share of a slice that `readBack` aims to fill. The rest is a margin, because entries differ in size.
  */
 const FILL = 0.75;
-/** The value of `Slices.unpaid` when no slice has a pause left to book. */
-const PAID = { ms: 0, entries: 0 };
+/** The value of `Slices.unbooked` when no slice has a pause left to book. */
+const NO_COST = { ms: 0, entries: 0 };
 
 /** An entry's fields, and the offsets of its line in the slice. */
 export interface SliceEntry {
@@ -68,7 +68,7 @@ export class Slices {
   private head = 0;
   private appendedAtMs = Number.NEGATIVE_INFINITY;
   /** The decoding time and size of the last slice, until a pause is booked for it. */
-  private unpaid = PAID;
+  private unbooked = NO_COST;
   /** The time at which all booked pauses are over, on the monotonic clock. */
   private readyAtMs = 0;
 
@@ -92,19 +92,19 @@ export class Slices {
     if (head !== this.head) this.appendedAtMs = nowMs;
     this.head = head;
     const isBusy = nowMs - this.appendedAtMs < BUSY_MS;
-    this.unpaid = { ms: isBusy ? nowMs - startMs : 0, entries: entries.length };
+    this.unbooked = { ms: isBusy ? nowMs - startMs : 0, entries: entries.length };
     return { bytes, entries };
   }
 
   /**
    * Reads a slice with the newest of the entries `from` to `to`, newest first. Reading forwards takes half
-   * the time of reading backwards. So the method estimates from the previous slice (`before`) how many
+   * the time of reading backwards. So the method estimates from the `previous` slice how many
    * entries fit, and reads that range forwards. It reads backwards if there is no estimate or the range does
    * not fit.
    */
-  async readBack({ from, to }: { readonly from: number; readonly to: number }, before?: Density): Promise<Slice> {
+  async readBack({ from, to }: { readonly from: number; readonly to: number }, previous?: Density): Promise<Slice> {
     const all = { stream: null, from, to, limit: to - from + 1 };
-    const fitting = before?.entries ? (FILL * CHUNK_BYTES * before.entries) / before.bytes : 0;
+    const fitting = previous?.entries ? (FILL * CHUNK_BYTES * previous.entries) / previous.bytes : 0;
     const limit = Math.min(all.limit, Math.floor(fitting));
     const range = limit > 1 ? await this.read({ ...all, from: to - limit + 1, limit, order: 'asc' }) : null;
     if (range?.entries.length === limit) return { bytes: range.bytes, entries: range.entries.toReversed() };
@@ -113,7 +113,7 @@ export class Slices {
 
   /** Adds the time that the caller has spent on the last slice's entries to the cost of that slice. */
   charge(ms: number): void {
-    if (this.unpaid.ms > 0) this.unpaid = { ...this.unpaid, ms: this.unpaid.ms + ms };
+    if (this.unbooked.ms > 0) this.unbooked = { ...this.unbooked, ms: this.unbooked.ms + ms };
   }
 
   /**
@@ -128,9 +128,10 @@ export class Slices {
 
   /** Books the pause for the last slice, and returns the time until all booked pauses are over. */
   pauseMs(sent = 0): number {
-    const { ms, entries } = this.unpaid;
-    this.unpaid = PAID;
-    const ownMs = sent < entries ? Math.min(ms * (1 - sent / entries) * PAUSE_FACTOR, PAUSE_MS_MAX) : 0;
+    const { ms, entries } = this.unbooked;
+    this.unbooked = NO_COST;
+    const unsentShare = sent < entries ? 1 - sent / entries : 0;
+    const ownMs = Math.min(ms * unsentShare * PAUSE_FACTOR, PAUSE_MS_MAX);
     const nowMs = performance.now();
     const leftMs = Math.min(Math.max(this.readyAtMs - nowMs, 0) + ownMs, WAIT_MS_MAX);
     this.readyAtMs = nowMs + leftMs;

@@ -192,11 +192,12 @@ export class StepQueue {
     const { progress } = this;
     const check = (): void => {
       const quiet = this.progress === progress ? quietBefore + 1 : 0;
-      const hangs = quiet === QUIET_CHECKS_MAX;
-      this.writeOff(performance.now() - (hangs ? 0 : STEP_MS_MAX));
+      const areAllHung = quiet === QUIET_CHECKS_MAX;
+      const ageMsMax = areAllHung ? 0 : STEP_MS_MAX;
+      this.writeOff(performance.now() - ageMsMax);
       this.startWaiters();
       this.isCheckDue = false;
-      if (this.hasWaiters) this.checkProgressSoon(hangs ? 0 : quiet);
+      if (this.hasWaiters) this.checkProgressSoon(areAllHung ? 0 : quiet);
     };
     this.isCheckDue = true;
     setTimeout(check, CHECK_MS).unref();

@@ -88,12 +88,12 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
   const isContinued = (asked.from ?? asked.at) !== null;
   if (isContinued && from > 0 && from < position.first) throw trimmed(from, position);
   const token = tokenAt(at, { ...position, commit: at }, reader.outline);
-  const anchor = token === null ? '' : tokenText(token);
+  const commitToken = token === null ? '' : tokenText(token);
   const isIntact = pinHistory(reader, at);
   const read = parts.reads.of(ctx);
   read.admit();
   const request = {
-    key: `${anchor} ${prefix.join()}`,
+    key: `${commitToken} ${prefix.join()}`,
     at,
     from,
     prefix: prefix.length === 0 ? '' : prefix,
@@ -102,8 +102,8 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
     read,
   };
   const produce = async () => {
-    const isTrimmed = from >= position.first && from < reader.position().first;
-    const found = isTrimmed ? 'overtaken' : await lists.page(request);
+    const wasTrimmedMeanwhile = from >= position.first && from < reader.position().first;
+    const found = wasTrimmedMeanwhile ? 'overtaken' : await lists.page(request);
     return found === null || found === 'overtaken' ? found : { next: found.next, body: jsonOf(found.streams) };
   };
   const page = await read.hold(
@@ -117,11 +117,12 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
     throw trimmed(Math.min(from, range.first - 1), range);
   }
   ctx.set('Rlog-Next', String(page.next));
-  if (token !== null) ctx.set('Rlog-Position', anchor);
+  if (token !== null) ctx.set('Rlog-Position', commitToken);
   if (page.next > 0) {
     const query = new URLSearchParams(ctx.querystring);
     for (const name of ['linearizable', 'minSeq']) query.delete(name);
-    for (const [name, value] of Object.entries({ at, from: page.next, holds: anchor })) query.set(name, String(value));
+    for (const [name, value] of Object.entries({ at, from: page.next, holds: commitToken }))
+      query.set(name, String(value));
     ctx.set('Link', `</streams?${query.toString()}>; rel="next"`);
   }
   sendList(ctx, { ...position, commit: at }, page.body);
@@ -140,7 +141,7 @@ async function sendConsumers(
   await search.advance(SEARCH_WAIT_MS);
   const position = await parts.shown(ctx, query);
   const isIntact = pinHistory(reader, position.commit);
-  const { left } = search;
+  const unsearchedCount = search.left;
   const produce = async () => {
     const list = await consumers.list(windowOf(position, query), read);
     return { list, firstPiece: jsonOf(list.slice(0, PIECE_ITEMS)) };
@@ -152,7 +153,8 @@ async function sendConsumers(
   if (!isIntact()) throw interrupted(stopping);
   if (isOvertaken(position, reader) && attempt < ATTEMPTS_MAX)
     return sendConsumers(ctx, { consumers, search }, parts, attempt + 1);
-  if (left > 0) ctx.set({ 'Rlog-Incomplete': 'rebuilding', 'Rlog-Next': String(position.first + left - 1) });
+  const lastUnsearchedSeq = position.first + unsearchedCount - 1;
+  if (unsearchedCount > 0) ctx.set({ 'Rlog-Incomplete': 'rebuilding', 'Rlog-Next': String(lastUnsearchedSeq) });
   else if (reader.consumers.omittedTo >= position.first) ctx.set('Rlog-Incomplete', 'too-many');
   sendList(
     ctx,
