@@ -189,8 +189,8 @@ function take(lines: LogLine[], [node, event, facts = {}]: Expected): LogLine {
   const fits = (line: LogLine): boolean =>
     line.node === node && line.event === event && Object.entries(facts).every((fact) => has(line, fact));
   const at = lines.findIndex(fits);
-  // The failure also mentions if the node has rejected a batch that conflicts with its log. That happens when
-  // a reader of docs/code-tour.md breaks deduplication.
+  // If a reader of docs/code-tour.md breaks deduplication, the node rejects a batch as conflicting with its
+  // log. The error message then names that event too.
   const isContradicted = lines.some((line) => line.node === node && line.event === 'entries.contradiction');
   const hint = isContradicted ? ', but entries.contradiction' : '';
   check(at >= 0, `${node} has not logged ${event} ${JSON.stringify(facts)}${hint}`);

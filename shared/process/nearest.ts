@@ -14,7 +14,8 @@ const ERRORS_MAX = 3;
  */
 export function nearestName(typed: string, names: readonly string[]): string | null {
   const byDistance = names
-    // The distance is at least the difference in length, and `typed` can be megabytes long.
+    // `typed` can be megabytes long, which makes its distance costly to compute. A much shorter name is too
+    // far away in any case, so it is skipped.
     .filter((name) => typed.length <= name.length + ERRORS_MAX)
     .map((name) => ({
       name,

@@ -20,8 +20,8 @@ export const SLICE_BYTES = 64 * 1024;
 export type RawBody = { readonly bytes: Buffer } | { readonly problem: Problem };
 
 /**
- * Limits the total bytes of all bodies that are arriving or waiting. Without this budget, slow clients with
- * large bodies could fill the memory before anything is parsed.
+ * Limits the total bytes of all bodies that are arriving, or that have arrived and are still being handled.
+ * Without this budget, slow clients with large bodies could fill the memory before anything is parsed.
  */
 export class BodyBudget {
   private used = 0;
@@ -87,8 +87,8 @@ export function readRawBody(request: IncomingMessage, bounds: BodyBounds): Promi
  * Collects the chunks of `body`, which is the request itself or its decompressor.
  *
  * The function uses listeners, because `for await` costs a promise for each chunk and destroys the connection
- * if the body is not read to its end. The listeners stay attached while the client waits, possibly for an
- * hour. They must therefore keep no reference to the body's bytes.
+ * if the body is not read to its end. The listeners stay attached until the request is answered, and an
+ * append can wait long for its replication. They must therefore keep no reference to the body's bytes.
  */
 function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): Promise<RawBody> {
   const { bytesMax, budget, overdraftBytes, stalledMs = CLIENT_LIMITS.stalledMs } = bounds;

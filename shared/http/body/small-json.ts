@@ -42,8 +42,8 @@ export function createSmallBodyReader(bounds: Partial<Omit<BodyBounds, 'budget'>
     }
     const { rawBody, body } = ctx.request;
     if (rawBody === '') return invalidBody('empty');
-    // The parser replaces invalid bytes with U+FFFD. The names in these bodies never contain that character
-    // if they are valid.
+    // The parser replaces invalid UTF-8 with U+FFFD. The strings in these bodies are names, and no valid name
+    // contains that character.
     return String(rawBody).includes('\uFFFD') ? invalidBody('not UTF-8') : { value: body };
   };
   return async (ctx) => {

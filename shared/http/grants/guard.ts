@@ -62,12 +62,13 @@ export class GrantGuard {
 }
 
 /**
- * Returns a problem (403) if the class of the request's route excludes `grant`, and null otherwise. The route
- * is found by the app's own router, so that a different spelling of a path cannot evade the check.
+ * Returns a problem (403) if the route needs more rights than `grant` has (see route-classes.ts), and null
+ * otherwise. The route is found by the app's own router, so that a different spelling of a path cannot evade
+ * the check.
  */
 export function routeRefusal({ method, path }: Context, grant: Grant, router: Router): Problem | null {
-  // These two hot routes have the class `by-stream`. Returning early avoids the router, which would try every
-  // route.
+  // Every grant may use these two hot routes, because their handlers check the streams. Returning early
+  // avoids the router, which would try every route.
   if (path === '/messages' && (method === 'POST' || method === 'GET')) return null;
   for (const route of router.match(path, method).pathAndMethod) {
     const kind = classOf(method, String(route.path)) ?? 'operator';

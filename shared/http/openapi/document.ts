@@ -169,10 +169,10 @@ function responseOf({ description, content, headers }: DescribedResponse, schema
  * OpenAPI 3.1 cannot describe the single lines of NDJSON. The schema of a line therefore goes into
  * `x-itemSchema`, which is named after `itemSchema` of OpenAPI 3.2.
  *
- * A response may be available both as JSON and as a stream. If the stream were described as a string, a
- * generated client would return the union of the JSON type and string, which is unusable. So the stream is
- * described by its decoded data. If the JSON response is a list, the stream gets the schema of that list.
- * Otherwise NDJSON gets the schema of one line.
+ * A response may be available both as JSON and as NDJSON or server-sent events. If those two formats were
+ * described as strings, a generated client would return the unusable union of the JSON type and string. So if
+ * the JSON response is a list, both formats get the schema of that list. For any other JSON response, NDJSON
+ * gets the schema of one line.
  */
 function contentOf(contents: Contents, io: 'input' | 'output', schemas: Record<string, Json>): Json {
   const jsonResponse = io === 'output' ? contents['application/json'] : undefined;

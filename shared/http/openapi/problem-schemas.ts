@@ -115,6 +115,7 @@ export function problemSchemas(): ReadonlyMap<string, z.ZodType> {
   const keys = Object.keys(PROBLEM_KINDS) as (keyof typeof PROBLEM_KINDS)[];
   return new Map(
     PROBLEM_ROWS.map(({ name, status, title, meaning }, at) => {
+      // `PROBLEM_ROWS` holds the values of `PROBLEM_KINDS`, so both lists have the same order.
       const key = keys[at];
       const schema = z.strictObject({
         type: z.literal(`/problems/${name}`),

@@ -26,9 +26,9 @@ export interface ReadRequest extends Pick<TailQuery, 'early'> {
  * Resolves the request's `fromTime` to a `from`. Rejects if a read of an entry fails.
  *
  * A tail outlives failovers, which can replace uncommitted entries by entries with later times. A tail
- * therefore searches only the committed entries. If they are all too early, it starts after the commit.
- * `early` then makes it check the time of each entry up to the current head, and omit those that are too
- * early.
+ * therefore searches only the committed entries. If they are all before `fromTime`, the tail starts after the
+ * commit. The entries from there to the current head may be before `fromTime` too, so the field `early` tells
+ * the tail to check their times.
  */
 export async function withTimeStart(request: ReadRequest, isTail: boolean, reader: EntryLookups): Promise<ReadRequest> {
   const { asked, query, isStillHeld } = request;

@@ -122,7 +122,7 @@ async function pageOf(start: StreamStart, position: ReaderPosition, reading: Rea
   try {
     const { head, seqs } = await reader.lookUp(() => {
       // A trim may pass the commit while the lookup waits for the disk. The index then no longer knows the
-      // versions at that commit.
+      // versions of any stream at that commit, so the whole request fails with 410.
       const range = reader.position();
       if (end < range.first - 1) throw trimmed(end + 1, range);
       return reader.streams.seqsFrom(start.stream, start.fromVersion, share.entries, { first: range.first, end });

@@ -2,8 +2,8 @@
  * Sends server-sent events to one client that follows the log. tail.ts has the parts that all tails share.
  *
  * A tail is in one of three states:
- * - *Resuming*: the client has sent `Last-Event-ID`, and #protocol/resume-token has yet to decide where it
- *   continues. The tail then starts reading, after `event: reset` if the client has to drop entries.
+ * - *Resuming*: the client has sent `Last-Event-ID`, and the node cannot tell yet where it continues. Once
+ *   that is decided, the tail starts reading, after `event: reset` if the client has to drop entries.
  * - *Reading*: the tail sends chunks until it reaches the end of the log, and then becomes idle.
  * - *Idle*: the tail waits for the end to move. tail.ts sends periodic comments, so that proxies keep the
  *   connection, and `: stale` if new entries do not reach the node.
@@ -14,17 +14,17 @@
  * - Entries that it has sent are truncated. It sends `event: reset`, and continues where the log was
  *   truncated.
  * - The client takes nothing for `stalledMs`, or the node stops. The tail is *cut off*: it sends
- *   `event: error` with a problem, and ends the response. A foreign or removed node also cuts off the tails
- *   that have not named a log.
+ *   `event: error` with a problem, and ends the response. A foreign or removed node also cuts off its tails,
+ *   unless the client has asked for that node's log with `?log=`.
  *
  * A truncation is noticed in the same turn of the event loop. Nothing that was read before it is written
  * afterwards, so the result of a read in progress is discarded. A busy or stalled tail sends one reset before
  * its next entry, however many truncations there were.
  *
- * An unfiltered tail of a stream stays at the last entry that it sent, however far the log has grown since.
- * Trims and truncations of later entries of other streams therefore cause no reset. A filtered tail advances
- * over the entries that it omits, including those of other streams. It reports that with `event: progress`
- * (filters/progress.ts).
+ * If a tail follows a stream without a filter, its position advances only with the entries that it sends.
+ * Trims and truncations of later entries of other streams therefore cause no reset. The position of a
+ * filtered tail also advances over the entries that it omits, including those of other streams. The tail
+ * reports that with `event: progress` (filters/progress.ts).
  */
 import type { ServerResponse } from 'node:http';
 import type { ResetReason, ResumePoint, ResumeVerdict } from '#protocol/resume-token';

@@ -21,8 +21,8 @@ function testOf<Name extends FilterName>(name: Name, query: FilterValues): Entry
 }
 
 /**
- * Whether a reader from the seq `from` has lost nothing to trims: it omits bookkeeping, and only bookkeeping
- * was trimmed from there on.
+ * Whether a read that starts at the seq `from` may skip trimmed entries. It may if the filter omits
+ * bookkeeping, and only bookkeeping was trimmed from that seq on.
  */
 export function ignoresTrim(from: number, filter: EntryFilter | null, position: ReaderPosition): boolean {
   return filter?.omitsBookkeeping === true && from > position.lastInput;

@@ -10,7 +10,7 @@ import { type EntryScan, scanAfter } from '../scan';
 import type { EntryFilter } from './filter';
 import type { Slice, Slices } from './slices';
 
-/** The maximum number of seqs that one read remembers. They take half as much memory as a chunk. */
+/** The maximum number of seqs that one read remembers. They take about half of `CHUNK_BYTES` in memory. */
 const KNOWN_MAX = 16_384;
 /** A read with `partial=true` scans no further slice after this time. */
 const PARTIAL_MS_MAX = 250;

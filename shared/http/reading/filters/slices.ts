@@ -1,6 +1,7 @@
 /**
  * Reads the log in *slices*, and paces the scans that do so. A slice is one chunk of entries with their
- * fields decoded. Filters and the lists need such scans, because no index serves them.
+ * fields decoded. Filtered reads, `GET /streams` and `GET /consumers` need such scans, because no index
+ * serves them.
  *
  * While entries are being appended, all scans of a node together get only a small share of its time. Each
  * slice then *books* a pause in proportion to its decoding time: it postpones the time at which any scan may
@@ -43,7 +44,7 @@ export interface SliceEntry {
   readonly end: number;
 }
 
-/** The first entries of a scan. The slice is empty if they were dropped or truncated. */
+/** The entries that one read has returned. The slice is empty if they were dropped or truncated. */
 export interface Slice {
   readonly bytes: Uint8Array;
   readonly entries: readonly SliceEntry[];
@@ -98,9 +99,8 @@ export class Slices {
 
   /**
    * Reads a slice with the newest of the entries `from` to `to`, newest first. Reading forwards takes half
-   * the time of reading backwards. So the method estimates from the `previous` slice how many
-   * entries fit, and reads that range forwards. It reads backwards if there is no estimate or the range does
-   * not fit.
+   * the time of reading backwards. So the method estimates from the `previous` slice how many entries fit,
+   * and reads that range forwards. It reads backwards if there is no estimate or the range does not fit.
    */
   async readBack({ from, to }: { readonly from: number; readonly to: number }, previous?: Density): Promise<Slice> {
     const all = { stream: null, from, to, limit: to - from + 1 };

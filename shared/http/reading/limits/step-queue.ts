@@ -18,7 +18,7 @@ import { CHUNK_BYTES } from './chunks';
 const BUDGET_BYTES = 16 * CHUNK_BYTES;
 /** The minimum charge for a step, even if it reads nothing. It bounds the number of steps in one turn. */
 const STEP_BYTES_MIN = 8 * 1024;
-/** New connections of readers can postpone a refill of the budget by about this long at most. */
+/** The longest time for which a refill is postponed while readers keep connecting. See `refillSoon`. */
 const REFILL_DELAY_MS_MAX = 20;
 /** While steps wait, the progress of the running ones is checked this often. */
 const CHECK_MS = 10;
@@ -91,6 +91,9 @@ export class StepQueue {
     return this.waiting.length > 0;
   }
 
+  /**
+   * Returns a place in the queue, behind all earlier tickets. A reader may use one ticket for several steps.
+   */
   drawTicket(): number {
     this.tickets += 1;
     return this.tickets;

@@ -23,13 +23,13 @@ import { NameSearch } from './name-search';
 import { StreamLists } from './streams';
 
 /**
- * The time for which `GET /consumers` waits for the search for names. The search of a small log ends within
- * it.
+ * The time for which `GET /consumers` waits while the log is searched for consumers that the store does not
+ * know (name-search.ts). The search of a small log ends within this time.
  */
 const SEARCH_WAIT_MS = 500;
 /**
- * A list starts again if a trim overtakes it, up to this many attempts. For `GET /streams`, only the first
- * page does.
+ * The maximum number of attempts at a list. A list starts again if a trim removes entries that it still
+ * needs. A later page of `GET /streams` cannot start again, and is answered with 410.
  */
 const ATTEMPTS_MAX = 3;
 /**
@@ -49,8 +49,8 @@ export interface ListParts {
   readonly reads: Reads;
   readonly stopping: AbortSignal;
   /**
-   * Returns whether an instance of the consumer holds its lease, or null if that is unknown. A node that
-   * tracks no leases omits it.
+   * Returns whether an instance of the consumer is active, that is, holds its lease (`PUT /leases/:name`).
+   * Returns null if that is unknown. A node that tracks no leases omits this function.
    */
   readonly isActive?: ((consumer: string) => boolean | null) | undefined;
   /**
@@ -82,6 +82,7 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
   permitRead(ctx, { prefix });
   const minSeq = Math.max(asked.minSeq, asked.at ?? 0);
   const position = await parts.shown(ctx, { ...EVERYTHING, ...asked, minSeq });
+  // The list shows the streams as of the commit `at`. This page scans the log backwards, starting at `from`.
   const at = asked.at ?? position.commit;
   const from = Math.min(asked.from ?? at, at);
   // A request with `from` or `at` continues a listing, as the `Link` of its previous page does.
