@@ -38,6 +38,7 @@ export function isDenial(error: unknown): error is RefusedError {
 
 /** Returns the exit code for an error of the client. */
 export function exitCodeOf(error: RlogError): number {
+  // `stored` is true, false or 'unknown'.
   if (error.stored !== false) return EXIT.unknown;
   const isSilent = error instanceof UnreachableError || (error instanceof TimeoutError && error.problem === null);
   return isSilent ? EXIT.unreachable : EXIT.refused;

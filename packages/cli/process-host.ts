@@ -73,7 +73,8 @@ export class ProcessHost implements Host {
     const answered = new Promise<string>((resolve) => terminal.question(question, resolve));
     const answer = await Promise.race([answered, closed]);
     terminal.close();
-    // Ctrl-C and Ctrl-D leave the cursor behind the prompt.
+    // Ctrl-C or Ctrl-D has closed the prompt without ending its line. That counts as an empty answer, because
+    // null would tell the caller that there is no terminal.
     if (answer === null) process.stderr.write('\n');
     return answer ?? '';
   }

@@ -135,7 +135,10 @@ export class Control {
     return describeNode(node);
   }
 
-  /** Runs `action` after the node's earlier actions, and then updates the paused pids in the control file. */
+  /**
+   * Runs `action` after the node's earlier actions, and then records the paused nodes in the control file. If
+   * this launcher is killed, the next launcher resumes those nodes so that they can exit.
+   */
   private async inTurn(node: ControlledNode, action: (node: ControlledNode) => Promise<void> | void): Promise<void> {
     const before = this.turns.get(node.name) ?? Promise.resolve();
     const turn = before.then(() => action(node)).finally(() => this.writeFile());

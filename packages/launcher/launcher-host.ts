@@ -46,9 +46,8 @@ export class LauncherHost implements ProcessHost {
   }
 
   /**
-   * Writes to stderr, unless an exit has been requested. That exception prevents a loop while the exit waits
-   * for `busy`: a write to a closed stderr fails, and `runProcess` would report the failure through this
-   * method.
+   * Writes to stderr, unless an exit has been requested. Otherwise a closed stderr would cause a loop while
+   * the exit waits for `busy`: the write fails, and `runProcess` reports the failure through this method.
    */
   writeError(text: string): void {
     if (!this.isExiting) process.stderr.write(text);

@@ -2,8 +2,8 @@
  * Writes a node's output to a log file, and shows the important lines on the launcher's terminal.
  *
  * The terminal shows the lines at or above a level, formatted for people. It always shows lines that are not
- * JSON, which come from the runtime or precede the logger. The default level, `warn`, also shows the
- * `RECOVERIES`, and the `replication.*` events that a node logs if LOG_REPLICATION is true.
+ * JSON, which Node.js itself prints, or the node before its logger exists. The default level, `warn`, also
+ * shows the `RECOVERIES`, and the `replication.*` events that a node logs if LOG_REPLICATION is true.
  *
  * The file gets every line, and each start of the launcher begins a new file. A full file is renamed to
  * `<name>.log.1` and replaces the previous one, so a node has at most two files.

@@ -2,12 +2,10 @@
  * Runs one node as a child process, restarts it after a crash, and reports its exits and restarts on the
  * terminal.
  *
- *   down     → up       start()
- *   up       → down     The process exits with code 0 (somebody stopped it) or with a `HOPELESS` code.
- *   up       → waiting  The process crashes.
- *   waiting  → up       The backoff ends, or start() is called.
- *   any      → down     halt() sends SIGTERM, and SIGKILL after a timeout.
- *   any      → over     stop() does the same, and the node cannot be started again.
+ * - After a crash, the node restarts when its backoff ends, or earlier if `start` is called.
+ * - After exit code 0 (somebody stopped the process) or a `HOPELESS` code, the node stays down until `start`.
+ * - `halt` sends SIGTERM, and SIGKILL after a timeout. The node then stays down until `start`.
+ * - `stop` ends the process in the same way, but the node cannot be started again.
  *
  * The child has its own process group, so that Ctrl-C reaches only the launcher, which decides the order of
  * the shutdown. The child also has an IPC channel, which closes when the launcher is gone
@@ -94,8 +92,8 @@ export class Node {
   private isHalted = false;
   private isPaused = false;
   /**
-   * True until `endStart` is called. Until then, `start` prints nothing, because the launcher's greeting
-   * reports whether the node is ready.
+   * True until `endStart` is called. Until then, `start` prints nothing, because the launcher prints the
+   * readiness of all nodes once the cluster has started.
    */
   private isStarting = true;
 

@@ -115,7 +115,8 @@ export function readLauncherSettings(args: readonly string[], environment: Envir
     logLevel: values['--log-level'],
     host: environment.HTTP_HOST || '127.0.0.1',
     /**
-     * The paths of a certificate and its key, or null if the nodes speak plain HTTP. The nodes validate them.
+     * The paths of the launcher's client certificate and key, or null if the nodes speak plain HTTP. The
+     * nodes validate the files.
      */
     certificate: certificateOf(environment),
     token: strongestToken(environment),

@@ -68,7 +68,8 @@ export function withAllSeekable<Result>(
 
 /**
  * Passes the bytes on, and reports progress. It stops early if the input does not begin with a backup header,
- * so that a wrong or endless input cannot fill the disk.
+ * so that a wrong or endless input cannot fill the disk. That is not an error here: the code that reads the
+ * copy rejects the header.
  */
 async function* backupBytes(source: AsyncIterable<Uint8Array>, host: Host): AsyncGenerator<Uint8Array> {
   let start = Buffer.alloc(0);

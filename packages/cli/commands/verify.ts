@@ -43,7 +43,8 @@ Examples:
       })),
       progressOf(nodes, context),
     );
-    // A node that meets a damaged entry just aborts its response, and reports the cause under `losses` in its
+    // A result has a `fault` if the node's log is wrong, and `trouble` if the log could not be read. A node
+    // that meets a damaged entry just aborts its response, and reports the cause under `losses` in its
     // health. So a failed read from a node with losses counts as a fault.
     const compared = read.map((node, at) => {
       const loss = node.trouble === '' ? undefined : nodes[at]?.health?.losses?.[0];

@@ -17,6 +17,10 @@ export const EXPORT_FLAGS = ['--drop-positions', '--drop-unknown', '--renumber',
 
 const SKIPS = 'it skips the entries that are stored';
 
+/**
+ * The advice after an id conflict, by the source of the ids. `removed` applies instead if the entry that has
+ * the id was trimmed or erased.
+ */
 const ID_CONFLICT = {
   export: 'To add that entry, give it another "id" in the input and run the import again.',
   field:
@@ -40,8 +44,9 @@ export function importAdvice(error: RlogError, unit: InputUnit | undefined, run:
   if (isRefusal(error, 'ids-known'))
     return 'This log holds only some entries of that atomic append. To add the others separately, remove "part" from its lines.';
   if (isRefusal(error, 'ids-expired')) {
-    // The advice names the last line of this append. The error message has a longer range of lines that "may
-    // be in the log too", but that range includes later appends, which may not be stored.
+    // The error message may name a longer range of lines that "may be in the log too". That range includes
+    // later appends, which the user would lose by removing them. So the advice names the last line of this
+    // append.
     const end = unit === undefined ? '' : `, up to and including the entry on line ${unit.at(-1)?.line}`;
     return `If an earlier import stored that atomic append, remove its lines and all before them from the input${end}.`;
   }

@@ -1,5 +1,6 @@
 /**
- * Finds the members of an input object that `rlog import` would lose, because an entry cannot keep them.
+ * Finds the JSON members (properties) of an input object that `rlog import` would lose, because an entry
+ * cannot keep them.
  *
  * The members that a log adds to an entry or a receipt, such as `seq` and `ts`, do not count as lost. Other
  * systems use the same names for real data, so the value must also look like one that a log has written.
@@ -54,8 +55,8 @@ export function unknownIn(fields: Fields): string[] {
 }
 
 /**
- * Returns the names of the stamp's members that are present, if the stamp is incomplete. Such input comes
- * from a filtered export or from another system.
+ * If the object has only a part of the stamp, returns the names of that part, and otherwise an empty list. A
+ * partial stamp comes from a filtered export or from another system.
  */
 export function looseStampIn(fields: Fields): string[] {
   if (fields.seq !== undefined && fields.epoch !== undefined && fields.ts !== undefined) return [];

@@ -44,7 +44,7 @@ export interface Mapping {
 }
 
 export interface EventText extends Line {
-  /** Whether the text has already passed `textFault`. */
+  /** True if the text is known to be valid JSON within the size limit, so that it is not parsed again. */
   readonly isChecked?: boolean;
 }
 
@@ -65,8 +65,9 @@ export class RawEvents {
     private readonly mapping: Mapping,
     private readonly streamOf: StreamOf,
   ) {
-    // The hash chain starts from the fixed stream and type, where they apply to all events. The paths are
-    // left out, so that a rerun with other paths gets an id conflict instead of storing the events again.
+    // A stream or type that is fixed for all events seeds the hash, so importing the same file into another
+    // stream gives new ids. The paths are not hashed. A rerun with other paths thus gets an id conflict
+    // instead of storing the events again.
     const { paths, fixed } = mapping;
     this.hash = JSON.stringify((['stream', 'type'] as const).map((field) => (field in paths ? null : fixed[field])));
   }

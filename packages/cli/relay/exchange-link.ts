@@ -21,9 +21,9 @@ const HEARTBEAT_S = 3;
 const CONFIRM_MS = 30_000;
 const CLOSE_MS = 1_000;
 /**
- * The longest time for which `close` waits for a blocked connection to be unblocked. It is long so that the
- * relay retries rarely: each retry leaves another copy of the message in a socket of the blocked broker, and
- * so causes a duplicate.
+ * The longest time for which `close` waits for a blocked connection to be unblocked. A message that was sent
+ * to a blocked broker stays in the socket, and can still be delivered when the alarm ends. Each retry on a
+ * new connection can thus cause a duplicate, and a long wait keeps the retries rare.
  */
 const UNBLOCK_MS = 60_000;
 

@@ -62,8 +62,9 @@ export class Publisher {
   ) {}
 
   /**
-   * Publishes a batch, and resolves when every entry is confirmed. A refused entry is retried here, while
-   * this instance stays active: the refusal comes from a queue, which would refuse a standby too.
+   * Publishes a batch, and resolves when every entry is confirmed. If a queue refuses an entry, this method
+   * retries instead of throwing. Yielding to a standby relay would not help, because the queue would refuse
+   * that relay too.
    * @param abandoned aborts when the consumer gives up on the batch
    * @param isRewound resolves with true if an operator has rewound the relay. An interrupted batch is then
    * repeated from its beginning.

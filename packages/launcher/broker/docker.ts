@@ -119,6 +119,8 @@ function startContainer(options: StartOptions): Promise<OwnBroker> {
       title: `container ${name}`,
       env: options.env,
       logs: [log],
+      // `wipe` deletes the broker's data. `clear`, which runs before each start and after each exit, removes
+      // the container but keeps the named volume.
       wipe: [['docker', 'volume', 'rm', '--force', `${name}-data`]],
       files: {},
       prepare: [

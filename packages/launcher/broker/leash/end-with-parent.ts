@@ -1,6 +1,6 @@
 /**
- * Makes a child process shut down when its parent exits. The nodes and the leash load this file with
- * `--require`.
+ * Makes a child process shut down when its parent exits. The nodes and the process that supervises RabbitMQ
+ * (leash.ts) load this file with `--require`.
  *
  * The operating system closes the IPC channel however the parent exits, even after SIGKILL. This process then
  * raises SIGTERM. The parent also sends signals over the channel, by name, because Windows has no signal for
