@@ -77,18 +77,13 @@ export function notify({ host, output }: { readonly host: Host; readonly output:
 
 /** Escapes control characters, so that a message cannot break the line or send commands to the terminal. */
 export function inOneLine(text: string): string {
-  return text.replace(/\p{Cc}/gu, (character) =>
-    JSON.stringify(character)
-      .slice(1, -1)
-      .replace(/^[^\\]$/, unicodeEscape),
-  );
+  return text.replace(/\p{Cc}/gu, escapeControl);
 }
 
-/**
- * Returns the `\uXXXX` escape of a character. `JSON.stringify` does not escape the control characters from
- * U+007F on.
- */
-function unicodeEscape(character: string): string {
+function escapeControl(character: string): string {
+  const jsonEscape = JSON.stringify(character).slice(1, -1);
+  if (jsonEscape !== character) return jsonEscape;
+  // `JSON.stringify` does not escape the control characters from U+007F on.
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
 

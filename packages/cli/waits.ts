@@ -79,6 +79,8 @@ export class Waits {
 
   private async explain(reasonOf: ReasonOf, ended: AbortSignal): Promise<void> {
     if (this.isTold) return;
+    // The flag is set early, so that concurrent waits do not fetch the report too. It is cleared again if
+    // nothing is printed.
     this.isTold = true;
     const master = await masterReport(this.context);
     const reason = master === 'denied' ? DENIED : reasonOf(master);
@@ -96,12 +98,12 @@ function reasonIn(master: MasterReport | null, { seq, id }: Wanted): string | nu
   if (master === null) return NO_MASTER;
   // Entries are acknowledged in order. If the wanted entry is unknown, the oldest waiting entry explains the
   // wait.
-  const entry = seq ?? (master.waiting.find((each) => each.id === id) ?? master.waiting[0])?.seq;
-  if (entry === undefined) return master.closed?.detail ?? null;
+  const awaitedSeq = seq ?? (master.waiting.find((each) => each.id === id) ?? master.waiting[0])?.seq;
+  if (awaitedSeq === undefined) return master.closed?.detail ?? null;
   const missing = master.members
-    .filter(({ acked }) => acked === null || acked < entry)
+    .filter(({ acked }) => acked === null || acked < awaitedSeq)
     .map((member) => `${nodeLabel(member.id)} (${member.status})`);
-  return missing.length === 0 ? null : `entry ${entry} is not known to be on ${missing.join(', ')}`;
+  return missing.length === 0 ? null : `entry ${awaitedSeq} is not known to be on ${missing.join(', ')}`;
 }
 
 /** Returns the master's report, `denied` if the token may not read it, or null if no master answers. */

@@ -125,6 +125,7 @@ export class Control {
       throw new Refusal(404, 'There is nothing here', 'ask GET /nodes or POST /nodes/<id>/stop|start|pause|resume');
     const allowed = isList ? 'GET' : 'POST';
     if (method !== allowed) throw new Refusal(405, 'Not this method', `use ${allowed}`, { Allow: allowed });
+    // Only `GET /nodes` gets here without an action.
     if (action === undefined) return this.nodes().map(describeNode);
     const node = this.nodes().find((each) => each.name === id);
     if (node === undefined) {

@@ -119,7 +119,10 @@ function readableOf(line: string, fields: LogLine | null, isReplication: boolean
 
 /** Formats a line as `[HH:MM:SS.mmm] event name=value …`, in local time. */
 function timed(line: LogLine): string {
-  return `[${new Date(line.time).toTimeString().slice(0, 8)}${line.time.slice(-5, -1)}] ${compact(line)}`;
+  const localTime = new Date(line.time).toTimeString().slice(0, 8);
+  // `line.time` is an ISO 8601 text that ends in `.mmmZ`.
+  const fraction = line.time.slice(-5, -1);
+  return `[${localTime}${fraction}] ${compact(line)}`;
 }
 
 function prefixed(prefix: string, text: string): string {

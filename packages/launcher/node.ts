@@ -140,7 +140,7 @@ export class Node {
     this.isHalted = false;
     this.log.forgetTail();
     this.child = this.spawn();
-    this.closed = this.awaitEnd(this.child, performance.now());
+    this.closed = this.awaitExit(this.child, performance.now());
     if (!this.isStarting) void this.followRestart();
   }
 
@@ -174,7 +174,7 @@ export class Node {
   /** Stops the node until `start` is called. Resolves once the process has exited. */
   async halt(): Promise<void> {
     this.isHalted = true;
-    await this.end();
+    await this.terminate();
   }
 
   /**
@@ -183,14 +183,14 @@ export class Node {
    */
   async stop(): Promise<string | null> {
     this.isOver = true;
-    return (await this.end()) === 'SIGKILL' ? this.plan.name : null;
+    return (await this.terminate()) === 'SIGKILL' ? this.plan.name : null;
   }
 
   /**
    * Terminates the process and waits for its exit. Returns the signal that killed it, or null if it exited by
    * itself or was not running.
    */
-  private async end(): Promise<string | null> {
+  private async terminate(): Promise<string | null> {
     clearTimeout(this.restart);
     const { child } = this;
     // A paused process cannot handle SIGTERM.
@@ -218,7 +218,7 @@ export class Node {
   }
 
   /** Waits until the process has exited and its last line has been read, and then handles the exit. */
-  private async awaitEnd(child: ChildProcess, startedAt: number): Promise<void> {
+  private async awaitExit(child: ChildProcess, startedAt: number): Promise<void> {
     const [code, signal] = await (once(child, 'close') as Promise<[number | null, string | null]>).catch((error) => {
       this.log.take(`cannot be started: ${messageOf(error)}`);
       return [1, null] as const;
@@ -230,11 +230,11 @@ export class Node {
     if (this.isHalted) this.crashes = 0;
     else this.crashes = performance.now() - startedAt >= STABLE_UPTIME_MS ? 1 : this.crashes + 1;
     const how = signal === null ? `exit code ${code}` : `killed by ${signal}`;
-    this.noteEnd(code, `${this.plan.name} (pid ${child.pid}) ended: ${how}.`);
+    this.handleExit(code, `${this.plan.name} (pid ${child.pid}) ended: ${how}.`);
   }
 
   /** Schedules a restart if the exit was a crash, and tells the user what happens next. */
-  private noteEnd(code: number | null, what: string): void {
+  private handleExit(code: number | null, what: string): void {
     const { say, signal, onHopeless } = this.options;
     const isHopeless = HOPELESS.includes(code);
     const delayMs = restartDelayMs(this.crashes);

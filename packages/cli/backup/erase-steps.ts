@@ -7,20 +7,24 @@ import type { Restored } from '#storage/backup/restore';
  * @param formerName the LOG_NAME in the backups. If the restored log has another name, it is a copy beside
  * the original log, and the steps leave the original alone.
  */
-export function eraseSteps({ log, logName, formerMembers }: Restored, formerName: string, node: string): string[] {
+export function eraseSteps(
+  { log, logName, formerMembers }: Restored,
+  formerName: string,
+  restoredNode: string,
+): string[] {
   const names = topologyOf(logName);
   const queues = [
-    ...[node, ...formerMembers].map(names.entriesQueue),
+    ...[restoredNode, ...formerMembers].map(names.entriesQueue),
     names.committedStream,
     names.rejectedAppendsQueue,
   ];
-  const others =
+  const otherNodesClause =
     formerMembers.length > 0 ? ` and SECONDARIES=${formerMembers.join()}, then the others on empty folders` : '';
-  const start = [`Start ${node} with the new folder${others}.`];
+  const startStep = [`Start ${restoredNode} with the new folder${otherNodesClause}.`];
   if (logName !== formerName)
     return numbered([
       [`Set LOG_NAME=${logName} and LOG_ID=${log} on the nodes of this copy.`],
-      start,
+      startStep,
       [`Check the copy with rlog verify --url URL. The log ${formerName} and its backups still hold the entries.`],
     ]);
   return numbered([
@@ -34,7 +38,7 @@ export function eraseSteps({ log, logName, formerMembers }: Restored, formerName
       "Otherwise the erased messages remain in RabbitMQ's files. See docs/operations/erasure.md.",
     ],
     [`Set LOG_ID=${log} on every node, also on absent ones.`],
-    start,
+    startStep,
     [`Restart any readers of ${names.committedStream} at the offset "first": their saved offsets are invalid.`],
     ['Check the log, and back it up:', 'rlog verify', `rlog backup ${logName}-${log}.backup`],
     ['Delete the old data folders and every earlier backup: they still hold the entries.'],

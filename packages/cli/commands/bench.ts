@@ -68,14 +68,14 @@ export const BENCH = defineCommand(PROGRAM, async ({ values }, context) => {
 
 /** Runs the load, and reports its progress every second. */
 async function withProgress(load: Load, { durationMs }: Pick<LoadOptions, 'durationMs'>, { host }: Context) {
-  let before = 0;
+  let previousCount = 0;
   const timer = setInterval(() => {
     const { count } = load.latencies;
     const elapsed = Math.round(load.elapsedMs / 1_000);
-    const pace = `${elapsed} of ${durationMs / 1_000} s, ${count} appends, ${count - before} in the last second`;
+    const pace = `${elapsed} of ${durationMs / 1_000} s, ${count} appends, ${count - previousCount} in the last second`;
     const isOver = load.elapsedMs > durationMs;
     host.progress(isOver ? `${count} appends; waiting for the last ${load.waiting} answers` : pace);
-    before = count;
+    previousCount = count;
   }, PROGRESS_MS);
   try {
     await load.run();
@@ -87,23 +87,26 @@ async function withProgress(load: Load, { durationMs }: Pick<LoadOptions, 'durat
 async function show(load: Load, { output }: Context): Promise<void> {
   const { latencies, failures, lastFailure, unanswered, elapsedMs } = load;
   const names = Object.keys(PERCENTILES);
-  const ms = Object.values(PERCENTILES).map((each) => Number((latencies.percentile(each) / 1_000).toPrecision(3)));
-  const found = {
+  const percentilesMs = Object.values(PERCENTILES).map((percent) => {
+    const microseconds = latencies.percentile(percent);
+    return Number((microseconds / 1_000).toPrecision(3));
+  });
+  const results = {
     appends: latencies.count,
     seconds: Number((elapsedMs / 1_000).toFixed(2)),
     perSecond: Math.round(latencies.count / (elapsedMs / 1_000)),
-    latencyMs: Object.fromEntries(names.map((name, at) => [name, ms[at]])),
+    latencyMs: Object.fromEntries(names.map((name, at) => [name, percentilesMs[at]])),
     failures,
     ...(failures > 0 && { lastFailure }),
     ...(unanswered > 0 && { unanswered }),
   };
   const rows = [
-    ['appends', found.appends],
-    ['seconds', found.seconds],
-    ['appends/s', found.perSecond],
-    ...names.map((name, at) => [`${name.replace('p999', 'p99.9')} ms`, ms[at] ?? 0]),
+    ['appends', results.appends],
+    ['seconds', results.seconds],
+    ['appends/s', results.perSecond],
+    ...names.map((name, at) => [`${name.replace('p999', 'p99.9')} ms`, percentilesMs[at] ?? 0]),
     ['failures', failures === 0 ? 0 : `${failures}, the last: ${lastFailure}`],
     ...(unanswered > 0 ? [['unanswered', unanswered]] : []),
   ];
-  await output.table(found, ['measure', 'value'], rows);
+  await output.table(results, ['measure', 'value'], rows);
 }

@@ -55,7 +55,9 @@ interface Wanted {
 
 export async function showPlan(isNew: boolean, { log, output }: Context): Promise<void> {
   const plans = await log.call<Plans>('GET', '/members/force');
-  await output.row(plans, [plans.log, (isNew ? plans.new : plans).detail]);
+  // The body is the plan for continuing the log, and its member `new` is the plan for a new log.
+  const plan = isNew ? plans.new : plans;
+  await output.row(plans, [plans.log, plan.detail]);
 }
 
 export async function forceLog(
@@ -67,18 +69,14 @@ export async function forceLog(
   // The command finds all nodes before it begins, because a secondary that sets its entries aside during the
   // force forgets where the master is.
   const found = (await findNodes(context)).flatMap(({ url, health }) => (health === null ? [] : url));
-  const clients = [...new Set([...found, ...urls])].map((url) => connect([url], 0));
-  const forced = await force({ ...target, timeoutMs: 1_000 * timeoutS, retryMs }, clients, {
+  const clientsWithoutRetry = [...new Set([...found, ...urls])].map((url) => connect([url], 0));
+  const askUser = (logName: string): Promise<void> => {
+    const unattendedArgs = name === undefined ? `the log's name and --yes: ${logName} --yes` : '--yes';
+    return confirm('This cannot be undone.', name ?? logName, context, unattendedArgs);
+  };
+  const forced = await force({ ...target, timeoutMs: 1_000 * timeoutS, retryMs }, clientsWithoutRetry, {
     tell: (text) => host.printToStderr(text),
-    confirm: isSure
-      ? null
-      : (logName) =>
-          confirm(
-            'This cannot be undone.',
-            name ?? logName,
-            context,
-            name === undefined ? `the log's name and --yes: ${logName} --yes` : '--yes',
-          ),
+    confirm: isSure ? null : askUser,
   });
   await output.row(forced, [forced.log, forced.result], forced.result);
 }

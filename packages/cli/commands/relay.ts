@@ -71,6 +71,7 @@ Example:
     if (fault !== null) throw new WrongUse(`the name of a relay ${fault}`);
     if (input.stream === name) throw new WrongUse('the relay needs another name than the stream that it reads');
     if (!isShortString(exchange)) throw new WrongUse('--exchange is needed, with a name of at most 255 bytes');
+    // The default of `--amqp` is a list with one empty URL.
     if (urls.includes('')) throw new WrongUse('the broker is not named: set AMQP_URL, or add --amqp');
     if (caFile !== null) checkCertificates(caFile);
     const report = new RelayReport(context);

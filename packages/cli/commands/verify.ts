@@ -47,7 +47,8 @@ Examples:
     // that meets a damaged entry just aborts its response, and reports the cause under `losses` in its
     // health. So a failed read from a node with losses counts as a fault.
     const compared = read.map((node, at) => {
-      const loss = node.trouble === '' ? undefined : nodes[at]?.health?.losses?.[0];
+      const hasReadFailed = node.trouble !== '';
+      const loss = hasReadFailed ? nodes[at]?.health?.losses?.[0] : undefined;
       return { ...node, fault: node.fault ?? loss ?? null };
     });
     const last = Math.max(0, ...compared.map((node) => node.last));
@@ -61,18 +62,18 @@ Examples:
       rows,
     );
     if (!isSound) return EXIT.refused;
-    await context.output.say(isComplete ? soundness(compared.length) : shortfall(unread, compared.length));
+    await context.output.say(isComplete ? successMessage(compared.length) : incompleteMessage(unread, compared.length));
     return isComplete ? EXIT.done : EXIT.unreachable;
   },
 );
 
-function soundness(count: number): string {
+function successMessage(count: number): string {
   const what = count === 1 ? 'The only node holds its entries' : 'The nodes hold the same entries';
   return `${what} in one order, without a gap or a duplicate.`;
 }
 
 /** Explains why the comparison may not have covered every node. */
-function shortfall(unread: readonly string[], count: number): string {
+function incompleteMessage(unread: readonly string[], count: number): string {
   if (unread.length === 0) return 'No master listed the members: other nodes may not have been compared.';
   return `Only ${count - unread.length} of ${count} nodes were compared. Not read: ${unread.join(', ')}.`;
 }

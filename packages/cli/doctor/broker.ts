@@ -44,8 +44,9 @@ export async function examineBrokers(question: BrokerQuestion): Promise<readonly
 async function examineBroker(url: string, question: BrokerQuestion): Promise<readonly Finding[] | null> {
   const never = new AbortController().signal;
   const options = { url, ca: question.ca, heartbeatS: HEARTBEAT_S, name: 'rlog doctor', signal: never };
-  const opened = await settled(() => AmqpConnection.open({ ...options, timeoutMs: CONNECT_MS_MAX }));
+  const opened = await catchAmqpError(() => AmqpConnection.open({ ...options, timeoutMs: CONNECT_MS_MAX }));
   if (opened instanceof AmqpError) return isUnresolved(opened) ? null : [finding('fault', `${opened.message}.`)];
+  // The one connection serves the session for both publishing and consuming.
   const session = new AmqpSession(opened, opened);
   try {
     const { product, version } = opened.model.connection.serverProperties;
@@ -59,7 +60,8 @@ async function examineObjects(session: AmqpSession, { logName, members }: Broker
   if (logName === null)
     return [finding('warning', 'Queues and permissions are not checked: this token may not read the name of the log.')];
   const names = topologyOf(logName);
-  const own = `${logName}.doctor.${randomUUID()}`;
+  const testQueue = `${logName}.doctor.${randomUUID()}`;
+  // Each step is paired with the conclusion to report if the broker refuses it.
   const steps: readonly (readonly [string, (channel: AmqpChannel) => Promise<unknown>])[] = [
     [`the log ${logName} is not known`, (channel) => channel.checkExchange(names.entriesExchange)],
     ...members.map((node) => {
@@ -69,16 +71,16 @@ async function examineObjects(session: AmqpSession, { logName, members }: Broker
     [
       'this user lacks a permission that a node needs',
       async (channel) => {
-        await channel.declareQueue(own, { durable: false, exclusive: true, autoDelete: true, arguments: {} });
-        await channel.bindQueue(own, names.controlExchange);
-        await channel.consume(own, { noAck: true, onMessage: noop, onCancel: noop, onThrow: noop });
+        await channel.declareQueue(testQueue, { durable: false, exclusive: true, autoDelete: true, arguments: {} });
+        await channel.bindQueue(testQueue, names.controlExchange);
+        await channel.consume(testQueue, { noAck: true, onMessage: noop, onCancel: noop, onThrow: noop });
       },
     ],
   ];
   const faults: Finding[] = [];
-  for (const [what, step] of steps) {
-    const result = await settled(() => session.onThrowAwayChannel('doctor', step));
-    if (result instanceof AmqpError) faults.push(finding('fault', `At the broker, ${what}: ${result.message}.`));
+  for (const [conclusion, step] of steps) {
+    const result = await catchAmqpError(() => session.onThrowAwayChannel('doctor', step));
+    if (result instanceof AmqpError) faults.push(finding('fault', `At the broker, ${conclusion}: ${result.message}.`));
   }
   if (faults.length > 0) return faults;
   return [
@@ -98,7 +100,7 @@ function noop(): void {
 }
 
 /** Runs `step`, and returns an `AmqpError` instead of throwing it. */
-async function settled<Value>(step: () => Promise<Value>): Promise<Value | AmqpError> {
+async function catchAmqpError<Value>(step: () => Promise<Value>): Promise<Value | AmqpError> {
   try {
     return await step();
   } catch (error) {

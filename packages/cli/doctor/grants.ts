@@ -25,10 +25,15 @@ export async function examineGrants(nodes: readonly SeenNode[], context: Context
   // A node that does not answer the second time is judged by its first answer, since nothing shows that it
   // has reloaded.
   const answers = again.filter(({ health, denial }) => health !== null || denial !== undefined);
-  // A node that refuses the token does not report its name, so it is matched by its URL.
-  const isSame = (a: SeenNode, b: SeenNode): boolean =>
-    a.name === b.name || (a.url === b.url && !a.isBalanced && (a.denial ?? b.denial) !== undefined);
-  return judgeGrants(nodes.map((node) => answers.find((answer) => isSame(node, answer)) ?? node));
+  return judgeGrants(nodes.map((node) => answers.find((answer) => isSameNode(node, answer)) ?? node));
+}
+
+function isSameNode(first: SeenNode, second: SeenNode): boolean {
+  if (first.name === second.name) return true;
+  // A node that refuses the token does not report its name, so it is matched by its URL. A load balancer's
+  // URL does not identify a node.
+  const hasRefusedToken = (first.denial ?? second.denial) !== undefined;
+  return hasRefusedToken && first.url === second.url && !first.isBalanced;
 }
 
 /**

@@ -26,7 +26,8 @@ export async function* asUtf8(input: Bytes): AsyncGenerator<Uint8Array> {
     if (MARKS.some(({ mark }) => mark.length > hex.length && mark.startsWith(hex))) continue;
     const { mark, converter } = MARKS.find((each) => hex.startsWith(each.mark)) ?? { mark: '', converter: fromUtf8 };
     convert = converter();
-    yield convert(start.subarray(mark.length / 2));
+    const markBytes = mark.length / 2;
+    yield convert(start.subarray(markBytes));
   }
   yield convert === null ? start : convert(null);
 }
@@ -34,6 +35,7 @@ export async function* asUtf8(input: Bytes): AsyncGenerator<Uint8Array> {
 /** Converts the next chunk to UTF-8. It is called with null at the end of the input. */
 type Converter = (chunk: Uint8Array | null) => Uint8Array;
 
+/** The byte order marks of UTF-8, UTF-16LE and UTF-16BE, in hex. */
 const MARKS = [
   { mark: 'efbbbf', converter: fromUtf8 },
   { mark: 'fffe', converter: () => fromUtf16((units) => units) },
@@ -49,10 +51,14 @@ function fromUtf16(toLittleEndian: (units: Buffer) => Buffer): Converter {
   // The first byte of a code unit that the end of a chunk has split.
   let odd = Buffer.alloc(0);
   return (chunk) => {
-    if (chunk === null) return odd.length + decoder.end().length > 0 ? INVALID : odd;
+    if (chunk === null) {
+      const endsMidCharacter = odd.length + decoder.end().length > 0;
+      return endsMidCharacter ? INVALID : Buffer.alloc(0);
+    }
     const bytes = Buffer.concat([odd, chunk]);
     odd = bytes.subarray(bytes.length - (bytes.length % 2));
     const text = decoder.write(toLittleEndian(bytes.subarray(0, bytes.length - odd.length)));
+    // The pattern matches only unpaired surrogates. Each is replaced by `INVALID`.
     const validParts = text.split(/\p{Surrogate}/u);
     return Buffer.concat(validParts.flatMap((part) => [INVALID, Buffer.from(part)]).slice(1));
   };

@@ -70,26 +70,24 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
  * Matches ASCII text in UTF-16 or UTF-32. The decoder would accept such text as UTF-8 with NULs between the
  * characters.
  */
-const WIDE_CHARACTERS = /^\0{0,3}[^\0]\0{1,3}(?:[^\0]\0|$)/;
+const ASCII_IN_UTF16_OR_32 = /^\0{0,3}[^\0]\0{1,3}(?:[^\0]\0|$)/;
 /**
  * Matches four Latin, Greek, Cyrillic, Hebrew or Arabic characters in UTF-16. PowerShell's `>>` can append
  * such text to any file, so it may begin at any line.
  */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the high bytes of the characters
-const WIDE_RUN = /^[\0\x03-\x06]?(?:[^\0-\x06][\0\x03-\x06]){4}/;
+const UTF16_LETTERS = /^[\0\x03-\x06]?(?:[^\0-\x06][\0\x03-\x06]){4}/;
 const GZIP = '\x1f\x8b';
-/**
- * Text that matches `GZIP` or `WIDE_RUN` has a byte below this value among its first two bytes. Other lines
- * can skip those checks.
- */
 const SPACE = 0x20;
 
 /** Throws an `InputError` if the line's first bytes look like gzip, UTF-16 or UTF-32. */
 function checkStart(bytes: Uint8Array, line: number): void {
-  if (line > 1 && (bytes[0] ?? 0) >= SPACE && (bytes[1] ?? 0) >= SPACE) return;
+  // Only line 1 needs every check. On other lines, a match has a control byte among its first two bytes.
+  const startsPrintable = (bytes[0] ?? 0) >= SPACE && (bytes[1] ?? 0) >= SPACE;
+  if (line > 1 && startsPrintable) return;
   const start = String.fromCharCode(...bytes.subarray(0, 16));
   if (start.startsWith(GZIP)) throw new InputError(line, 'is compressed: pipe the input through gunzip');
-  if (WIDE_RUN.test(start) || (line === 1 && WIDE_CHARACTERS.test(start)))
+  if (UTF16_LETTERS.test(start) || (line === 1 && ASCII_IN_UTF16_OR_32.test(start)))
     throw new InputError(line, 'looks like UTF-16 without a byte order mark, or UTF-32: convert the input to UTF-8');
 }
 

@@ -97,16 +97,16 @@ export class RawEvents {
       if ('value' in found) return found.value;
       if (field === 'id' || found.isAbsent !== true) return refuse(found.fault);
       // If the very first event lacks the field, the option is probably mistyped, so no default is suggested.
-      return fixed[field] ?? refuse(found.fault, this.count > 1 ? defaultFor(field) : undefined);
+      return fixed[field] ?? refuse(found.fault, this.count > 1 ? suggestDefault(field) : undefined);
     };
-    const named = read('stream');
-    const mapped = (name: string): string =>
+    const sourceStream = read('stream');
+    const targetStreamOf = (name: string): string =>
       this.streamOf(name, line) ??
       refuse(
         `has ${quoted([name])} in the field "${paths.stream}", but a stream ${streamNameFault(name)}`,
         STREAM_REMEDY,
       );
-    const stream = named === undefined ? fixed.stream : mapped(named);
+    const stream = sourceStream === undefined ? fixed.stream : targetStreamOf(sourceStream);
     // A skipped event still advances the hash, so that the other events keep their ids in a rerun that does
     // not skip it.
     if (stream === SKIPPED) return { line, id: this.nextHash(text), stream, message: text };
@@ -135,7 +135,7 @@ export function likelyOptions(json: string): string[] {
   return ['--raw', ...options];
 }
 
-function defaultFor(field: FieldName): Remedy {
+function suggestDefault(field: FieldName): Remedy {
   const lead = `Correct the input and run the import again, or, to give such events the ${field} "unknown"`;
   return { lead, options: [`--${field}`, 'unknown'] };
 }

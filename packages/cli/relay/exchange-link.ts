@@ -134,8 +134,9 @@ export class ExchangeLink {
       throw new RlogError(`the exchange ${exchange} is not of type topic: name another one, or delete it`, false);
     if (refusal.code === 'mismatch') return;
     if (refusal.code !== 'denied') throw refusal;
-    const unseen = await refusalOf(connection, (channel) => channel.checkExchange(exchange));
-    if (unseen !== null) throw unseen.code === 'missing' ? refusal : unseen;
+    const checkError = await refusalOf(connection, (channel) => channel.checkExchange(exchange));
+    // If the exchange is missing, the error to report is the denied declaration.
+    if (checkError !== null) throw checkError.code === 'missing' ? refusal : checkError;
     say(`The type of the exchange ${exchange} is not checked, because this user may not configure it.`);
   }
 

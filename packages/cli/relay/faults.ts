@@ -23,11 +23,12 @@ export function fatalError(error: unknown, name: string): unknown {
     const remedy = `check the queues against it, then start the relay again; see rlog consumer ${name}`;
     return new RlogError(`the log was replaced, restored or forced: ${remedy}`, false, { cause: error });
   }
-  // The client may report a failed append as "may be stored", for example if it has an id and a node refuses
-  // the token. That would mislead here: a relay appends no entry of the user, and can resume from any stored
-  // position.
-  if (!(error instanceof AmqpError || error instanceof ConsumerError || isRefusal(error, 'position-ahead')))
-    return error instanceof RlogError ? error.withStored(false) : error;
+  const needsRewording =
+    error instanceof AmqpError || error instanceof ConsumerError || isRefusal(error, 'position-ahead');
+  // A failed append of the relay's position can be marked "may be stored", for example if a node refuses the
+  // token. The mark is cleared because it would mislead: a relay appends no entry of the user, and can resume
+  // from any stored position.
+  if (!needsRewording) return error instanceof RlogError ? error.withStored(false) : error;
   // The client's messages name options of its API, which are replaced with those of the command.
   const message = error.message
     .replace(/\{ from: (\d+) \}/, '--from $1')

@@ -83,7 +83,8 @@ export class Publisher {
     const flights: Flight[] = [];
     for (let done = 0, window = settings.inFlight; done < entries.length; ) {
       abandoned.throwIfAborted();
-      const end = done + ((entries[done] as Entry).seq > this.suspectSeq ? window : 1);
+      const isSuspect = (entries[done] as Entry).seq <= this.suspectSeq;
+      const end = done + (isSuspect ? 1 : window);
       for (const entry of entries.slice(done + flights.length, end)) flights.push(this.send(entry, link));
       const { entry, routingKey } = flights[0] as Flight;
       const outcome = await this.takeOldest(flights);

@@ -43,7 +43,8 @@ export async function tryInstall(options: StartOptions): Promise<OwnBroker | str
  */
 export async function installServer(options: InstallOptions, find = findServer): Promise<string | undefined> {
   const { env, log, signal } = options;
-  if ('script' in find(env)) return undefined;
+  const hasServer = (): boolean => 'script' in find(env);
+  if (hasServer()) return undefined;
   if (process.platform === 'win32') return 'not supported on Windows outside WSL 2';
   const sources = findSources(env);
   if (sources.length === 0) return 'needs apt-get, micromamba, mamba or conda';
@@ -53,7 +54,7 @@ export async function installServer(options: InstallOptions, find = findServer):
     const cache = createCache(env);
     lock = await awaitLock(cache, options);
     // Another process may have completed the download while this process waited for the lock.
-    return 'script' in find(env) ? undefined : await downloadFromAny(sources, cache, options);
+    return hasServer() ? undefined : await downloadFromAny(sources, cache, options);
   } catch (error) {
     signal?.throwIfAborted();
     return messageOf(error);
