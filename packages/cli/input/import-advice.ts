@@ -45,8 +45,8 @@ export function importAdvice(error: RlogError, unit: InputUnit | undefined, run:
     return 'This log holds only some entries of that atomic append. To add the others separately, remove "part" from its lines.';
   if (isRefusal(error, 'ids-expired')) {
     // The error message may name a longer range of lines that "may be in the log too". That range includes
-    // later appends, which the user would lose by removing them. So the advice names the last line of this
-    // append.
+    // later appends, which may not be stored and must stay in the input. So the advice names the last line of
+    // this append.
     const end = unit === undefined ? '' : `, up to and including the entry on line ${unit.at(-1)?.line}`;
     return `If an earlier import stored that atomic append, remove its lines and all before them from the input${end}.`;
   }
