@@ -51,7 +51,7 @@ type Outcome = Stored | Error;
 /** A call of the writer whose outcome has not been processed yet. */
 interface Sent {
   readonly unit: InputUnit;
-  /** Whether `unit` holds a run of separate entries instead of a real unit. */
+  /** If true, `unit` holds the entries of a run, which are not appended atomically. */
   readonly isRun: boolean;
   readonly length: number;
   /** The receipt or the error, or null while the call is pending. */
@@ -127,7 +127,7 @@ class Producer {
    * The end of the range of lines that may or may not be in the log, which begins at the line of `failure`.
    * It is 0 if no line is in doubt.
    */
-  private doubtfulLine = 0;
+  private lastDoubtfulLine = 0;
 
   constructor(
     private readonly context: Context,
@@ -263,16 +263,18 @@ class Producer {
    * are in doubt.
    */
   private async account(answered: readonly Sent[]): Promise<void> {
-    const end = this.failure === null ? answered.findIndex(({ outcome }) => !isReceipt(outcome)) : 0;
-    const stored = end < 0 ? answered : answered.slice(0, end);
+    const hasFailedBefore = this.failure !== null;
+    const failedAt = hasFailedBefore ? 0 : answered.findIndex(({ outcome }) => !isReceipt(outcome));
+    const stored = failedAt < 0 ? answered : answered.slice(0, failedAt);
     if (stored.length > 0) await this.count(stored);
     for (const { unit, isRun, outcome } of answered.slice(stored.length)) {
       if (outcome instanceof RlogError) {
-        if (this.failure !== null && isRun && isPartlyStored(unit, outcome)) this.doubtfulLine = lastLineOf(unit);
+        if (this.failure !== null && isRun && isPartlyStored(unit, outcome)) this.lastDoubtfulLine = lastLineOf(unit);
         this.failure ??= isRun ? this.failureIn(unit, outcome) : { line: unit[0].line, error: outcome, unit };
         this.stop.abort(outcome);
       } else if (!isReceipt(outcome)) throw outcome as Error;
-      if (this.failure !== null && mayBeStored(outcome, unit, this.failure.error)) this.doubtfulLine = lastLineOf(unit);
+      if (this.failure !== null && mayBeStored(outcome, unit, this.failure.error))
+        this.lastDoubtfulLine = lastLineOf(unit);
     }
   }
 
@@ -308,31 +310,31 @@ class Producer {
   private report({ line, error, unit }: Failure): number {
     const { host, output } = this.context;
     const { entries } = this.counts;
-    const isLost = error instanceof RefusedError && error.kind === 'predecessor-lost';
-    const isPrefixKnown = !isLost && this.doubtfulLine === 0;
-    const named = linesNamedBy(error, unit);
+    const isLostInFailover = error instanceof RefusedError && error.kind === 'predecessor-lost';
+    const isPrefixKnown = !isLostInFailover && this.lastDoubtfulLine === 0;
+    const namedLines = linesNamedBy(error, unit);
     const advice = this.job.advice(isPrefixKnown ? line : null, error, unit);
     if (output.isJson) {
       host.printToStderr(
         lineOf(error, true, {
           id: error.id,
           line,
-          ...(named.length > 0 && { lines: named }),
+          ...(namedLines.length > 0 && { lines: namedLines }),
           acknowledged: entries,
-          unknownUntilLine: this.doubtfulLine || undefined,
+          unknownUntilLine: this.lastDoubtfulLine || undefined,
           advice,
         }),
       );
     } else {
       const count = entries === 1 ? '1 entry was' : `${entries} entries were`;
-      const doubtful = line === this.doubtfulLine ? `line ${line}` : `lines ${line} to ${this.doubtfulLine}`;
+      const doubtful = line === this.lastDoubtfulLine ? `line ${line}` : `lines ${line} to ${this.lastDoubtfulLine}`;
       const rest = isPrefixKnown ? 'and the input stopped there' : `and ${doubtful} may be in the log too`;
-      const state = isLost
+      const state = isLostInFailover
         ? `${count} acknowledged, but a failover lost the last of them; --w majority prevents that.`
         : `${count} stored, ${rest}.`;
-      const blamed = isRefusal(error, 'ids-known') || !isPrefixKnown ? line : (named[0] ?? line);
-      const cause = `${error instanceof InputError ? '' : `line ${blamed}: `}${inOneLine(messageOf(error))}`;
-      const unitNote = blamed === line ? '' : ` Nothing of its atomic append, from line ${line}, was added.`;
+      const blamedLine = isRefusal(error, 'ids-known') || !isPrefixKnown ? line : (namedLines[0] ?? line);
+      const cause = `${error instanceof InputError ? '' : `line ${blamedLine}: `}${inOneLine(messageOf(error))}`;
+      const unitNote = blamedLine === line ? '' : ` Nothing of its atomic append, from line ${line}, was added.`;
       host.printToStderr(`rlog: ${cause.replace(/\.$/, '')}; ${state}${unitNote} ${advice}`);
     }
     const code = exitCodeOf(error);
@@ -382,14 +384,16 @@ function lengthOf(unit: InputUnit): number {
 }
 
 /**
- * Returns whether a call may have stored an entry at or after the command's first failure, `first`.
+ * Returns whether a call may have stored an entry at or after the command's first failure.
  *
  * After a definite refusal, only a master of an older release stores further entries, because it does not
  * stop at the refusal. Such a master sends receipts for those entries.
  */
-function mayBeStored(outcome: Outcome, unit: InputUnit, first: RlogError): boolean {
-  if (outcome instanceof RlogError) return first.stored !== false && outcome.stored !== false;
-  return first.stored !== false || !isReceipt(outcome) || repeatedIn(outcome, unit) < unit.length;
+function mayBeStored(outcome: Outcome, unit: InputUnit, firstFailure: RlogError): boolean {
+  const isFirstInDoubt = firstFailure.stored !== false;
+  if (outcome instanceof RlogError) return isFirstInDoubt && outcome.stored !== false;
+  const addedNothing = isReceipt(outcome) && repeatedIn(outcome, unit) >= unit.length;
+  return isFirstInDoubt || !addedNothing;
 }
 
 /** Returns whether a failed run has stored some of its entries, either before or after the refused entry. */

@@ -37,10 +37,11 @@ async function countSecondaries(dataDir: string): Promise<number> {
   const present = (await readdir(dataDir)).filter((name) => secondaryNumber(name) > 0);
   const folders = ['master', ...present].map((name) => join(dataDir, name));
   if (!(await hasRunBefore(dataDir, folders))) return Math.max(SECONDARIES_DEFAULT, ...present.map(secondaryNumber));
-  // A configuration has `nodes` only if any node may lead. `members` omits the master that wrote it, which
-  // may then be a node named `secondary-N`.
+  // `members` omits the master that wrote the configuration. In a cluster of promotable nodes, that master may be
+  // named `secondary-N`. Only such a cluster has the complete list `nodes`, which is therefore preferred.
   const { members = [], nodes = members, removed = [] } = (await newestConfiguration(folders)) ?? {};
-  return Math.max(0, ...[...nodes, ...present.filter((name) => !removed.includes(name))].map(secondaryNumber));
+  const notRemoved = present.filter((name) => !removed.includes(name));
+  return Math.max(0, ...[...nodes, ...notRemoved].map(secondaryNumber));
 }
 
 /** Returns the N of `secondary-N`, or 0 if the launcher would not give a secondary this name. */

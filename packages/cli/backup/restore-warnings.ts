@@ -7,7 +7,7 @@ import type { Control } from '#protocol/record';
 import type { Restored } from '#storage/backup/restore';
 import { entryCount } from '../output';
 
-const CHANGES: Readonly<Record<Control['control'], string>> = {
+const CONTROL_NAMES: Readonly<Record<Control['control'], string>> = {
   trim: 'a trim',
   format: 'an upgrade',
   members: 'a change of members',
@@ -18,7 +18,7 @@ const CHANGES: Readonly<Record<Control['control'], string>> = {
 export function restoreWarnings({ last, omitted, deviations, erased }: Restored): readonly string[] {
   const { trimmed = 0, beyond = 0, sameMessage = 0, unblanked = 0 } = erased ?? {};
   const { missing, idsFrom, undonePurge, undated, backupEnd } = deviations;
-  const changes = undated?.map((kind) => CHANGES[kind]).join(' and ');
+  const omittedControls = undated?.map((kind) => CONTROL_NAMES[kind]).join(' and ');
   return [
     omitted > 0 && `Entry ${last + omitted} is inside an atomic append, so the restore stops before entry ${last + 1}.`,
     missing &&
@@ -27,8 +27,8 @@ export function restoreWarnings({ last, omitted, deviations, erased }: Restored)
       `A later trim has expired the ids of the entries before ${idsFrom}, so retries with them may be appended again.`,
     undonePurge !== undefined &&
       `The restore undoes a purge. To repeat it, run: rlog trim ${Math.min(undonePurge, last + 1)} --purge`,
-    changes !== undefined &&
-      `The restore leaves out ${changes} after entry ${last}: the backup cannot tell whether that was before --until.`,
+    omittedControls !== undefined &&
+      `The restore leaves out ${omittedControls} after entry ${last}: the backup cannot tell whether that was before --until.`,
     backupEnd &&
       `The backup ends before --until: it was made at ${backupEnd.madeAt}, and its last entry is ${backupEnd.seq}.`,
     trimmed > 0 &&

@@ -37,7 +37,8 @@ export async function restore(
   host: Host,
 ): Promise<Restored & { readonly source: BackupHeader }> {
   const listed = list === null ? new Map() : await readEraseList(list, host);
-  const erasure = (list ?? streams) === null ? undefined : new Erasure(listed, new Set(streams));
+  const isErasing = list !== null || streams !== null;
+  const erasure = isErasing ? new Erasure(listed, new Set(streams)) : undefined;
   const backups = await readBackups(nodeFileSystem, files);
   const { header: source, end } = backups.at(-1) as BackupFile;
   const last = end.seq;

@@ -67,6 +67,7 @@ export async function takeBackup(wanted: Wanted, context: Context): Promise<Back
   const { host } = context;
   const earlier = since === null ? null : await earlierBackupAt(since, context);
   const take = async (unfinished: Unfinished): ReturnType<typeof takeBackup> => {
+    // The result is null if no master with a quorum answers and `allowStale` is set.
     const required = await confirmed(
       (retryMs) => committedHeader(context, retryMs, sinceOf(earlier)),
       allowStale,
@@ -76,7 +77,9 @@ export async function takeBackup(wanted: Wanted, context: Context): Promise<Back
     return { ...taken, path, stale: required === null };
   };
   if (await isSink(path)) return writeThrough(wanted, host, (write) => spoolTo(write, host, take));
-  if (since !== null && (await realpath(since).catch(() => since)) === (await realpath(path).catch(() => null)))
+  const replacesEarlier =
+    since !== null && (await realpath(since).catch(() => since)) === (await realpath(path).catch(() => null));
+  if (replacesEarlier)
     throw new WrongUse('an incremental backup cannot replace the backup that it needs: name another file');
   return writeNewFile(wanted, take);
 }
@@ -112,13 +115,15 @@ async function takeAcrossFailovers(
 /** Tries one node after another until one delivers a valid backup. Throws the last failure if none does. */
 async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFile> {
   const { required, context } = task;
-  const holders = await holdersOfLog(context, required === null);
+  const isStale = required === null;
+  const highestCommitFirst = await holdersOfLog(context, isStale);
+  const sources = isStale ? highestCommitFirst : [...highestCommitFirst].sort((a, b) => rankOf(a) - rankOf(b));
   let failure = new RlogError('no node sent a backup', false);
-  for (const node of required === null ? holders : [...holders].sort((a, b) => rankOf(a) - rankOf(b))) {
+  for (const node of sources) {
     try {
       await save(await upToDateDownload(node, task), unfinished, task);
       const backup = await verified(unfinished.path, node.url, task);
-      if (required === null) warnOfUncommitted(node, backup.end.seq, context);
+      if (isStale) warnOfUncommitted(node, backup.end.seq, context);
       return backup;
     } catch (error) {
       if (!(error instanceof RlogError)) throw error;
@@ -147,12 +152,14 @@ async function upToDateDownload({ url }: SeenNode, { earlier, required, context 
       if (error instanceof RefusedError && error.kind === 'not-ready') return error;
       throw error;
     });
-    const failure = begun instanceof RlogError ? begun : shortfall(begun.header, required);
-    if (!(begun instanceof RlogError)) {
+    let failure: RlogError | null;
+    if (begun instanceof RlogError) failure = begun;
+    else {
+      failure = shortfall(begun.header, required);
       if (failure === null) return begun;
       await begun.rest.return();
     }
-    if (failure !== null && performance.now() > deadline) throw failure;
+    if (performance.now() > deadline) throw failure;
     await pause(POLL_MS);
   }
 }

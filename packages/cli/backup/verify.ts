@@ -38,15 +38,13 @@ export async function verifyBackups(paths: readonly string[], { host, output }: 
   let isSound = true;
   for (const path of paths) {
     const onProgress = (percent: number) => host.progress(`${path}: ${percent} %`);
-    const found = await explained(
-      path,
-      withSeekable(path, host, async (file) => ({ ...(await verify(file, onProgress)), file: path })).catch(
-        (error: unknown): Damaged => {
-          if (!(error instanceof BackupError)) throw error;
-          return { file: path, fault: error.message };
-        },
-      ),
-    );
+    const asDamaged = (error: unknown): Damaged => {
+      if (!(error instanceof BackupError)) throw error;
+      return { file: path, fault: error.message };
+    };
+    // A pipe is verified in a temporary copy, but the result names the path that the user gave.
+    const verifying = withSeekable(path, host, async (file) => ({ ...(await verify(file, onProgress)), file: path }));
+    const found = await explained(path, verifying.catch(asDamaged));
     if (found.fault === null) {
       const { entries, log, first } = found;
       const from = first > 1 ? `, from entry ${first} on` : '';

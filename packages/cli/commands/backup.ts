@@ -51,10 +51,12 @@ Examples:
       throw new WrongUse('a backup is binary: redirect standard output, or name a file');
     context.host.lowerPriority();
     const bytesPerSecond = rate === null ? null : rate * MEBIBYTE;
-    const { header, end, framesTo, stale } = await explained(
-      path,
-      takeBackup({ path, overwrite, allowStale, since, bytesPerSecond }, context),
-    );
+    const {
+      header,
+      end,
+      framesTo: bytes,
+      stale,
+    } = await explained(path, takeBackup({ path, overwrite, allowStale, since, bytesPerSecond }, context));
     const { log, node, after } = header;
     const saved = {
       file: path,
@@ -62,14 +64,14 @@ Examples:
       node,
       first: after.seq + 1,
       seq: end.seq,
-      bytes: framesTo,
+      bytes,
       ...(stale && { stale }),
     };
     const from = after.seq === 0 ? '' : ` from entry ${saved.first}`;
     const isEmpty = after.seq > 0 && after.seq === end.seq;
     const range = isEmpty ? ` with no entry after ${end.seq}` : `${from} up to entry ${end.seq}`;
-    const sentence = `${path} has the log ${log}${range}, as ${node} holds it (${sizeOf(framesTo)}).`;
-    if (!isStandardOutput(path)) await context.output.row(saved, [path, end.seq, log, node, framesTo], sentence);
+    const sentence = `${path} has the log ${log}${range}, as ${node} holds it (${sizeOf(bytes)}).`;
+    if (!isStandardOutput(path)) await context.output.row(saved, [path, end.seq, log, node, bytes], sentence);
     return EXIT.done;
   },
 );
@@ -118,7 +120,8 @@ Examples:
     const { '--data': directory, '--node': node, '--log-name': name, '--until': until, '--same-log': sameLog } = values;
     if (directory === null) throw new WrongUse('--data must name the folder to make');
     const { '--erase': list, '--erase-stream': streams } = values;
-    if (sameLog && (list ?? streams) !== null)
+    const isErasing = list !== null || streams !== null;
+    if (sameLog && isErasing)
       throw new WrongUse('--same-log cannot erase: a member that returns would still serve the entries');
     checkReadOnce([...paths, list ?? '']);
     // This module loads the store and its logger, so it is loaded only when the command runs.

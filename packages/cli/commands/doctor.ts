@@ -42,7 +42,9 @@ Examples:
       ['check', 'result', ''],
       findings.map(({ check, result, says }) => [check, result, says]),
     );
-    return exitCodeWithout(nodes) ?? (findings.some(({ result }) => result === 'fault') ? EXIT.refused : EXIT.done);
+    const noHealthCode = exitCodeWithout(nodes);
+    if (noHealthCode !== null) return noHealthCode;
+    return findings.some(({ result }) => result === 'fault') ? EXIT.refused : EXIT.done;
   },
 );
 
@@ -52,10 +54,10 @@ async function askBroker(amqp: string, ca: string | null, nodes: readonly Examin
     throw new WrongUse('--amqp must be amqp:// or amqps:// URLs, comma-separated');
   const authorities = ca === null ? null : await readFile(ca).catch(() => null);
   if (ca !== null && authorities === null) throw new WrongUse(`--amqp-ca ${ca} cannot be read`);
-  const isDenied = nodes.some((node) => node.isDenied || node.denial !== undefined);
+  const isTokenRefused = nodes.some((node) => node.isDenied || node.denial !== undefined);
   // If no node has reported its LOG_NAME, the default name is assumed. But if a node has refused the token,
   // the name stays unknown (null), and the queues are not checked.
-  const logName = nodes.find((node) => node.logName !== null)?.logName ?? (isDenied ? null : 'rlog');
+  const logName = nodes.find((node) => node.logName !== null)?.logName ?? (isTokenRefused ? null : 'rlog');
   // The AMQP library takes time to load, and most commands do not need it.
   const { examineBrokers } = await import('#cli/doctor/broker');
   return examineBrokers({ urls, ca: authorities, logName, members: secondariesOf(nodes).map(({ id }) => id) });

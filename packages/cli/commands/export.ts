@@ -68,9 +68,8 @@ async function entriesFrom(
     connect(urls, retryMs).call('GET', CONFIRMING_READ, undefined, {
       timeoutMs: retryMs + CONFIRM_MS,
     });
-  if ((await confirmed(probe, allowStale, context)) !== null)
-    return connect(urls, bulkRetryMs).read({ ...selection, linearizable: true });
-  const isStale = true;
+  const isStale = (await confirmed(probe, allowStale, context)) === null;
+  if (!isStale) return connect(urls, bulkRetryMs).read({ ...selection, linearizable: true });
   const [survivor] = await holdersOfLog(context, isStale);
   warnOfUncommitted(survivor, survivor.commit, context);
   return connect([survivor.url], bulkRetryMs).read({ ...selection, committed: true });

@@ -34,7 +34,10 @@ Example:
       const nodes = await findNodes(context);
       if (values['--watch'] && host.isTerminal && !output.isJson) await host.write(CLEAR);
       await show(nodes, context);
-      if (!values['--watch']) return exitCodeWithout(nodes) ?? EXIT.done;
+      if (!values['--watch']) {
+        const noHealthCode = exitCodeWithout(nodes);
+        return noHealthCode ?? EXIT.done;
+      }
       await pause(WATCH_MS, host.signal);
       if (host.signal.aborted) return EXIT.done;
     }
@@ -42,11 +45,11 @@ Example:
 );
 
 async function show(nodes: readonly SeenNode[], { host, output }: Context): Promise<void> {
-  const known = secondariesOf(nodes);
+  const mastersList = secondariesOf(nodes);
   const rows = nodes.map((node) =>
     rowOf(
       node,
-      known.find(({ id }) => id === node.name),
+      mastersList.find(({ id }) => id === node.name),
     ),
   );
   const value = nodes.map(({ name, url, health, trouble, denial }) => ({
@@ -64,16 +67,16 @@ function absenceOf(denial: SeenNode['denial']): string {
   return denial === undefined ? 'unreachable' : 'refused';
 }
 
-function rowOf(node: SeenNode, known: KnownSecondary | undefined): (string | number)[] {
+function rowOf(node: SeenNode, atMaster: KnownSecondary | undefined): (string | number)[] {
   const { name, url, health, trouble, denial } = node;
-  const queue = known?.queue?.messages ?? '-';
+  const queue = atMaster?.queue?.messages ?? '-';
   // A stopped or disconnected node cannot know its own lag. So the master's figure is preferred, unless the
   // master considers the node healthy.
-  const knownLag = known?.status === 'Unknown' ? undefined : known?.lag;
-  if (health === null) return [name, '-', absenceOf(denial), '-', '-', knownLag ?? '?', '-', queue, trouble];
-  const { role, status, head, applied, commit, lag, exposure } = health;
+  const lagAtMaster = atMaster?.status === 'Unknown' ? undefined : atMaster?.lag;
+  if (health === null) return [name, '-', absenceOf(denial), '-', '-', lagAtMaster ?? '?', '-', queue, trouble];
+  const { role, status, head, applied, commit, lag: ownLag, exposure } = health;
   const exposed = (exposure as { readonly belowMajority?: number } | undefined)?.belowMajority;
-  const [preferredLag, fallbackLag] = known?.status === 'Healthy' ? [lag, knownLag] : [knownLag, lag];
+  const [preferredLag, fallbackLag] = atMaster?.status === 'Healthy' ? [ownLag, lagAtMaster] : [lagAtMaster, ownLag];
   const shownLag = role === 'master' ? '-' : numberOr('?', preferredLag ?? fallbackLag);
   return [
     name,

@@ -96,9 +96,10 @@ export async function rewindable(
   const known = message === null ? await keptInput(log, name) : inputOfMessage(message);
   const input = known ?? {};
   const stored = { position, version, isInputKnown: known !== null };
-  // For `oldest`, the stored position is the seq just before the log's first retained entry.
-  if (to === 'oldest')
-    return { ...stored, message: withOldestStart(input), to: (await inputStart(log, {}, 0)).from - 1 };
+  if (to === 'oldest') {
+    const { from: firstRetained } = await inputStart(log, {}, 0);
+    return { ...stored, message: withOldestStart(input), to: firstRetained - 1 };
+  }
   const refusal = (cause: string) => notRewound(name, cause);
   if (to > position) {
     const skip = `to skip entries, start it with { from: ${to + 1} }, or a relay with --from ${to + 1}`;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { FileError } from '#process/file-error';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-const WHOLE = { force: true, recursive: true };
+const RM_OPTIONS = { force: true, recursive: true };
 
 /**
  * Runs `work`, and then removes the file or folder at `path`. A signal in `SIGNALS` removes it at once, and
@@ -14,14 +14,14 @@ const WHOLE = { force: true, recursive: true };
  */
 export async function removedAfter<Result>(path: string, work: () => Promise<Result>): Promise<Result> {
   const exit = (signal: NodeJS.Signals): void => {
-    rmSync(path, WHOLE);
+    rmSync(path, RM_OPTIONS);
     process.kill(process.pid, signal);
   };
   for (const signal of SIGNALS) process.once(signal, exit);
   try {
     return await work();
   } finally {
-    await rm(path, WHOLE);
+    await rm(path, RM_OPTIONS);
     for (const signal of SIGNALS) process.off(signal, exit);
   }
 }
@@ -41,7 +41,7 @@ export async function withTemporaryFile<Result>(
     const file = await open(path, 'ax+');
     const alias = `/dev/fd/${file.fd}`;
     const hasAlias = existsSync(alias);
-    if (hasAlias) await rm(folder, WHOLE);
+    if (hasAlias) await rm(folder, RM_OPTIONS);
     return use(hasAlias ? alias : path, file).finally(() => file.close());
   });
 }

@@ -22,7 +22,7 @@ interface ConsumerStream {
    * The last version that the target log holds before the stream's first position, or 0 if there is none. The
    * entries up to this version are sent without a position.
    */
-  readonly plainUntil: number;
+  readonly positionlessUntil: number;
 }
 
 /**
@@ -42,11 +42,15 @@ export async function* withConditionalPositions(
     const expectedVersion = entry.expectedVersion ?? stream.version;
     stream.version = expectedVersion + 1;
     if (entry.position === undefined) return entry;
-    return { ...entry, expectedVersion, position: expectedVersion < stream.plainUntil ? undefined : entry.position };
+    return {
+      ...entry,
+      expectedVersion,
+      position: expectedVersion < stream.positionlessUntil ? undefined : entry.position,
+    };
   };
   /**
    * The unit that is held back because it has the first entry of a consumer's stream, or null. Such a unit
-   * needs `plainUntil`, which takes a request to the target log. A batch is synchronous, so the batch ends
+   * needs `positionlessUntil`, which takes a request to the target log. A batch is synchronous, so the batch ends
    * before the unit, and the next batch begins with it.
    */
   let held = null as InputUnit | null;
@@ -62,7 +66,10 @@ export async function* withConditionalPositions(
     do {
       for (const entry of held ?? [])
         if (isOfConsumer(entry) && isUnseen(entry))
-          streams.set(entry.stream, { version: 0, plainUntil: await plainVersions(entry.stream, target, signal) });
+          streams.set(entry.stream, {
+            version: 0,
+            positionlessUntil: await lastPositionlessVersion(entry.stream, target, signal),
+          });
       yield untilUnseen(units);
     } while (held !== null);
   }
@@ -76,7 +83,7 @@ export function isOfConsumer(entry: InputEntry): entry is InputEntry & { readonl
 /**
  * Returns the last version that the target holds before the stream's first position, or 0 if there is none.
  */
-async function plainVersions(stream: string, target: RlogClient, signal: AbortSignal): Promise<number> {
+async function lastPositionlessVersion(stream: string, target: RlogClient, signal: AbortSignal): Promise<number> {
   let last = 0;
   try {
     for await (const { version = 0, position } of target.read({ stream, linearizable: true, signal })) {

@@ -79,7 +79,9 @@ export function mappingIn(values: ImportValues): Mapping | null {
   );
   if (streamOption !== undefined && paths.stream === undefined)
     throw new WrongUse(`with --raw, ${streamOption} needs --stream-field`);
-  const fault = idFault(idPrefix + 'x'.repeat(paths.id === undefined ? HASHED_ID_LENGTH : 1));
+  const shortestSuffixLength = paths.id === undefined ? HASHED_ID_LENGTH : 1;
+  const sampleId = idPrefix + 'x'.repeat(shortestSuffixLength);
+  const fault = idFault(sampleId);
   if (fault !== null) throw new WrongUse(`an id with this --id-prefix ${fault}`);
   return { paths, fixed, idPrefix };
 }

@@ -29,8 +29,9 @@ export function membersOf(json: string): Member[] {
     else if (code === OPEN_OBJECT || code === OPEN_ARRAY) {
       if (depth === 0) start = at + 1;
       depth += 1;
-    } else if (depth > 1) depth -= Number(code === CLOSE_OBJECT || code === CLOSE_ARRAY);
-    else if (code === COLON) {
+    } else if (depth > 1) {
+      if (code === CLOSE_OBJECT || code === CLOSE_ARRAY) depth -= 1;
+    } else if (code === COLON) {
       name = stringIn(json.slice(start, at).trim());
       start = at + 1;
     } else if (code === COMMA || code === CLOSE_OBJECT || code === CLOSE_ARRAY) {
@@ -100,7 +101,8 @@ function closingQuote(json: string, opening: number): number {
   for (let at = json.indexOf('"', opening + 1); at >= 0; at = json.indexOf('"', at + 1)) {
     let before = at - 1;
     while (json.charCodeAt(before) === BACKSLASH) before -= 1;
-    if ((at - before) % 2 === 1) return at;
+    const backslashes = at - before - 1;
+    if (backslashes % 2 === 0) return at;
   }
   return json.length;
 }

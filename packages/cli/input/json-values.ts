@@ -49,6 +49,7 @@ function skipText(chunk: Uint8Array, from: number): number {
     const byte = chunk[at];
     if (byte === QUOTE || byte === LINE_FEED) break;
     if (byte !== BACKSLASH) continue;
+    // The escaped byte is skipped too, unless it is the chunk's last byte or a line feed, which must be counted.
     if (at + 1 === last || chunk[at + 1] === LINE_FEED) break;
     at += 1;
   }
@@ -66,7 +67,7 @@ export class Splitter {
   hasList = false;
   private readonly pending = new PendingText(VALUE_MIB_MAX);
   /** Whether the splitter is inside a list. Arrays within a value are counted by `depth` instead. */
-  private isInArray = false;
+  private isInList = false;
   private isInValue = false;
   private isInString = false;
   private isEscaped = false;
@@ -90,7 +91,7 @@ export class Splitter {
 
   *end(): Generator<Line> {
     if (this.isInValue) yield this.pending.take();
-    if (this.isInArray) throw new InputError(this.line, 'ends the input inside a JSON array: the input is truncated');
+    if (this.isInList) throw new InputError(this.line, 'ends the input inside a JSON array: the input is truncated');
   }
 
   /**
@@ -108,8 +109,9 @@ export class Splitter {
       const isAfterScalar = this.followsScalar(byte);
       if (!isAfterScalar && !this.endsValue(byte)) continue;
       this.isInValue = false;
-      if (isAfterScalar && byte === CLOSE_ARRAY) this.isInArray = false;
-      this.pending.add(chunk.subarray(from, isAfterScalar || byte === LINE_FEED || byte === COMMA ? at : at + 1));
+      if (isAfterScalar && byte === CLOSE_ARRAY) this.isInList = false;
+      const isDelimiter = isAfterScalar || byte === LINE_FEED || byte === COMMA;
+      this.pending.add(chunk.subarray(from, isDelimiter ? at : at + 1));
       return at + 1;
     }
     if (this.isInValue) this.pending.add(chunk.subarray(from));
@@ -119,10 +121,10 @@ export class Splitter {
   /** Processes a byte between two values, and returns whether the byte begins a value. */
   private beginsValue(byte: number): boolean {
     if (BLANK[byte] === 1 || byte === COMMA) return false;
-    if (!this.isInArray) this.topValues += 1;
-    if (!this.keepArrays && byte === (this.isInArray ? CLOSE_ARRAY : OPEN_ARRAY)) this.isInArray = !this.isInArray;
+    if (!this.isInList) this.topValues += 1;
+    if (!this.keepArrays && byte === (this.isInList ? CLOSE_ARRAY : OPEN_ARRAY)) this.isInList = !this.isInList;
     else this.isInValue = true;
-    this.hasList ||= this.isInArray;
+    this.hasList ||= this.isInList;
     this.pending.line = this.line;
     return this.isInValue;
   }
@@ -132,7 +134,7 @@ export class Splitter {
    * list's closing bracket ends such a value.
    */
   private followsScalar(byte: number): boolean {
-    return this.depth === 0 && this.isInArray && !this.isInString && AFTER_SCALAR[byte] === 1;
+    return this.depth === 0 && this.isInList && !this.isInString && AFTER_SCALAR[byte] === 1;
   }
 
   /** Processes a byte inside a value, and returns whether the value ends there. */
@@ -154,7 +156,7 @@ export class Splitter {
       this.depth -= 1;
       return this.depth <= 0;
     }
-    // Outside an array, `1,2,3` is a line of CSV and not three values.
-    return this.depth === 0 && (byte === LINE_FEED || (byte === COMMA && this.isInArray));
+    // Outside a list, `1,2,3` is a line of CSV and not three values.
+    return this.depth === 0 && (byte === LINE_FEED || (byte === COMMA && this.isInList));
   }
 }

@@ -28,10 +28,10 @@ const ESCAPED_BYTES_MAX = 6;
 export class PendingUnit {
   private entries: InputEntry[] = [];
   /**
-   * `bytes` is the exact size of the first `entries` entries, and `othersMax` is an upper bound for the rest.
-   * The bound is cheaper, so entries are measured only when the sum exceeds the limit.
+   * The size of the request so far. Measuring an entry is slow, so new entries only get an upper bound. They
+   * are measured when the unit may have exceeded the limit.
    */
-  private size = { entries: 0, bytes: 0, othersMax: 0 };
+  private size = { measuredEntries: 0, measuredBytes: 0, unmeasuredBytesMax: 0 };
   /**
    * The version that each stream has after the entries so far. A stream is listed only if an expected version
    * has determined it.
@@ -47,7 +47,7 @@ export class PendingUnit {
     const entry = this.withoutImpliedVersion(given);
     const { line } = this.entries[0] ?? entry;
     this.entries.push(entry);
-    if (this.entries.length > ENTRIES_MAX && this.entries.length > ENTRIES_MAX + Number(this.entries.some(hasPosition)))
+    if (this.hasTooManyEntries())
       throw new InputError(line, `begins an atomic append of over ${ENTRIES_MAX} entries, which no log accepts`);
     if (this.isTooLargeWith(entry))
       throw new InputError(
@@ -60,17 +60,23 @@ export class PendingUnit {
   take(): [InputUnit] | [] {
     const [first, ...others] = this.entries;
     this.entries = [];
-    this.size = { entries: 0, bytes: 0, othersMax: 0 };
+    this.size = { measuredEntries: 0, measuredBytes: 0, unmeasuredBytesMax: 0 };
     this.versions.clear();
     return first === undefined ? [] : [[first, ...others]];
   }
 
+  private hasTooManyEntries(): boolean {
+    const { entries } = this;
+    if (entries.length <= ENTRIES_MAX) return false;
+    return entries.length > ENTRIES_MAX + 1 || !entries.some(hasPosition);
+  }
+
   private isTooLargeWith(added: InputEntry): boolean {
     const { size, entries, bytesMax } = this;
-    size.othersMax += FRAME_BYTES_MAX + ESCAPED_BYTES_MAX * (contentLength(added) + (added.id?.length ?? 0));
-    if (size.bytes + size.othersMax <= bytesMax) return false;
-    const bytes = size.bytes + requestBytes(entries.slice(size.entries));
-    this.size = { entries: entries.length, bytes, othersMax: 0 };
+    size.unmeasuredBytesMax += FRAME_BYTES_MAX + ESCAPED_BYTES_MAX * (contentLength(added) + (added.id?.length ?? 0));
+    if (size.measuredBytes + size.unmeasuredBytesMax <= bytesMax) return false;
+    const bytes = size.measuredBytes + requestBytes(entries.slice(size.measuredEntries));
+    this.size = { measuredEntries: entries.length, measuredBytes: bytes, unmeasuredBytesMax: 0 };
     return bytes > bytesMax;
   }
 

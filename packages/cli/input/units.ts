@@ -27,7 +27,7 @@ export async function* unitsIn(input: Batches<ExportedEntry>, allowPartial: bool
       if (previous !== null && !allowPartial) checkFollows(next, previous);
       if (previous !== null && !endsUnit(previous) && !isSameUnit(next, previous)) yield* unit.take();
       previous = next;
-      if (next.part[1] === 1) yield [next.entry];
+      if (unitSize(next) === 1) yield [next.entry];
       else {
         unit.add(next.entry);
         if (endsUnit(next)) yield* unit.take();
@@ -61,9 +61,17 @@ export async function* without(
 
 function checkFollows(next: ExportedEntry, previous: ExportedEntry): void {
   if (endsUnit(previous)) {
-    if (next.part[0] > 1) throw incomplete(next, 'whose beginning is missing');
-  } else if (!isSameUnit(next, previous) || next.part[0] !== previous.part[0] + 1)
+    if (numberInUnit(next) > 1) throw incomplete(next, 'whose beginning is missing');
+  } else if (!isSameUnit(next, previous) || numberInUnit(next) !== numberInUnit(previous) + 1)
     throw incomplete(previous, 'whose next entry is missing');
+}
+
+function numberInUnit({ part }: ExportedEntry): number {
+  return part[0];
+}
+
+function unitSize({ part }: ExportedEntry): number {
+  return part[1];
 }
 
 function endsUnit({ part: [number, count] }: ExportedEntry): boolean {
@@ -71,8 +79,8 @@ function endsUnit({ part: [number, count] }: ExportedEntry): boolean {
 }
 
 function isSameUnit(next: ExportedEntry, previous: ExportedEntry): boolean {
-  const distance = next.part[0] - previous.part[0];
-  if (distance < 1 || next.part[1] !== previous.part[1]) return false;
+  const distance = numberInUnit(next) - numberInUnit(previous);
+  if (distance < 1 || unitSize(next) !== unitSize(previous)) return false;
   return next.seq === undefined || previous.seq === undefined || next.seq - previous.seq === distance;
 }
 

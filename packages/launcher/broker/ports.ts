@@ -41,7 +41,8 @@ async function drawPort(taken: readonly number[]): Promise<number> {
   for (let draws = 0; draws < DRAWS_MAX; draws += 1) {
     const port = randomInt(RANGE.from, RANGE.to);
     // The lock comes first, so that the check never binds a port that another caller is about to use.
-    code = taken.includes(port) || !(await tryLock(port)) ? 'EADDRINUSE' : await whyNotFree(LOOPBACK, port);
+    const gotLock = !taken.includes(port) && (await tryLock(port));
+    code = gotLock ? await whyNotFree(LOOPBACK, port) : 'EADDRINUSE';
     if (code === null) return port;
   }
   throw new Error(`found no free port from ${RANGE.from} to ${RANGE.to - 1} on ${LOOPBACK}: ${code}`);

@@ -49,8 +49,8 @@ export function findServer(
 ): { script: string; epmd: string } | { missing: string } {
   if (process.platform === 'win32') return { missing: 'not run on Windows itself, but in WSL 2' };
   const found = findExecutable('rabbitmq-server', env, SERVER_FOLDERS);
-  const isWrapped = found === undefined || WRAPPER_FOLDERS.includes(dirname(found));
-  const script = isWrapped && existsSync(innerScript) ? innerScript : found;
+  const isUsersChoice = found !== undefined && !WRAPPER_FOLDERS.includes(dirname(found));
+  const script = !isUsersChoice && existsSync(innerScript) ? innerScript : found;
   const epmd = script && findExecutable('epmd', env, [dirname(script), ...ownPathOf(script), '/usr/lib/erlang/bin']);
   if (script && epmd) return { script, epmd };
   const cached = findExecutable('rabbitmq-server', {}, cachedCommandFolders(env));
