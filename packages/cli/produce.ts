@@ -234,7 +234,7 @@ class Producer {
 
   /**
    * Processes the outcomes in input order until `sent` is empty. Outcomes that arrive together are processed
-   * together, so that a timer and a write are not needed for every line.
+   * together. Otherwise every line would need its own timer in `waits`, and its own write to standard output.
    */
   private async accountAll(): Promise<void> {
     const { sent } = this;

@@ -12,8 +12,8 @@ import { entryCount, notify } from '../output';
 
 const TITLES = ['stream', 'version', 'seq', 'first version', 'position'];
 /**
- * On a terminal, a list with more rows is printed as several tables, so that the rows held in memory are
- * bounded.
+ * The most rows in one table on a terminal. A longer list is printed as several tables, so that the rows held
+ * in memory are bounded.
  */
 const TABLE_ROWS = 1_000;
 const LINEARIZABLE = flag('ask the master, so that the answer includes every committed append');

@@ -27,9 +27,9 @@ function notRewound(name: string, cause: string): RlogError {
 /**
  * Converts the seq or time that the user has asked for into a target.
  *
- * A consumer need not store its position when it passes entries that are not its input. A point beyond the
- * stored position is therefore acceptable if no input lies between the two. If no input follows the stored
- * position at all, such a point needs no rewind, and the result is `{ idleAt: position }`.
+ * A consumer need not store its position when it passes entries that are not its input. It may thus be at
+ * entry 90 while its stored position is 50, so a request for seq 70 can still be a rewind. The result is
+ * `{ idleAt: position }` if such a request needs no rewind, because no input follows the stored position.
  * @throws RlogError if a seq lies beyond the end of the log, if a time would skip input, or if entries from
  * that time on may have been trimmed
  */
@@ -47,8 +47,9 @@ export async function resolveTarget(
   const input = message === null ? await keptInput(log, name) : inputOfMessage(message);
   const next = await nextInput(log, input ?? {}, position);
   if (next === null) return { idleAt: position };
-  // The next input lies after the requested point, and an instance may be handling it now. A rewind to the
-  // current position fences that instance, so the input is repeated.
+  // No input lies between the stored position and `to`, so the two are equivalent. The rewind is still
+  // needed: an instance may be handling the next input now, and the rewind fences it so that this input is
+  // repeated.
   if (next > to) return position;
   if (asked instanceof Date)
     throw notRewound(name, `${asked.toISOString()} is after entry ${to}, and so ahead of its position ${position}`);
@@ -62,6 +63,7 @@ export async function resolveTarget(
  */
 async function positionAtTime(log: RlogClient, name: string, time: Date): Promise<number> {
   const { position, message } = await storedConsumer(log, name);
+  // A null message means that the last position entry was not found, normally because it was trimmed.
   if (message === null) throw notRewound(name, `the log is trimmed beyond its position ${position}; ${TO_OLDEST}`);
   const input = inputOfMessage(message);
   // A subscription finds the position for a time, and reports it as a resume token before it delivers any

@@ -19,8 +19,8 @@ interface ConsumerStream {
   /** The stream's last version in the input so far. */
   version: number;
   /**
-   * The last version that the target log holds before the stream's first position, or 0 if there is none. The
-   * entries up to this version are sent without a position.
+   * The version up to which the target log already holds this stream's entries without a position, or 0 if it
+   * holds no such entries. The entries up to this version are again sent without a position.
    */
   readonly positionlessUntil: number;
 }
@@ -50,8 +50,8 @@ export async function* withConditionalPositions(
   };
   /**
    * The unit that is held back because it has the first entry of a consumer's stream, or null. Such a unit
-   * needs `positionlessUntil`, which takes a request to the target log. A batch is synchronous, so the batch ends
-   * before the unit, and the next batch begins with it.
+   * needs `positionlessUntil`, which takes a request to the target log. A batch is a synchronous generator,
+   * and cannot await that request. So the batch ends before the unit, and the next batch begins with it.
    */
   let held = null as InputUnit | null;
   function* untilUnseen(units: Iterator<InputUnit>): Generator<InputUnit> {
@@ -81,7 +81,8 @@ export function isOfConsumer(entry: InputEntry): entry is InputEntry & { readonl
 }
 
 /**
- * Returns the last version that the target holds before the stream's first position, or 0 if there is none.
+ * Reads the stream in the target log until an entry has a position. Returns the version of the last entry
+ * without a position that was read, or 0 if there was none.
  */
 async function lastPositionlessVersion(stream: string, target: RlogClient, signal: AbortSignal): Promise<number> {
   let last = 0;

@@ -95,7 +95,7 @@ export const DELETE = { recursive: true, force: true, maxRetries: 5, retryDelay:
 const REMOVE_FOLDER = `fs.rmSync(process.argv[1], ${JSON.stringify(DELETE)})`;
 
 export class OwnBroker {
-  /** The broker's URL with the documented login (logins.ts). */
+  /** The broker's URL with the fixed login that the manual gives to users (logins.ts). */
   readonly amqpUrl: string;
   /** The broker's URL with a login that no other broker accepts. */
   readonly privateUrl: string;
@@ -242,6 +242,8 @@ export class OwnBroker {
   private spawn(): ChildProcess {
     const { spec, options } = this;
     const { dataDir } = this.setup;
+    // If this process exits without calling `stop`, the leash runs these commands to delete a temporary
+    // broker's data.
     const orphaned: Command[] =
       options.dataDir === undefined ? [...spec.wipe, [process.execPath, '-e', REMOVE_FOLDER, dataDir]] : [];
     const { files, prepare, command, halt, log, clear } = spec;
@@ -261,8 +263,8 @@ export class OwnBroker {
   }
 
   /**
-   * Signals the leash and waits for its exit. SIGTERM shuts the broker down gracefully, within the leash's
-   * grace period. SIGUSR2 kills the broker at once.
+   * Sends the leash the name of a signal as an IPC message, and waits for the leash to exit. SIGTERM shuts
+   * the broker down gracefully, within the leash's grace period. SIGUSR2 kills the broker at once.
    */
   private async end(signal: 'SIGTERM' | 'SIGUSR2'): Promise<void> {
     const { child } = this;

@@ -176,8 +176,11 @@ command_line() { tr '\\0' ' ' <"/proc/$pid/cmdline" || ps -ww -o args= -p "$pid"
 while command_line 2>/dev/null | grep -qF "$2"; do kill -KILL "$pid"; sleep 0.1; done`;
 
 /**
- * Returns the node's rabbitmq.conf. The node listens only on loopback, so that its documented login is
- * useless from other machines.
+ * Returns the node's rabbitmq.conf. The node listens only on loopback, because anybody can read its login in
+ * the manual.
+ *
+ * Releases up to 0.5.0 look for `default_user` in this file to choose their login. The line is kept for the
+ * case that such a release is run in the same folder.
  */
 export function renderConf({ amqp, management }: Pick<Ports, 'amqp' | 'management'>): string {
   return `# Written at every start: changes made here are lost.
