@@ -284,6 +284,7 @@ export class Simulation {
     }
     follow(profile.schedule, nemesis);
     if (profile.wild !== null && profile.schedule !== 'random') nemesis.startRandom(2 * profile.calmMs);
+    // In the `amnesia` profile, all stores are in memory and are lost at once.
     if (profile.name === 'amnesia') nemesis.plan(profile.troubleMs - 1_000, () => this.forgetAll());
     yield profile.troubleMs;
     nemesis.heal();

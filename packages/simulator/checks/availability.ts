@@ -17,8 +17,8 @@ import { Violation } from './violation';
 const GAP_MS_MAX = 3_000;
 const APPEND_EVERY_MS = 200;
 /**
- * A fault lasts from `min` to `max`, or else for `long`, which gives the next master time to take the lock
- * and its queues.
+ * Most faults last between `min` and `max`. Some last for `long`, so that the next master has time to take
+ * the lock and its queues.
  */
 const FAULT_MS = { min: GAP_MS_MAX + 500, max: 6_000, long: 20_000 };
 /** The share of the runs that also make linearizable reads, and the number of reads for each append. */

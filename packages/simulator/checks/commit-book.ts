@@ -57,8 +57,9 @@ export class CommitBook {
     const { shown, node } = process;
     const known = this.commitOf.get(shown) ?? { seq: 0, log: null };
     const { commit } = shown;
-    // A secondary that turns to a later branch keeps its former identity here until it is synced. The records
-    // that it is still storing were committed before the force.
+    // After a force, a secondary may follow the new branch while it is still storing records that were
+    // committed in the old one. So its commits count for its former identity until its log matches the
+    // master's.
     if (!(shown instanceof SecondaryView) || shown.matchesMaster) known.log = shown.identity;
     this.commitOf.set(shown, known);
     if (commit === known.seq) return;

@@ -79,7 +79,8 @@ export class FullDisks {
       if (master !== null) {
         const trimmed = (): void => void Object.assign(seen, { isTrimmed: true });
         const { commit, fullNodes } = master.machine.view;
-        // Needless purges would keep replacing the snapshot that a lagging node is taking.
+        // The trims stop once one has succeeded and no node is full. If they are purges, further ones would
+        // keep replacing the snapshot that a lagging node is receiving.
         if (!seen.isTrimmed || fullNodes.length > 0) trimmer.ask(master, commit + 1, { purge }, trimmed);
         // Appends normally begin after the trim. But the only full node may be the one that is down, and then
         // no trim is needed.

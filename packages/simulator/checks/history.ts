@@ -3,8 +3,8 @@
  * simulation and the chaos run. Every entry has a unique text, which identifies the append that it came from.
  * The first broken rule throws a `Violation` (README.md lists all rules):
  *
- * - S4: An append that a majority acknowledged is in the final log, at the acknowledged seq. If a single
- *   master keeps its disk, this holds for any `w`.
+ * - S4: An append that a majority acknowledged is in the final log, at the acknowledged seq. In a run with
+ *   only one master and no lost store, this holds for any `w`.
  * - S5: One id and text make one entry, and all acknowledgements name the same seq. A second entry is allowed
  *   only once the id may have been forgotten (ID_RETENTION).
  * - S7: An append whose every attempt was refused is in no log, now or later.
@@ -16,7 +16,8 @@
  * - V2: An entry with an expected version gets the next version.
  *
  * Once a run has given up its guarantee (guarantee-ledger.ts), only S7, expectedSeq, U1 and V2 are checked.
- * After a disk was rolled back, one check remains: a reign acknowledges at most one append per expected seq.
+ * After a disk was rolled back, `ledger.remembers` is false and one check remains: a reign acknowledges at
+ * most one append per expected seq.
  */
 import type { Entry, NewEntry } from '#protocol/entry';
 import type { LogFormat } from '#protocol/record';
@@ -35,6 +36,7 @@ export interface Operation {
   readonly expectedSeq: number | null;
   /** The highest seq that was safely acknowledged when the append began. Its own seqs must be higher. */
   readonly floor: number;
+  /** The numbers of attempts that were sent, and that were refused. */
   attempts: number;
   refusals: number;
   /** The seq of the append's last entry once a majority has acknowledged it, and 0 until then. */
@@ -61,7 +63,7 @@ export class History {
   /** The acknowledged appends that had an expected seq, by reign and expected seq. */
   private readonly expected = new Map<string, Operation>();
 
-  /** @param idRetention the number of entries for which the log must at least remember an id */
+  /** @param idRetention the log must remember an id for at least this many entries */
   constructor(
     private readonly ledger = new GuaranteeLedger(),
     private readonly idRetention = Number.POSITIVE_INFINITY,

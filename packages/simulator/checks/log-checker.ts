@@ -1,8 +1,8 @@
 /**
  * Checks the safety rules of every node's log while a run goes on, and throws a `Violation` at the first
  * broken rule. The simulated world calls it for each change of a disk and each step of a state machine. It
- * reads only disks, the state that a node shows, and messages, and does not depend on the machines'
- * algorithms.
+ * reads only disks, messages and the state that a node *shows* (`process.shown`: its commit, its first
+ * visible seq, and so on). It does not depend on the machines' algorithms.
  *
  * Logs are compared within one log and branch. A record is identified by (index, epoch, reign), and a commit
  * belongs to the identity that the committing node follows. The rules are (see also README.md):
@@ -12,17 +12,20 @@
  *   request has trimmed (trim-book.ts). It deletes them only once its disk knows them as committed, and its
  *   first retained seq does not move back.
  * - S3: An acknowledgement names at least `w` nodes. Each has held the record durably, in the store that it
- *   last reported to the master. If the answer to a timeout says that the entry is stored, the master has it.
+ *   last reported to the master. If a master answers a timed-out append with `stored: true`, its disk has
+ *   the entry.
  * - S4: A new leader has every record that was committed in earlier epochs.
  * - S5: No log holds an id twice, unless a trim has expired the id.
  * - S6: A process never moves its commit back, and each epoch has one master. No disk truncates a record that
  *   is committed in the log that it follows, or that it has saved as committed.
- * - S8: No disk truncates for the master of another log, mixes the records of two logs, or hides its records.
+ * - S8: No disk truncates for the master of another log, or mixes the records of two logs. A node shows every
+ *   record that its disk holds.
  * - removal: A removed node does not lead, and is no member until an operator admits it.
  * - transfer: The successor in a leadership transfer has held the master's last record.
  * - bounds: The bytes in flight and the reorder buffers stay within their limits.
  *
- * guarantee-ledger.ts says which rules remain when a run has lost its guarantee.
+ * guarantee-ledger.ts says which rules remain when a run has lost its guarantee. Many rules are skipped once
+ * `ledger.remembers` is false, which means that a disk was rolled back and has forgotten its votes and acks.
  */
 import type { AppendAnswer, MasterEffect, MasterEvent, TrimLog } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';

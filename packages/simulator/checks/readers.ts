@@ -116,7 +116,8 @@ export class Readers {
   /** Reads the node's committed entries, and compares them with those that were read before. */
   private readCommitted({ node, shown, disk }: SimProcess): void {
     const log = shown.identity;
-    // A node whose records lag behind the branch that it follows cannot say what is committed in that branch.
+    // After a force, a node may follow the new branch before it has stored that branch's first record. Such a
+    // node cannot say what is committed in the new branch.
     if (log === null || shown.outline.identity !== log) return;
     const read = this.commits.get(log) ?? [];
     this.commits.set(log, read);

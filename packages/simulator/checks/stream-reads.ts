@@ -30,8 +30,8 @@ export function checkPage(process: SimProcess, stream: string, request: PageRequ
   const { from, limit, order } = request;
   const first = process.shown.firstVisible;
   const all = scanStream(process, stream, end).map(({ seq }) => seq);
-  // A descending read that starts below the trim point is treated as starting just below it. For that range,
-  // the index knows only whether the stream had any entries.
+  // A descending read that starts below the trim point is treated as starting just below it. The node cannot
+  // look further back, so it answers `trimmed` if the stream has any trimmed entry.
   const highest = Math.max(from ?? end, first - 1);
   const rest =
     order === 'asc' ? all.filter((seq) => seq >= (from ?? 1)) : all.filter((seq) => seq <= highest).reverse();

@@ -259,7 +259,8 @@ export class Clients {
       this.history.try(attempt.operation);
       this.open.add(attempt);
     }
-    // If the master takes only some attempts, `process.append` shortens this list before it returns.
+    // If the master takes only some attempts, the last callback of `process.append` removes the others from
+    // this list. That happens before the call returns.
     const taken = [...attempts];
     const check = this.rejectionCheck(first);
     const onOutcome = (answer: AppendAnswer): void => {
@@ -337,6 +338,8 @@ export class Clients {
         return attempt.acknowledged?.();
       }
       case 'trimmed':
+        // `compared` is false if the master could not compare the retry's text with that of the trimmed
+        // entry.
         if (!answer.compared && !attempt.ids.some((id) => id !== null && this.sharedIds.has(id)))
           throw new Violation('S5', `${operation.texts[0]} is known by its id, and its text is not`);
         // A trimmed entry was committed, so it is as safe as one that a majority has acknowledged.

@@ -58,7 +58,10 @@ export class ExclusiveQueues {
     return this.queues.get(queue ?? '')?.connection ?? null;
   }
 
-  /** Returns an unused queue name. Its number is too high to be taken for that of a fallback name. */
+  /**
+   * Returns an unused queue name. The numbers begin above 100, so that no name looks like a fallback name of
+   * the lock.
+   */
   newQueue(prefix: string): string {
     this.names += 1;
     return `${prefix}.${100 + this.names}`;

@@ -38,7 +38,10 @@ export class SecondaryProcess extends SimProcess {
   private isConsuming = false;
   /** The number of batches that are being held for `delayMs`. */
   private inHand = 0;
-  /** The queue for fetched records, on the role's connection. While it is null, they arrive in the inbox. */
+  /**
+   * The exclusive queue in which this node receives the records that it has fetched. It is declared on
+   * `connection`, not on the control connection. While it is null, the records arrive in the inbox.
+   */
   private answerTo: string | null = null;
 
   constructor(

@@ -21,12 +21,13 @@ export const CONSUMER = { name: 'billing', input: 'orders', output: 'invoices' }
 const BUSY_STREAMS = [CONSUMER.input, 'account-1', 'account-2'];
 /** The number of streams that are written so rarely that trims drop all their entries. */
 const QUIET_STREAMS = 12;
-/**
- * The mean pauses between writes, between reads, between the consumer's batches, and between its instances.
- */
+/** The mean pause between two writes. */
 const WRITE_MS = 150;
+/** The mean pause between two reads. */
 const READ_MS = 300;
+/** The mean pause between two batches of a consumer instance. */
 const BATCH_MS = 100;
+/** The mean pause between the starts of two consumer instances. */
 const INSTANCE_MS = 900;
 /** The consumer is down once in a run, for long enough that trims can drop its position. */
 const DOWNTIME_MS = 4_000;

@@ -115,7 +115,10 @@ export class World {
   logId: string | null = null;
   private readonly diskRandom: SeededRandom;
   private readonly barred = new Set<string>();
-  /** The `Promotion` of each running promotable node. It stays here while the node changes its role. */
+  /**
+   * The `Promotion` of each running promotable node, which decides when the node changes its role. It
+   * outlives the node's process during such a change.
+   */
   private readonly promotions = new Map<string, Promotion>();
   /** The control session of each running node. A master with a fixed role has none. */
   private readonly controls = new Map<string, ControlSession>();

@@ -1,15 +1,16 @@
 /**
- * Schedules in which secondaries with in-memory stores restart together, so that a majority of the stores is
- * lost at once. They run only when they are requested by name.
+ * Defines fault schedules in which secondaries with in-memory stores restart together, so that a majority of
+ * the stores is lost at once. They run only when they are requested by name.
  *
- * A master may give the new stores the votes of the lost ones only if it can rule out another election. It
- * must have held the lock without a break, or a read round must have confirmed the master after it took the
- * lock again.
+ * A restarted secondary has a new store, which is not a voter. A master may replace the lost voters with the
+ * new stores only if it can rule out that another master was elected. It must have held the lock without a
+ * break, or a read round must have confirmed the master after it took the lock again.
  *
  * - `restarts`: The master meets that condition. So every guarantee holds, and appends must resume.
- * - `restarts after failover`: The restarts erase all memory of the standby's election, and each master gets
- *   some of the new stores. The former master must not commit with them, although delayed acks of the old
- *   stores reach it after it has taken the lock again.
+ * - `restarts after failover`: A standby is elected, and then the secondaries restart and forget that
+ *   election. Some of the new stores join the standby, and others join the former master when it takes the
+ *   lock again. The former master must not commit with them, even though delayed acks of the old stores then
+ *   reach it.
  */
 import type { MasterEvent } from '#master/core/events';
 import { leadingMaster, when } from '../checks/watching';
@@ -29,6 +30,7 @@ export function restarts(nemesis: Nemesis): void {
       nemesis.plan(random.between(100, 5_000), again);
     };
     if (random.chance(0.5)) return again();
+    // A `blink` severs a node's connections, so the master loses its lock and has to take it again.
     for (const node of [master, ...profile.secondaries]) nemesis.act('blink', node);
     nemesis.plan(RECONNECTED_MS, () => (leadingMaster(nemesis) === master ? again() : undefined));
   });
