@@ -224,12 +224,12 @@ export class Simulation {
 
   /** Runs up to `end`, in simulated milliseconds, or until the run is over. */
   runUntil(end: number): void {
-    this.attempt(() => this.playback.runUntil(end));
+    this.catchFailure(() => this.playback.runUntil(end));
   }
 
   /** Runs the next event, if it is due by `end`. Returns false if none was due, or the run is over. */
   step(end: number): boolean {
-    return this.attempt(() => this.playback.step(end)) === true;
+    return this.catchFailure(() => this.playback.step(end)) === true;
   }
 
   /** The result of the run so far. */
@@ -257,7 +257,7 @@ export class Simulation {
   /**
    * Calls `run`, and records a broken rule as the run's failure. Returns null if the run is over or fails.
    */
-  private attempt<T>(run: () => T): T | null {
+  private catchFailure<T>(run: () => T): T | null {
     if (this.isOver) return null;
     try {
       return run();
@@ -336,23 +336,23 @@ export class Simulation {
     yield* this.until('L1: the logs become equal', () => this.isConverged());
     yield* this.until('L2: every client is answered', () => this.clients.open.size === 0);
     const { acknowledged } = this.history;
-    yield* this.until('L2: a last append is acknowledged by all', () => this.hasAcknowledgedMore(acknowledged));
+    yield* this.until('L2: a last append is acknowledged by all', () => this.appendUnlessAcknowledged(acknowledged));
     yield* this.until('L1: the logs are equal', () => this.isConverged());
-    const isWhole = (node = ''): boolean => this.world.disks.get(node)?.holes.length === 0;
+    const isRepaired = (node = ''): boolean => this.world.disks.get(node)?.holes.length === 0;
     if ('flip a bit' in this.nemesis.counts)
       yield* this.until('R1: every damaged record is repaired', () =>
-        [this.holder()?.node, ...this.members].every(isWhole),
+        [this.leadingMaster()?.node, ...this.members].every(isRepaired),
       );
     if (this.profile.isPromotable) yield* this.checkNoElection();
   }
 
   private *loseHost(): Course {
     const { world, clients, nemesis, checker } = this;
-    const holder = this.holder();
-    if (holder === null) throw new Violation('L1', 'no master leads in a calm cluster');
+    const master = this.leadingMaster();
+    if (master === null) throw new Violation('L1', 'no master leads in a calm cluster');
     const kill = (node: string): void => nemesis.kill(node);
     const random = nemesis.random.split('availability');
-    yield* new Availability({ world, clients, random, kill, leaderships: () => checker.leaderships }).check(holder);
+    yield* new Availability({ world, clients, random, kill, leaderships: () => checker.leaderships }).check(master);
     yield* this.until('L1: the logs become equal after the host is back', () => this.isConverged());
     yield* this.until('L2: every client is answered after the host is back', () => clients.open.size === 0);
   }
@@ -360,11 +360,11 @@ export class Simulation {
   private *fillDisks(): Course {
     const { world, clients, trimmer, nemesis } = this;
     const random = nemesis.random.split('full disks');
-    const holder = this.holder();
-    if (holder === null || !random.chance(FULL_DISKS_SHARE)) return;
+    const master = this.leadingMaster();
+    if (master === null || !random.chance(FULL_DISKS_SHARE)) return;
     this.hasFilledDisks = true;
     const kill = (node: string): void => nemesis.kill(node);
-    yield* new FullDisks({ world, clients, trimmer, random, kill }).check(holder);
+    yield* new FullDisks({ world, clients, trimmer, random, kill }).check(master);
     yield* this.until('L1: the logs become equal after the disks have room', () => this.isConverged());
     yield* this.until('L2: every client is answered after the disks have room', () => clients.open.size === 0);
   }
@@ -372,13 +372,13 @@ export class Simulation {
   private *slowDown(): Course {
     const { world, clients, nemesis, checker } = this;
     const random = nemesis.random.split('slowness');
-    const holder = this.holder();
-    if (holder === null || !(this.options.slow ?? random.chance(SLOW_SHARE))) return;
+    const master = this.leadingMaster();
+    if (master === null || !(this.options.slow ?? random.chance(SLOW_SHARE))) return;
     // The queues of a lost broker may still be stalled. Each member would then need its own copy of the
     // records through the master's link, so the check waits until every batch is confirmed.
-    yield* this.until('L1: the broker confirms every batch', () => holder.machine.view.inFlightBytes === 0);
+    yield* this.until('L1: the broker confirms every batch', () => master.machine.view.inFlightBytes === 0);
     const kill = (node: string): void => nemesis.kill(node);
-    yield* new Slowness({ world, clients, random, kill, leaderships: () => checker.leaderships }).check(holder);
+    yield* new Slowness({ world, clients, random, kill, leaderships: () => checker.leaderships }).check(master);
     yield* this.until('L1: the logs become equal after the slowness', () => this.isConverged());
     yield* this.until('L2: every client is answered after the slowness', () => clients.open.size === 0);
   }
@@ -389,13 +389,13 @@ export class Simulation {
    */
   private *pauseBusyMaster(): Course {
     const { world, checker, profile } = this;
-    const holder = this.holder();
+    const master = this.leadingMaster();
     const { leaderships } = checker;
-    if (holder === null) throw new Violation('L1', 'no master leads in a calm cluster');
-    holder.dispatch({ type: 'busy', isBusy: true });
-    holder.freeze();
+    if (master === null) throw new Violation('L1', 'no master leads in a calm cluster');
+    master.dispatch({ type: 'busy', isBusy: true });
+    master.freeze();
     yield world.now + BUSY_PAUSE_MS;
-    holder.thaw();
+    master.thaw();
     yield world.now + CALM_MS;
     if (checker.leaderships !== leaderships) throw new Violation('L5', 'a busy master is deposed by its pause');
     if (profile.hosts > 1) yield* this.loseHost();
@@ -414,10 +414,10 @@ export class Simulation {
    * append is waiting for its answer, this sends a new append. Several may be needed, because a master that
    * has just lost the lock can refuse the append or be deposed during it.
    */
-  private hasAcknowledgedMore(acknowledged: number): boolean {
-    const holder = this.holder();
+  private appendUnlessAcknowledged(acknowledged: number): boolean {
+    const master = this.leadingMaster();
     if (this.history.acknowledged > acknowledged) return true;
-    if (holder !== null && this.clients.open.size === 0) this.clients.appendOnce(holder, 'all');
+    if (master !== null && this.clients.open.size === 0) this.clients.appendOnce(master, 'all');
     return false;
   }
 
@@ -441,16 +441,16 @@ export class Simulation {
    * rejoins by itself.
    */
   private readmitRemoved(): void {
-    const holder = this.holder();
+    const master = this.leadingMaster();
     // Wait until a master leads and accepts requests.
-    if (holder?.machine.view.refusal(this.world.now) !== null) return;
-    for (const node of this.members) if (holder.machine.view.removed.includes(node)) this.nemesis.admit(holder, node);
+    if (master?.machine.view.refusal(this.world.now) !== null) return;
+    for (const node of this.members) if (master.machine.view.removed.includes(node)) this.nemesis.admit(master, node);
   }
 
   private isConverged(): boolean {
-    const holder = this.holder();
-    if (holder === null) return false;
-    const { machine, disk } = holder;
+    const master = this.leadingMaster();
+    if (master === null) return false;
+    const { machine, disk } = master;
     if (
       machine.view.whyNotReady(this.world.now) !== null ||
       machine.view.commit !== machine.view.head ||
@@ -470,12 +470,12 @@ export class Simulation {
   /** The nodes that the healed cluster must have as members, apart from the master. */
   private get members(): readonly string[] {
     const all = [...this.profile.secondaries, ...(this.profile.wild?.guests ?? [])];
-    const leader = this.profile.isPromotable ? this.holder()?.node : undefined;
+    const leader = this.profile.isPromotable ? this.leadingMaster()?.node : undefined;
     return all.filter((node) => node !== leader);
   }
 
   /** Returns the master that leads and holds the lock, or null if there is none. */
-  private holder(): MasterProcess | null {
+  private leadingMaster(): MasterProcess | null {
     for (const node of this.profile.masters) {
       const process = this.world.masterOf(node);
       if (process?.isUp === true && process.machine.view.phaseName === 'leader' && this.world.broker.holder === node)
@@ -486,15 +486,15 @@ export class Simulation {
 
   /** Checks the final logs against each other, and against what the clients and readers were told. */
   private judge(): void {
-    const holder = this.holder();
-    if (holder === null) throw new Violation('L1', 'no master leads in the end');
-    const log = holder.disk.durableRecords;
-    this.checker.checkComplete(holder, log);
+    const master = this.leadingMaster();
+    if (master === null) throw new Violation('L1', 'no master leads in the end');
+    const log = master.disk.durableRecords;
+    this.checker.checkComplete(master, log);
     for (const node of this.members) this.checkEqual(node, log);
     for (const process of this.world.processes.values()) this.checker.checkShown(process);
-    for (const node of [holder.node, ...this.members]) this.checkHidden(node, holder);
+    for (const node of [master.node, ...this.members]) this.checkHidden(node, master);
     this.readers.stop();
-    this.readers.judge(holder);
+    this.readers.judge(master);
     const entries: Entry[] = [];
     for (const { control, bytes } of log) if (control === null) entries.push(this.entries.get(bytes) ?? entryOf(bytes));
     this.history.judge(entries);
@@ -511,8 +511,8 @@ export class Simulation {
    */
   private checkHidden(node: string, { shown: { outline } }: MasterProcess): void {
     const wasFull = this.hasFilledDisks || 'fill disk' in this.nemesis.counts;
-    const withoutRecord = this.checker.trims.limit(outline.identity, wasFull ? 'all' : 'unrecorded');
-    const retained = Math.max(outline.firstSeqAt(outline.lastIndex), withoutRecord);
+    const unrecordedTrimPoint = this.checker.trims.limit(outline.identity, wasFull ? 'all' : 'unrecorded');
+    const retained = Math.max(outline.firstSeqAt(outline.lastIndex), unrecordedTrimPoint);
     const shown = this.world.shown(node)?.firstVisible ?? 1;
     if (shown > retained) throw new Violation('S8', `${node} begins at ${shown}, but the log retains ${retained}`);
   }
@@ -529,7 +529,8 @@ export class Simulation {
 
   /** Checks a record when the first node stores it, and reports its entry to the history. */
   private appeared(record: LogRecord, format: LogFormat): void {
-    if (record.index - record.seq > CONTROL_RECORDS_MAX) throw new Violation('bounds', 'control records without end');
+    const controlRecords = record.index - record.seq;
+    if (controlRecords > CONTROL_RECORDS_MAX) throw new Violation('bounds', 'control records without end');
     if (record.control !== null) return;
     const { bytes } = record;
     const entry = this.entries.get(bytes) ?? entryOf(bytes);

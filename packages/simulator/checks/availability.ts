@@ -73,7 +73,8 @@ export class Availability {
       yield world.now + APPEND_EVERY_MS;
       if (world.now - this.acknowledgedAt > GAP_MS_MAX)
         throw new Violation('L3', `no append is acknowledged for ${GAP_MS_MAX} ms after ${cause}`);
-      if (leaderships() > (this.leadershipsAtResume ?? leaderships()))
+      const hasElectedSinceResume = leaderships() > (this.leadershipsAtResume ?? leaderships());
+      if (hasElectedSinceResume)
         throw new Violation('L3', `appends had resumed, and another master is elected after ${cause}`);
     }
   }

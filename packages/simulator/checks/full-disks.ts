@@ -49,7 +49,8 @@ export class FullDisks {
     const victim = random.chance(0.5) ? random.pick(nodes) : null;
     const mayStayDown = voters.length >= 3 && (world.options.isPromotable === true || victim !== master.node);
     // In format 2, a silent member blocks the log's first trim record. So a node stays down only in format 3.
-    const down = mayStayDown && master.machine.view.outline.format === 3 && random.chance(0.5) ? victim : null;
+    const staysDown = mayStayDown && master.machine.view.outline.format === 3 && random.chance(0.5);
+    const down = staysDown ? victim : null;
     if (victim !== null) kill(victim);
     yield world.now + STEP_MS;
     if (victim !== null && down === null) world.start(victim);
@@ -77,11 +78,13 @@ export class FullDisks {
     while (!seen.isAcknowledged) {
       const { master } = this;
       if (master !== null) {
-        const trimmed = (): void => void Object.assign(seen, { isTrimmed: true });
+        const onTrimmed = (): void => {
+          seen.isTrimmed = true;
+        };
         const { commit, fullNodes } = master.machine.view;
         // The trims stop once one has succeeded and no node is full. If they are purges, further ones would
         // keep replacing the snapshot that a lagging node is receiving.
-        if (!seen.isTrimmed || fullNodes.length > 0) trimmer.ask(master, commit + 1, { purge }, trimmed);
+        if (!seen.isTrimmed || fullNodes.length > 0) trimmer.ask(master, commit + 1, { purge }, onTrimmed);
         // Appends normally begin after the trim. But the only full node may be the one that is down, and then
         // no trim is needed.
         if (seen.isTrimmed || (w !== 'all' && fullNodes.length === 0))

@@ -61,7 +61,7 @@ export class History {
   private readonly appeared = new Set<string>();
   private highestSafe = 0;
   /** The acknowledged appends that had an expected seq, by reign and expected seq. */
-  private readonly expected = new Map<string, Operation>();
+  private readonly conditionalAppends = new Map<string, Operation>();
 
   /** @param idRetention the log must remember an id for at least this many entries */
   constructor(
@@ -188,8 +188,8 @@ export class History {
   /** Checks that the reign has acknowledged no other append with the same expected seq. */
   private checkOnlyOne(operation: Operation, expectedSeq: number, reign: string): void {
     const key = `${reign} ${expectedSeq}`;
-    const other = this.expected.get(key) ?? operation;
-    this.expected.set(key, operation);
+    const other = this.conditionalAppends.get(key) ?? operation;
+    this.conditionalAppends.set(key, operation);
     if (other !== operation)
       throw new Violation('expectedSeq', `${other.texts[0]} and ${operation.texts[0]} both follow ${expectedSeq}`);
   }

@@ -55,7 +55,7 @@ interface KnownRecord {
 }
 
 /** The checker's own model of a disk, which follows the changes that the disk reports. */
-interface TracedDisk {
+interface TrackedDisk {
   /** The disk's current store, as `node/store`. */
   readonly holder: string;
   readonly outline: LogOutline;
@@ -92,7 +92,7 @@ export class LogChecker implements Watcher {
   private readonly trimPoints = new Map<DiskModel, number>();
   /** Every record that any disk has stored, by reign and then by index. */
   private readonly known = new Map<string, Map<number, KnownRecord>>();
-  private readonly traced = new Map<DiskModel, TracedDisk>();
+  private readonly tracked = new Map<DiskModel, TrackedDisk>();
   private readonly processes = new Map<DiskModel, SimProcess>();
   /** The identity that each reign has named in its messages. */
   private readonly logOf = new Map<string, Identity>();
@@ -101,7 +101,7 @@ export class LogChecker implements Watcher {
   /** The nodes that an operator has admitted. */
   private readonly admitted = new Set<string>();
   /** For each master, the store that each member has last reported to it. */
-  private readonly heard = new WeakMap<object, Map<string, string>>();
+  private readonly reportedStores = new WeakMap<object, Map<string, string>>();
 
   constructor(
     private readonly ledger: GuaranteeLedger,
@@ -113,7 +113,7 @@ export class LogChecker implements Watcher {
   reset(): void {
     this.committed.clear();
     this.known.clear();
-    this.traced.clear();
+    this.tracked.clear();
     this.reignOf.clear();
   }
 
@@ -122,8 +122,8 @@ export class LogChecker implements Watcher {
    * as truncated, and its current records count as held by its current store.
    */
   lost(disk: DiskModel): void {
-    this.traced.delete(disk);
-    const { holder, outline } = this.tracedOf(disk);
+    this.tracked.delete(disk);
+    const { holder, outline } = this.trackedOf(disk);
     for (const record of disk.durableRecords) {
       const reign = outline.reignAt(record.index);
       const known = this.known.get(reign)?.get(record.index);
@@ -160,14 +160,14 @@ export class LogChecker implements Watcher {
    */
   installing({ node, kept }: DiskModel, snapshot: readonly LogRecord[]): void {
     const last = kept.at(-1);
-    const same = snapshot[kept.length - 1];
-    if (last !== undefined && (same === undefined || !isSame(last, same)))
+    const counterpart = snapshot[kept.length - 1];
+    if (last !== undefined && (counterpart === undefined || !isSame(last, counterpart)))
       throw new Violation('S3', `${node} gives up ${positionOf(last)} for a snapshot of ${snapshot.length} records`);
   }
 
   savedHardState(disk: DiskModel, { commit, trimmed }: HardState): void {
-    const traced = this.tracedOf(disk);
-    traced.savedCommit = Math.max(traced.savedCommit, commit);
+    const tracked = this.trackedOf(disk);
+    tracked.savedCommit = Math.max(tracked.savedCommit, commit);
     if (trimmed !== undefined) this.trims.check(trimmed.log, trimmed.first, `${disk.node} saves the trim point`);
     this.trimPoints.set(disk, Math.max(this.trimPoints.get(disk) ?? 1, trimmed?.first ?? 1));
   }
@@ -175,8 +175,8 @@ export class LogChecker implements Watcher {
   stored(disk: DiskModel, record: LogRecord): void {
     const before = disk.durableRecords[record.index - 2];
     this.checkPosition(disk, record, before);
-    const traced = this.tracedOf(disk);
-    const { outline, holder } = traced;
+    const tracked = this.trackedOf(disk);
+    const { outline, holder } = tracked;
     const prevReign = outline.lastReign;
     if (record.control?.control === 'members' && this.ledger.remembers) this.checkRemoved(disk, record, outline);
     if (record.control?.control === 'trim' && record.control.first > record.seq + 1)
@@ -189,7 +189,7 @@ export class LogChecker implements Watcher {
       throw new Violation('S1', `${disk.node} has ${positionOf(record)} of an epoch without its first record`);
     this.checkOneLog(disk, reign, outline.identity);
     if (record.control?.control === 'epoch') this.checkEpochStart(record.epoch, reign, outline.identity);
-    this.checkId(disk, record, traced);
+    this.checkId(disk, record, tracked);
     const known = this.known.get(reign)?.get(record.index);
     if (known === undefined) {
       this.learn(reign, { record, prevReign, holders: [holder] });
@@ -209,7 +209,7 @@ export class LogChecker implements Watcher {
 
   /** Checks that a disk drops the records up to `index` only after a committed trim (S2). */
   dropped(disk: DiskModel, index: number): void {
-    const { outline, savedCommit } = this.tracedOf(disk);
+    const { outline, savedCommit } = this.trackedOf(disk);
     // A disk that was rolled back after a trim may lack the trim record, and know of the trim only by its
     // base.
     const first = Math.max(outline.firstSeqAt(savedCommit), outline.seqAt(disk.base) + 1, this.trimPointOf(disk));
@@ -218,7 +218,7 @@ export class LogChecker implements Watcher {
   }
 
   truncated(disk: DiskModel, record: LogRecord): void {
-    const { outline, ids, savedCommit } = this.tracedOf(disk);
+    const { outline, ids, savedCommit } = this.trackedOf(disk);
     outline.truncateAfter(record.index - 1);
     if (record.id !== null) {
       this.truncations += 1;
@@ -237,14 +237,14 @@ export class LogChecker implements Watcher {
   stepped(process: SimProcess, event: { type: string }, effects: readonly { do: string }[]): void {
     const { machine, disk, node } = process;
     if (machine instanceof MasterMachine && event.type === 'wire')
-      this.hear(machine, (event as Extract<MasterEvent, { type: 'wire' }>).message);
+      this.recordStore(machine, (event as Extract<MasterEvent, { type: 'wire' }>).message);
     if (event.type === 'trim') this.trims.record(event as TrimLog, process.shown, effects as readonly MasterEffect[]);
     if ('message' in event) this.checkTruncation(process, event.message as WireMessage, effects);
     const durable = process.shown.durableIndex;
     if (durable > disk.durableRecords.length)
       throw new Violation('S2', `${node} shows ${durable} records and has ${disk.durableRecords.length}`);
     this.committed.check(process, this.ledger.remembers);
-    this.checkBeginning(process);
+    this.checkFirstSeq(process);
     if (this.ledger.remembers) {
       checkBoundary(process, 'head', process.head);
       checkBoundary(process, 'commit', process.shown.commit);
@@ -260,7 +260,7 @@ export class LogChecker implements Watcher {
    * commit.
    */
   private trimPointOf(disk: DiskModel): number {
-    const { outline, savedCommit } = this.tracedOf(disk);
+    const { outline, savedCommit } = this.trackedOf(disk);
     // A disk that came from elsewhere brings a trim point that this checker has not seen saved.
     const point = Math.max(this.trimPoints.get(disk) ?? 1, disk.hardState.trimmed?.first ?? 1);
     return Math.min(point, outline.seqAt(savedCommit) + 1);
@@ -269,20 +269,22 @@ export class LogChecker implements Watcher {
   /**
    * Checks that a trim justifies the first seq that a node shows, and that this seq does not move back (S2).
    */
-  private checkBeginning({ node, shown: { first, firstVisible, outline }, disk }: SimProcess): void {
+  private checkFirstSeq({ node, shown: { first, firstVisible, outline }, disk }: SimProcess): void {
     if (firstVisible > 1) this.trims.check(outline.identity, firstVisible, `${node} begins at`);
-    const traced = this.tracedOf(disk);
-    if (first === traced.first) return;
-    if (first < traced.first) throw new Violation('S2', `${node} shows ${first} again, and began at ${traced.first}`);
-    // If only the trim point justifies `first`, the value is not remembered. After a restart `first` may be
-    // lower again, and the trim point alone then hides the entries.
-    if (first <= this.trimPointOf(disk) && first > traced.outline.firstSeqAt(traced.savedCommit)) return;
+    const tracked = this.trackedOf(disk);
+    if (first === tracked.first) return;
+    if (first < tracked.first) throw new Violation('S2', `${node} shows ${first} again, and began at ${tracked.first}`);
+    const isOnlyByTrimPoint =
+      first <= this.trimPointOf(disk) && first > tracked.outline.firstSeqAt(tracked.savedCommit);
+    // Without a committed trim record, `first` may be lower again after a restart, and the saved trim point
+    // alone then hides the entries. So this value is not remembered.
+    if (isOnlyByTrimPoint) return;
     // A log may begin right after its base, as it does after a snapshot. Drops are checked in `dropped`.
-    const isBase = disk.base > 0 && first === traced.outline.seqAt(disk.base) + 1;
+    const isBase = disk.base > 0 && first === tracked.outline.seqAt(disk.base) + 1;
     const trim = disk.durableRecords.find(({ control }) => control?.control === 'trim' && control.first === first);
-    if (!isBase && (trim === undefined || trim.index > traced.savedCommit))
+    if (!isBase && (trim === undefined || trim.index > tracked.savedCommit))
       throw new Violation('S2', `${node} begins at ${first}, and its disk knows of no committed trim that says so`);
-    traced.first = first;
+    tracked.first = first;
   }
 
   /** Checks that the node shows every record on its disk (S8). No write may be in progress. */
@@ -342,7 +344,7 @@ export class LogChecker implements Watcher {
   /** Checks that a node truncates only for a sender of its own log, or of a later branch of that log (S8). */
   private checkTruncation({ node, disk }: SimProcess, message: WireMessage, effects: readonly { do: string }[]): void {
     if (message.type !== 'diverged' || !effects.some((effect) => effect.do === 'truncate')) return;
-    const { identity } = this.tracedOf(disk).outline;
+    const { identity } = this.trackedOf(disk).outline;
     if (!isPrefixOf(identity, message.log))
       throw new Violation('S8', `${node} truncates its log ${identity} on the word of one that has ${message.log}`);
   }
@@ -360,7 +362,7 @@ export class LogChecker implements Watcher {
   /**
    * Checks that a log holds an id only once, unless a trim before the second record has expired the id (S5).
    */
-  private checkId(disk: DiskModel, record: LogRecord, { ids, outline }: TracedDisk): void {
+  private checkId(disk: DiskModel, record: LogRecord, { ids, outline }: TrackedDisk): void {
     if (record.id === null) return;
     const there = ids.get(record.id);
     if (there !== undefined && this.ledger.remembers && there.seq >= outline.idsFromAt(record.index))
@@ -425,12 +427,12 @@ export class LogChecker implements Watcher {
     if (disk.durableRecords[index - 1] === undefined)
       throw new Violation('S3', `${disk.node} acknowledges ${seq} and has not stored it`);
     const held = this.known.get(machine.view.outline.reignAt(index))?.get(index)?.holders ?? [];
-    const stores = this.heard.get(machine);
+    const stores = this.reportedStores.get(machine);
     const isHolder = (node: string): boolean =>
       held.includes(`${node}/${node === disk.node ? disk.store : (stores?.get(node) ?? '')}`);
-    const without = acks.filter((node) => !isHolder(node));
-    if (without.length > 0)
-      throw new Violation('S3', `${seq} is acknowledged in the name of ${without.join(', ')}, which never held it`);
+    const nonHolders = acks.filter((node) => !isHolder(node));
+    if (nonHolders.length > 0)
+      throw new Violation('S3', `${seq} is acknowledged in the name of ${nonHolders.join(', ')}, which never held it`);
     if (new Set(acks).size < w)
       throw new Violation('S3', `${seq} is acknowledged with w=${w} and held by ${acks.join(', ')}`);
   }
@@ -455,21 +457,21 @@ export class LogChecker implements Watcher {
       throw new Violation('S3', `${node} says that ${id} is stored as ${seq}, and does not have it`);
   }
 
-  private tracedOf(disk: DiskModel): TracedDisk {
-    const known = this.traced.get(disk);
+  private trackedOf(disk: DiskModel): TrackedDisk {
+    const known = this.tracked.get(disk);
     if (known !== undefined) return known;
     const ids = new Map(disk.durableRecords.flatMap((each) => (each.id === null ? [] : [[each.id, each] as const])));
     const { node, store, outline, hardState } = disk;
-    const traced = { holder: `${node}/${store}`, outline, ids, savedCommit: hardState.commit, first: 1 };
-    this.traced.set(disk, traced);
-    return traced;
+    const tracked = { holder: `${node}/${store}`, outline, ids, savedCommit: hardState.commit, first: 1 };
+    this.tracked.set(disk, tracked);
+    return tracked;
   }
 
   /** Records the store that a member has reported to this master. The member's acks count for that store. */
-  private hear(machine: object, message: WireMessage): void {
+  private recordStore(machine: object, message: WireMessage): void {
     if (message.type !== 'ack' && message.type !== 'join' && message.type !== 'heartbeat') return;
-    const stores = this.heard.get(machine) ?? new Map<string, string>();
+    const stores = this.reportedStores.get(machine) ?? new Map<string, string>();
     stores.set(message.node, message.store);
-    this.heard.set(machine, stores);
+    this.reportedStores.set(machine, stores);
   }
 }

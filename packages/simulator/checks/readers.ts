@@ -104,13 +104,13 @@ export class Readers {
     });
   }
 
-  private compare({ node, shown: view, disk }: SimProcess, { seq, text, log }: Expected): void {
-    if (view.outline.identity !== log) return;
-    const record = disk.durableRecords[(view.outline.indexOf(seq) ?? 0) - 1];
-    const shown = record === undefined ? null : entryOf(record.bytes).message;
+  private compare({ node, shown, disk }: SimProcess, { seq, text, log }: Expected): void {
+    if (shown.outline.identity !== log) return;
+    const record = disk.durableRecords[(shown.outline.indexOf(seq) ?? 0) - 1];
+    const message = record === undefined ? null : entryOf(record.bytes).message;
     this.reads += 1;
-    if (shown !== text && this.history.mustSurvive(text))
-      throw new Violation('S9', `${node} shows ${shown} at ${seq}, where ${text} was safely acknowledged`);
+    if (message !== text && this.history.mustSurvive(text))
+      throw new Violation('S9', `${node} shows ${message} at ${seq}, where ${text} was safely acknowledged`);
   }
 
   /** Reads the node's committed entries, and compares them with those that were read before. */
@@ -119,14 +119,14 @@ export class Readers {
     // After a force, a node may follow the new branch before it has stored that branch's first record. Such a
     // node cannot say what is committed in the new branch.
     if (log === null || shown.outline.identity !== log) return;
-    const read = this.commits.get(log) ?? [];
-    this.commits.set(log, read);
+    const readBefore = this.commits.get(log) ?? [];
+    this.commits.set(log, readBefore);
     // The reader asks for at least what it has read before (`minSeq`), so a node that lags would refuse the
     // read.
-    if (shown.commit < read.length) return;
+    if (shown.commit < readBefore.length) return;
     for (const [at, record] of entriesOf(disk.durableRecords, shown.commit).entries()) {
-      const former = read[at];
-      if (former === undefined) read.push(record);
+      const former = readBefore[at];
+      if (former === undefined) readBefore.push(record);
       else if (!isSame(former, record))
         throw new Violation('S9', `${node} shows ${lineOf(record)} where ${lineOf(former)} was read as committed`);
     }
@@ -142,28 +142,28 @@ class Tail {
 
   /** Resumes at the node, reads up to `limit` entries, and checks the whole copy against the node's log. */
   resumeAt(process: SimProcess, limit: number): void {
-    const { shown: view, disk, node } = process;
+    const { shown, disk, node } = process;
     const here = positionAt(process);
     if (here.log === null) return;
     if (this.token !== null) {
-      const verdict = judge(this.token, here, view.outline);
+      const verdict = judge(this.token, here, shown.outline);
       if (verdict.verdict === 'wait') return;
       if (verdict.verdict === 'reset') this.reset(process, this.token, { ...verdict, log: here.log });
     }
     // A real reader never sees the entries that were trimmed before it came. They are copied all the same, so
     // that the length of the copy equals the last seq.
     this.copy.push(...entriesOf(disk.durableRecords, here.first - 1).slice(this.copy.length));
-    const shown = entriesOf(disk.durableRecords, here.head);
-    this.copy.push(...shown.slice(this.copy.length, this.copy.length + limit));
+    const entries = entriesOf(disk.durableRecords, here.head);
+    this.copy.push(...entries.slice(this.copy.length, this.copy.length + limit));
     for (const [at, record] of this.copy.entries()) {
-      const own = shown[at];
+      const own = entries[at];
       if (own === undefined || !isSame(own, record))
         throw new Violation(
           'S9',
           `a tail has ${lineOf(record)} at ${at + 1}, and goes on at ${node}, which shows ${own === undefined ? 'nothing' : lineOf(own)}`,
         );
     }
-    this.token = tokenAt(this.copy.length, here, view.outline);
+    this.token = tokenAt(this.copy.length, here, shown.outline);
   }
 
   finish(process: SimProcess): void {

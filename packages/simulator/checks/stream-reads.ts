@@ -17,12 +17,13 @@ export function readSummary(process: SimProcess, stream: string, end: number): S
   const records = scanStream(process, stream, end);
   const { version = 0, seq = 0, position = null } = records.at(-1) ?? {};
   const firstVersion = records.find((record) => record.seq >= first)?.version ?? version + 1;
-  const isRight = summary.version === version && summary.seq === seq && summary.firstVersion === firstVersion;
-  if (isRight && summary.position === position) return summary;
-  const due = JSON.stringify({ version, seq, firstVersion, position });
+  const isRightExceptPosition =
+    summary.version === version && summary.seq === seq && summary.firstVersion === firstVersion;
+  if (isRightExceptPosition && summary.position === position) return summary;
+  const expected = JSON.stringify({ version, seq, firstVersion, position });
   throw new Violation(
-    isRight ? 'C1' : 'V3',
-    `${process.node} reports ${JSON.stringify(summary)}, and its log has ${due}`,
+    isRightExceptPosition ? 'C1' : 'V3',
+    `${process.node} reports ${JSON.stringify(summary)}, and its log has ${expected}`,
   );
 }
 
@@ -33,23 +34,23 @@ export function checkPage(process: SimProcess, stream: string, request: PageRequ
   // A descending read that starts below the trim point is treated as starting just below it. The node cannot
   // look further back, so it answers `trimmed` if the stream has any trimmed entry.
   const highest = Math.max(from ?? end, first - 1);
-  const rest =
+  const matching =
     order === 'asc' ? all.filter((seq) => seq >= (from ?? 1)) : all.filter((seq) => seq <= highest).reverse();
-  const seqs = rest.slice(0, limit ?? rest.length);
-  const due = seqs.some((seq) => seq < first) ? 'trimmed' : describePage(seqs, seqs.length < rest.length);
+  const seqs = matching.slice(0, limit ?? matching.length);
+  const expected = seqs.some((seq) => seq < first) ? 'trimmed' : describePage(seqs, seqs.length < matching.length);
   const lookup = lookupOf(process);
   const page = lookup.select(stream, request, { first, end });
-  const read =
+  const actual =
     page.kind === 'trimmed'
       ? 'trimmed'
       : describePage(
           lookup.seqs(stream, { from: page.from, to: page.to, limit: page.count, order }),
           page.next !== null,
         );
-  if (read !== due)
+  if (actual !== expected)
     throw new Violation(
       'V3',
-      `${process.node} answers ${JSON.stringify(request)} of ${stream} with ${read}; due: ${due}`,
+      `${process.node} answers ${JSON.stringify(request)} of ${stream} with ${actual}; due: ${expected}`,
     );
 }
 

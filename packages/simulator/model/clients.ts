@@ -56,7 +56,7 @@ export class Clients {
   /** The attempts that wait for an answer. */
   readonly open = new Set<Attempt>();
   private isOver = false;
-  private texts = 0;
+  private textCount = 0;
   /**
    * True if this run sends several texts as separate appends in one event, instead of as one atomic append.
    */
@@ -64,7 +64,7 @@ export class Clients {
   /** The generator for expected heads. It is separate, so that its draws do not shift those of `random`. */
   private readonly headRandom: SeededRandom;
   /** True if some appends of this run expect a head. */
-  private readonly isExpecting: boolean;
+  private readonly usesExpectedSeq: boolean;
   /** The generator for linearizable reads, which only some runs make. */
   private readonly readRandom: SeededRandom;
   private readonly isReading: boolean;
@@ -81,7 +81,7 @@ export class Clients {
   ) {
     this.sendsSeparately = random.split('sharing').chance(0.3);
     this.headRandom = random.split('expecting');
-    this.isExpecting = !options.isForced && this.headRandom.chance(0.3);
+    this.usesExpectedSeq = !options.isForced && this.headRandom.chance(0.3);
     this.readRandom = random.split('linearizable');
     this.isReading = !options.isForced && this.readRandom.chance(0.3);
   }
@@ -101,7 +101,7 @@ export class Clients {
    * @param sizes the minimum length of each of its texts
    */
   appendOnce(process: MasterProcess, writeConcern: WriteConcern, acknowledged?: () => void, sizes = [0]): void {
-    const operation = this.history.begin(sizes.map((size) => this.text().padEnd(size, '.')));
+    const operation = this.history.begin(sizes.map((size) => this.newText().padEnd(size, '.')));
     const ids = sizes.map(() => null);
     this.attempt({ operation, ids, writeConcern, process, triesLeft: 0, expectedSeq: null, acknowledged }, null);
   }
@@ -125,7 +125,7 @@ export class Clients {
     const writeConcern = acknowledged === undefined ? this.drawConcern() : 'majority';
     const attempts = units.map((lines): Attempt => {
       const operation = this.history.begin(
-        lines.map(() => this.text(0.5)),
+        lines.map(() => this.newText(0.5)),
         null,
         lines,
       );
@@ -157,24 +157,24 @@ export class Clients {
     const process = this.someMaster();
     if (process === null) return;
     const count = this.random.chance(0.1) ? this.random.between(2, 4) : 1;
-    const texts = Array.from({ length: count }, () => this.text());
+    const texts = Array.from({ length: count }, () => this.newText());
     const isSeparate = count > 1 && this.sendsSeparately;
     const hasIds = this.random.chance(0.5);
-    const takenId = this.random.chance(0.05) ? this.clashingId(process) : null;
+    const clashingId = this.random.chance(0.05) ? this.clashingId(process) : null;
     const ids = hasIds ? texts.map((text) => this.ownId(text)) : texts.map(() => null);
-    if (takenId !== null) ids[this.random.below(count)] = takenId;
-    const expectedSeq = isSeparate ? null : this.expectation(process);
-    const asked = { ids, writeConcern: this.drawConcern(), process, triesLeft: this.random.below(5), expectedSeq };
+    if (clashingId !== null) ids[this.random.below(count)] = clashingId;
+    const expectedSeq = isSeparate ? null : this.drawExpectedSeq(process);
+    const common = { ids, writeConcern: this.drawConcern(), process, triesLeft: this.random.below(5), expectedSeq };
     const timeoutMs = this.random.chance(0.6) ? this.random.between(20, 3_000) : null;
     const beginAttempt = (some: readonly string[], first: number): Attempt => ({
       operation: this.history.begin(some, expectedSeq),
-      ...asked,
+      ...common,
       ids: ids.slice(first, first + some.length),
     });
     const attempts = isSeparate ? texts.map((text, at) => beginAttempt([text], at)) : [beginAttempt(texts, 0)];
     this.attemptAll(attempts, timeoutMs);
     if (hasIds && this.random.chance(0.1)) this.attemptAll(attempts, timeoutMs);
-    if (expectedSeq !== null && this.headRandom.chance(0.5)) this.attempt(this.rivalOf(asked), timeoutMs);
+    if (expectedSeq !== null && this.headRandom.chance(0.5)) this.attempt(this.rivalOf(common), timeoutMs);
   }
 
   /** Sometimes asks a random master for a linearizable read, and checks that the answer is not stale. */
@@ -194,14 +194,14 @@ export class Clients {
    * Draws the head that an append expects, or null for an unconditional append. It is usually the master's
    * real head, and sometimes off by one.
    */
-  private expectation({ machine }: MasterProcess): number | null {
-    if (!this.isExpecting || !this.headRandom.chance(0.3)) return null;
+  private drawExpectedSeq({ machine }: MasterProcess): number | null {
+    if (!this.usesExpectedSeq || !this.headRandom.chance(0.3)) return null;
     return Math.max(0, machine.view.head + (this.headRandom.chance(0.1) ? this.headRandom.between(-1, 1) : 0));
   }
 
   /** Returns another append that expects the same head. */
-  private rivalOf(asked: Omit<Attempt, 'operation'>): Attempt {
-    return { operation: this.history.begin([this.text()], asked.expectedSeq), ...asked, ids: [null] };
+  private rivalOf(common: Omit<Attempt, 'operation'>): Attempt {
+    return { operation: this.history.begin([this.newText()], common.expectedSeq), ...common, ids: [null] };
   }
 
   private ownId(text: string): string {
@@ -228,7 +228,8 @@ export class Clients {
     const roll = this.random.next();
     if (roll < 0.4) return 'majority';
     if (roll < 0.5) return 'all';
-    return this.random.between(1, nodes + (roll > 0.98 ? 1 : 0));
+    const mayBeUnsatisfiable = roll > 0.98;
+    return this.random.between(1, mayBeUnsatisfiable ? nodes + 1 : nodes);
   }
 
   private attempt(attempt: Attempt, timeoutMs: number | null): void {
@@ -334,7 +335,7 @@ export class Clients {
         const isSafe = answer.w >= majority(process.machine.view.members.length + 1);
         const { reign } = process.machine.view.epoch;
         this.history.recordAcknowledged(operation, { seq: answer.seq, isSafe: isSafe || this.options.keepsAll, reign });
-        if (isSafe && this.random.chance(0.2)) this.read(attempt, answer.seq);
+        if (isSafe && this.random.chance(0.2)) this.readBack(attempt, answer.seq);
         return attempt.acknowledged?.();
       }
       case 'trimmed':
@@ -375,7 +376,7 @@ export class Clients {
   }
 
   /** Reads an acknowledged entry at a random node, as someone would who has been told of the entry. */
-  private read({ operation, process }: Attempt, seq: number): void {
+  private readBack({ operation, process }: Attempt, seq: number): void {
     const { masters, secondaries } = this.world.options;
     const node = this.random.pick([...masters, ...secondaries]);
     this.readers.expect(node, { seq, text: operation.texts.at(-1) ?? '', log: process.machine.view.outline.identity });
@@ -400,10 +401,10 @@ export class Clients {
     return leader !== undefined && this.random.chance(0.8) ? leader : this.random.pick(up);
   }
 
-  private text(paddedShare = 0.1): string {
-    this.texts += 1;
+  private newText(paddedShare = 0.1): string {
+    this.textCount += 1;
     const padding = this.random.chance(paddedShare) ? '.'.repeat(this.random.below(800)) : '';
-    return `a${this.texts}-${this.random.hex(3)}${padding}`;
+    return `a${this.textCount}-${this.random.hex(3)}${padding}`;
   }
 }
 

@@ -98,14 +98,14 @@ export class DiskModel {
   /** A counter that rises whenever records may have been removed from the view. */
   generation = 0;
   /** The running CRC after each durable record. */
-  private running: number[] = [];
+  private checksums: number[] = [];
   private readonly indexOfId = new Map<string, number>();
   private queue: Task[] = [];
   private isBusy = false;
   /** The number of requested saves of the hard state. It gives each save its sequence number. */
   private hardStateSaves = 0;
   /** The sequence number of the newest save that has completed. */
-  private hardStateOrder = 0;
+  private newestCompletedSave = 0;
   /** The number of crashes. An operation does not complete if this number has changed since it began. */
   private crashes = 0;
 
@@ -157,7 +157,7 @@ export class DiskModel {
 
   /** Returns the running checksum of the first `index` durable records. */
   checksumAt(index: number): number {
-    return this.running[index - 1] ?? 0;
+    return this.checksums[index - 1] ?? 0;
   }
 
   get checksum(): number {
@@ -168,7 +168,8 @@ export class DiskModel {
   seqOfId(id: string): number | null {
     const seq = this.view[(this.indexOfId.get(id) ?? 0) - 1]?.seq ?? null;
     const isGenerated = parseGeneratedId(id)?.seq === seq;
-    return seq !== null && seq < this.idsFrom && !isGenerated ? null : seq;
+    const hasExpired = seq !== null && seq < this.idsFrom && !isGenerated;
+    return hasExpired ? null : seq;
   }
 
   /** The seq below which client ids have expired, according to the newest committed trim record. */
@@ -200,8 +201,8 @@ export class DiskModel {
   drop({ index, isExact, isUrgent }: DropEffect, done: () => void): void {
     const { crashes } = this;
     const { timeline, random, faults } = this.parts;
-    const keptMs = !isUrgent && random.chance(0.3) ? random.below(BACKUP_MS) : 0;
-    timeline.after(1 + random.below(faults.storeMs) + this.slowness() + keptMs, () => {
+    const backupDelayMs = !isUrgent && random.chance(0.3) ? random.below(BACKUP_MS) : 0;
+    timeline.after(1 + random.below(faults.storeMs) + this.slowness() + backupDelayMs, () => {
       if (crashes !== this.crashes) return;
       this.parts.watcher?.dropped(this, index);
       if (isExact || this.size === null) this.base = Math.max(this.base, index);
@@ -212,8 +213,8 @@ export class DiskModel {
 
   /** The durable records, without those that a queued truncation will remove. */
   get kept(): readonly LogRecord[] {
-    const ends = this.queue.map((task) => ('after' in task ? task.after : Number.POSITIVE_INFINITY));
-    return this.durableRecords.slice(0, Math.min(this.durableRecords.length, ...ends));
+    const truncationPoints = this.queue.map((task) => ('after' in task ? task.after : Number.POSITIVE_INFINITY));
+    return this.durableRecords.slice(0, Math.min(this.durableRecords.length, ...truncationPoints));
   }
 
   /**
@@ -247,8 +248,8 @@ export class DiskModel {
       if (this.full) return this.keepSaving(hardState, order, done);
       // The random delays can let a newer save finish first. A real store saves in order, so the newer state
       // stays.
-      if (order > this.hardStateOrder) {
-        this.hardStateOrder = order;
+      if (order > this.newestCompletedSave) {
+        this.newestCompletedSave = order;
         this.hardState = hardState;
         this.parts.watcher?.savedHardState(this, hardState);
       }
@@ -269,9 +270,9 @@ export class DiskModel {
     const { random, faults } = this.parts;
     this.crashes += 1;
     this.isBusy = false;
-    const left = this.queue;
+    const unfinished = this.queue;
     this.queue = [];
-    for (const task of left) {
+    for (const task of unfinished) {
       if (!random.chance(faults.tornRate)) break;
       if ('after' in task) this.truncateDurable(task.after);
       else if (this.full || !this.makeDurable(task.records, random.below(task.records.length + 1))) break;
@@ -287,7 +288,7 @@ export class DiskModel {
 
   /** Erases the log and the hard state, and assigns a new store id. The process must be down. */
   wipe(): void {
-    this.lose(0);
+    this.loseAfter(0);
     this.hardState = NO_HARD_STATE;
   }
 
@@ -297,7 +298,7 @@ export class DiskModel {
   damage(): void {
     const good = this.parts.random.below(this.durableRecords.length + 1);
     // If the intact prefix ends before the base, nothing of the log can be kept.
-    this.lose(good < this.base ? 0 : good);
+    this.loseAfter(good < this.base ? 0 : good);
     this.clampCommit();
   }
 
@@ -306,7 +307,7 @@ export class DiskModel {
    * acknowledged.
    */
   renew(): void {
-    this.lose(this.durableRecords.length);
+    this.loseAfter(this.durableRecords.length);
     this.clampCommit();
   }
 
@@ -332,10 +333,10 @@ export class DiskModel {
     this.durableRecords[record.index - 1] = record;
     this.view = [...this.durableRecords];
     let running = this.checksumAt(record.index - 1);
-    this.running.length = record.index - 1;
+    this.checksums.length = record.index - 1;
     for (const { bytes } of this.durableRecords.slice(record.index - 1)) {
       running = crc32(bytes, running);
-      this.running.push(running);
+      this.checksums.push(running);
     }
   }
 
@@ -350,13 +351,13 @@ export class DiskModel {
 
   /** Replaces the disk's content with a copy from `snapshot`. The process must be down. */
   restore({ base, store, durableRecords, hardState }: DiskSnapshot): void {
-    this.lose(0);
+    this.loseAfter(0);
     this.base = base;
     this.store = store;
     this.lostStores.delete(store);
     this.hardState = hardState;
     for (const record of durableRecords) {
-      this.running.push(crc32(record.bytes, this.checksum));
+      this.checksums.push(crc32(record.bytes, this.checksum));
       this.durableRecords.push(record);
     }
     // Rebuild the view and its indexes.
@@ -372,11 +373,11 @@ export class DiskModel {
    * Keeps only the first `keep` durable records, and assigns a new store id. The first `crash` ends the
    * queued work, and the second rebuilds the view and its indexes.
    */
-  private lose(keep: number): void {
+  private loseAfter(keep: number): void {
     this.crash();
     this.durableRecords = this.durableRecords.slice(0, keep);
     if (keep < this.base) this.base = 0;
-    this.running.length = keep;
+    this.checksums.length = keep;
     this.lostStores.add(this.store);
     this.store = this.parts.random.hex(8);
     this.crash();
@@ -420,9 +421,9 @@ export class DiskModel {
     if (task === undefined) return;
     const { crashes } = this;
     const { random, faults } = this.parts;
-    const ends = this.pace.sliceEnds('records' in task ? task.records : []);
-    const pacedMs = this.extraMs + (ends.pop() ?? 0);
-    for (const ms of ends) this.completeAfter(ms, () => this.countSync());
+    const syncEndsMs = this.pace.sliceEnds('records' in task ? task.records : []);
+    const pacedMs = this.extraMs + (syncEndsMs.pop() ?? 0);
+    for (const ms of syncEndsMs) this.completeAfter(ms, () => this.countSync());
     this.completeAfter(1 + random.below(faults.storeMs) + pacedMs + this.slowness(), () => {
       if (crashes !== this.crashes) return;
       this.countSync();
@@ -444,7 +445,7 @@ export class DiskModel {
       this.makeDurable(task.records, random.below(task.records.length + 1));
       this.queue = [];
       task.done({ fatal: true, what: 'input/output error' });
-    } else if (this.full || this.isTooLarge(task) || random.chance(faults.fullRate)) this.refuse();
+    } else if (this.full || this.exceedsCapacity(task) || random.chance(faults.fullRate)) this.refuse();
     else {
       this.queue.shift();
       this.makeDurable(task.records, task.records.length);
@@ -452,7 +453,7 @@ export class DiskModel {
     }
   }
 
-  private isTooLarge({ records, mayUseReserve }: Write): boolean {
+  private exceedsCapacity({ records, mayUseReserve }: Write): boolean {
     const { size } = this;
     if (size === null || records.every(({ control }) => control !== null)) return false;
     return this.entries >= size.entries + (mayUseReserve ? size.reserve : 0);
@@ -462,8 +463,8 @@ export class DiskModel {
   private refuse(): void {
     const refused = this.queue.filter((task): task is Write => !('after' in task));
     this.queue = this.queue.filter((task) => 'after' in task);
-    const ends = this.queue.map((task) => ('after' in task ? task.after : 0));
-    this.truncateView(Math.min(this.durableRecords.length, ...ends));
+    const truncationPoints = this.queue.map((task) => ('after' in task ? task.after : 0));
+    this.truncateView(Math.min(this.durableRecords.length, ...truncationPoints));
     for (const { done } of refused) done({ fatal: false, what: 'no space left' });
   }
 
@@ -477,7 +478,7 @@ export class DiskModel {
     for (let at = 0; at < count; at += 1) {
       const record = records[at];
       if (record === undefined) break;
-      this.running.push(crc32(record.bytes, this.checksum));
+      this.checksums.push(crc32(record.bytes, this.checksum));
       this.durableRecords.push(record);
       this.parts.watcher?.stored(this, record);
     }
@@ -489,7 +490,7 @@ export class DiskModel {
     if (after < this.base)
       throw new BrokenInvariant(`${this.node} is cut after ${after}, and begins after ${this.base}`);
     const truncated = this.durableRecords.splice(after);
-    this.running.length = after;
+    this.checksums.length = after;
     for (const record of truncated) this.parts.watcher?.truncated(this, record);
   }
 }

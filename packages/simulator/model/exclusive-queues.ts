@@ -39,7 +39,7 @@ export class ExclusiveQueues {
   private readonly queues = new Map<string, Exclusive>();
   /** The declarations that wait because their broker is isolated. */
   private waiting: (() => void)[] = [];
-  private names = 0;
+  private nameCount = 0;
 
   constructor(private readonly parts: Parts) {}
 
@@ -63,8 +63,8 @@ export class ExclusiveQueues {
    * the lock.
    */
   newQueue(prefix: string): string {
-    this.names += 1;
-    return `${prefix}.${100 + this.names}`;
+    this.nameCount += 1;
+    return `${prefix}.${100 + this.nameCount}`;
   }
 
   /** Declares an exclusive queue. Returns false if another connection owns it. */
@@ -164,7 +164,8 @@ export class ExclusiveQueues {
     if (request.do === 'declare' && owner !== null && owner !== connection) return answered('refused');
     this.whenDeclaring(connection, () => {
       if (request.do === 'delete') this.release(connection, queue);
-      answered(request.do === 'delete' || this.declare(connection, queue) ? 'done' : 'refused');
+      const hasSucceeded = request.do === 'delete' || this.declare(connection, queue);
+      answered(hasSucceeded ? 'done' : 'refused');
     });
   }
 

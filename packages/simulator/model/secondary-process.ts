@@ -32,17 +32,17 @@ export class SecondaryProcess extends SimProcess {
    */
   injector: FaultInjector | null = null;
   /** True if the machine has asked to consume the entries queue. It stays true across a reconnect. */
-  private isWanted = false;
+  private shouldConsume = false;
   /** The number of the current consumer's channel. Deliveries from an earlier channel are dropped. */
   private channel = 0;
   private isConsuming = false;
   /** The number of batches that are being held for `delayMs`. */
-  private inHand = 0;
+  private heldBatches = 0;
   /**
    * The exclusive queue in which this node receives the records that it has fetched. It is declared on
    * `connection`, not on the control connection. While it is null, the records arrive in the inbox.
    */
-  private answerTo: string | null = null;
+  private answerQueue: string | null = null;
 
   constructor(
     world: ProcessHost,
@@ -72,7 +72,7 @@ export class SecondaryProcess extends SimProcess {
   /** Handles the broker's cancellation of the consumer, after the queue was deleted. */
   cancelled(): void {
     this.closeChannel();
-    if (this.isWanted) this.retry(() => this.consume());
+    if (this.shouldConsume) this.retry(() => this.consume());
   }
 
   protected override tell(event: Parameters<SimProcess['tell']>[0]): void {
@@ -84,7 +84,7 @@ export class SecondaryProcess extends SimProcess {
     this.dispatch({
       type: 'tick',
       random: this.world.random.next(),
-      inHand: this.inHand + (this.injector?.inHand ?? 0),
+      inHand: this.heldBatches + (this.injector?.inHand ?? 0),
     });
   }
 
@@ -108,7 +108,7 @@ export class SecondaryProcess extends SimProcess {
   }
 
   protected setUp(connection: Connection): void {
-    if (this.isWanted) this.consume();
+    if (this.shouldConsume) this.consume();
     const { exclusive } = this.world.broker;
     const queue = exclusive.newQueue(this.node);
     const enter = (run: () => void): void => this.enter(() => (this.connection === connection ? run() : undefined));
@@ -118,7 +118,7 @@ export class SecondaryProcess extends SimProcess {
         exclusive.consume(connection, queue, (envelope) => enter(() => this.receiveControl(envelope)));
         connection.down(() =>
           enter(() => {
-            this.answerTo = queue;
+            this.answerQueue = queue;
           }),
         );
       }),
@@ -126,7 +126,7 @@ export class SecondaryProcess extends SimProcess {
   }
 
   protected becomeDown(): void {
-    this.answerTo = null;
+    this.answerQueue = null;
     this.closeChannel();
   }
 
@@ -184,41 +184,41 @@ export class SecondaryProcess extends SimProcess {
 
   private hold(hand: () => void): void {
     const { channel } = this;
-    this.inHand += 1;
+    this.heldBatches += 1;
     this.later(this.delayMs, () => {
       if (channel !== this.channel) return;
-      this.inHand -= 1;
+      this.heldBatches -= 1;
       hand();
     });
   }
 
   private consume(): void {
     const { connection, world } = this;
-    if (connection === null || !this.isUp || !this.isWanted || this.isConsuming) return;
+    if (connection === null || !this.isUp || !this.shouldConsume || this.isConsuming) return;
     this.closeChannel();
     this.isConsuming = true;
     const { channel } = this;
     connection.up(() => {
-      const isThere = world.broker.consume(connection, (envelope, tag) =>
+      const queueExists = world.broker.consume(connection, (envelope, tag) =>
         this.enter(() => {
           if (channel === this.channel) this.receiveDelivery(envelope, tag);
         }),
       );
-      if (!isThere) connection.down(() => this.enter(() => this.missing(channel)));
+      if (!queueExists) connection.down(() => this.enter(() => this.reportMissingQueue(channel)));
     });
   }
 
   /** Tells the machine that the entries queue does not exist. */
-  private missing(channel: number): void {
-    if (channel !== this.channel || !this.isWanted) return;
-    this.isWanted = false;
+  private reportMissingQueue(channel: number): void {
+    if (channel !== this.channel || !this.shouldConsume) return;
+    this.shouldConsume = false;
     this.closeChannel();
     this.dispatch({ type: 'entriesMissing' });
   }
 
   private stopConsuming(): void {
     const { connection, world } = this;
-    this.isWanted = false;
+    this.shouldConsume = false;
     this.closeChannel();
     connection?.up(() => world.broker.stopConsuming(connection));
   }
@@ -226,7 +226,7 @@ export class SecondaryProcess extends SimProcess {
   private closeChannel(): void {
     this.channel += 1;
     this.isConsuming = false;
-    this.inHand = 0;
+    this.heldBatches = 0;
     this.injector?.clear();
   }
 
@@ -264,7 +264,7 @@ export class SecondaryProcess extends SimProcess {
       case 'requeue':
         return this.later(effect.afterMs, () => this.connection?.up(() => world.broker.giveBack(node, effect.tag)));
       case 'send':
-        return this.send(effect.to ?? REPLIES, withAnswerQueue(effect.message, this.answerTo));
+        return this.send(effect.to ?? REPLIES, withAnswerQueue(effect.message, this.answerQueue));
       case 'broadcast':
         return this.send('control exchange', effect.message);
       case 'serve':
@@ -276,7 +276,7 @@ export class SecondaryProcess extends SimProcess {
           this.dispatch({ type: 'checksum', index, checksum: disk.checksumAt(index) });
         });
       case 'consume':
-        this.isWanted = true;
+        this.shouldConsume = true;
         return this.consume();
       case 'stopConsuming':
         return this.stopConsuming();

@@ -42,7 +42,7 @@ interface Instance {
 
 export class StreamClients {
   private isOver = false;
-  private downAt = 0;
+  private downtimeStartsAt = 0;
 
   constructor(
     private readonly world: World,
@@ -51,7 +51,7 @@ export class StreamClients {
   ) {}
 
   start(): void {
-    this.downAt = this.random.between(2_000, 12_000);
+    this.downtimeStartsAt = this.random.between(2_000, 12_000);
     this.repeat(WRITE_MS, (process) => this.write(process));
     this.repeat(READ_MS, (process) => this.read(process));
     this.repeat(INSTANCE_MS, () => this.startInstance());
@@ -134,8 +134,9 @@ export class StreamClients {
    * Appends the outputs and the new position atomically. The instance continues only if that is acknowledged.
    */
   private commit({ name, version, position: former }: Instance, inputs: readonly number[]): void {
-    const downMs = this.world.now - this.downAt;
-    if (downMs >= 0 && downMs < DOWNTIME_MS) return;
+    const { now } = this.world;
+    const isConsumerDown = now >= this.downtimeStartsAt && now < this.downtimeStartsAt + DOWNTIME_MS;
+    if (isConsumerDown) return;
     const position = inputs.at(-1) ?? former;
     const outputs = inputs.map((seq) => ({ stream: CONSUMER.output, headers: { input: `${seq}`, instance: name } }));
     this.clients.appendUnit([...outputs, { stream: CONSUMER.name, expectedVersion: version, position }], () =>

@@ -181,7 +181,8 @@ export class World {
         node,
         new Promotion(this, this.controlOf(node), { node, isBootstrapNode, hasPreVotes, ...this.timersOf(node) }),
       );
-    this.startAs(node, masters.includes(node) && (isBootstrapNode || !isPromotable) ? 'master' : 'secondary');
+    const startsAsMaster = isPromotable ? isBootstrapNode : masters.includes(node);
+    this.startAs(node, startsAsMaster ? 'master' : 'secondary');
   }
 
   /**
@@ -378,7 +379,8 @@ export class World {
     this.trace.note(this.now, `install ${node}`);
     this.watcher?.installing(disk, snapshot);
     this.kill(node);
-    if (!this.random.chance(0.2)) disk.install(snapshot);
+    const crashesFirst = this.random.chance(0.2);
+    if (!crashesFirst) disk.install(snapshot);
     this.watcher?.renewed(disk);
     this.timeline.after(RESTART_MS, () => this.start(node));
   }

@@ -24,15 +24,15 @@ export function restarts(nemesis: Nemesis): void {
   whenAllVote(nemesis, (master) => {
     // The schedule begins only if the master has never lost its lock.
     if (world.masterOf(master)?.locksTaken !== 1) return;
-    const again = (): void => {
+    const keepRestarting = (): void => {
       for (const node of profile.secondaries)
         if (random.chance(0.8)) nemesis.plan(random.below(300), () => restart(nemesis, node, nemesis.drawFaultMs()));
-      nemesis.plan(random.between(100, 5_000), again);
+      nemesis.plan(random.between(100, 5_000), keepRestarting);
     };
-    if (random.chance(0.5)) return again();
+    if (random.chance(0.5)) return keepRestarting();
     // A `blink` severs a node's connections, so the master loses its lock and has to take it again.
     for (const node of [master, ...profile.secondaries]) nemesis.act('blink', node);
-    nemesis.plan(RECONNECTED_MS, () => (leadingMaster(nemesis) === master ? again() : undefined));
+    nemesis.plan(RECONNECTED_MS, () => (leadingMaster(nemesis) === master ? keepRestarting() : undefined));
   });
 }
 
@@ -48,7 +48,10 @@ export function restartsAfterFailover(nemesis: Nemesis): void {
   whenAllVote(nemesis, (former) => {
     world.onStep = onStep;
     nemesis.cut(former);
-    const isReplaced = (): boolean => ![null, former].includes(leadingMaster(nemesis));
+    const isReplaced = (): boolean => {
+      const leader = leadingMaster(nemesis);
+      return leader !== null && leader !== former;
+    };
     when(nemesis, isReplaced, () => nemesis.plan(random.between(200, 1_500), () => restartAll(former)), 6_000);
   });
 
@@ -78,15 +81,15 @@ export function restartsAfterFailover(nemesis: Nemesis): void {
  * called.
  */
 function whenAllVote(nemesis: Nemesis, next: (master: string) => void): void {
-  const complete = (): string | null => {
+  const masterWithAllVoters = (): string | null => {
     const master = leadingMaster(nemesis);
     return nemesis.world.masterOf(master ?? '')?.machine.view.isConfigurationComplete === true ? master : null;
   };
   const proceed = (): void => {
-    const master = complete();
+    const master = masterWithAllVoters();
     if (master !== null) next(master);
   };
-  when(nemesis, () => complete() !== null, proceed, 10_000);
+  when(nemesis, () => masterWithAllVoters() !== null, proceed, 10_000);
 }
 
 function restart(nemesis: Nemesis, node: string, downMs: number): void {
