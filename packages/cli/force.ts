@@ -29,7 +29,7 @@ const POLL_MS = 250;
 const FOLLOW_MS = 5_000;
 /**
  * The refusals that are retried. They occur while the master prepares the force, or while promotable nodes
- * take turns as the candidate.
+ * campaign one after another without being elected.
  */
 const TRANSIENT = ['not-yet', 'plan-changed', 'no-master', 'shutting-down', 'not-ready'];
 /**

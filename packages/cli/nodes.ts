@@ -140,6 +140,7 @@ export function secondariesOf(nodes: readonly SeenNode[]): readonly KnownSeconda
 /** Returns the node at a given URL, or all the nodes that were met there if the URL is a load balancer. */
 async function nodesBehind(url: string, context: Context): Promise<readonly SeenNode[]> {
   const first = await fetchNodeAt(url, context, context.names.get(url));
+  // `names` has the URLs of a local cluster's nodes, which are not load balancers.
   if (first.health === null || context.names.has(url)) return [first];
   const nodes = new Map([[first.name, first]]);
   for (let count = 1; count < (nodes.size === 1 ? SAMPLES.detect : SAMPLES.enumerate); count += 1) {

@@ -94,6 +94,7 @@ export class Launcher {
     }
     await this.afterLeftovers(() => this.requirePorts());
     const providing = this.provideBroker();
+    // An exit of the process waits for this promise, so that it does not cut the broker's start short.
     this.host.busy = providing;
     const broker = await providing;
     this.broker = broker;
@@ -253,6 +254,7 @@ export class Launcher {
       return { plan: node.plan, pid: node.pid, notReady, health };
     };
     const nodes = await Promise.all(present.map(awaitNode));
+    // From now on, the nodes' warnings and restarts are shown.
     for (const node of this.nodes) node.endStart();
     return nodes as [GreetedNode, ...GreetedNode[]];
   }

@@ -55,9 +55,9 @@ export async function confirmed<Result>(
 }
 
 /**
- * Runs `confirm` with the short retry budget, and after a transient failure with the rest of the long one,
- * which outlasts a failover. The second attempt is made only if some node answers, so that a wrong address
- * fails quickly.
+ * Runs `confirm` with retries for `retryMs`. After a transient failure it runs `confirm` again for the rest
+ * of `bulkRetryMs`, which by default outlasts a failover. The second attempt is made only if some node
+ * answers, so that a wrong address fails quickly.
  */
 async function acrossFailover<Result>(confirm: Confirm<Result>, context: Context): Promise<Result> {
   const { retryMs, bulkRetryMs, host, output } = context;

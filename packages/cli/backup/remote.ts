@@ -64,7 +64,8 @@ export async function committedHeader(context: Context, retryMs: number, since?:
       return header;
     throw new Error('a backup has a header');
   };
-  // This read also waits until appends that were acknowledged with w=1 are committed.
+  // This read confirms that the master has a quorum. It also waits until appends that were acknowledged with
+  // w=1 are committed.
   await nodes.json({ path: '/messages', query: { linearizable: true, limit: 1 }, isForMaster: true }, options);
   const orElse = (kind: string, query: NonNullable<RequestSpec['query']>) => (error: unknown) => {
     if (error instanceof RefusedError && error.kind === kind) return headerFor(query);

@@ -144,7 +144,8 @@ async function appendAll(fields: EntryFields, options: AppendOptions, context: C
   const messages = unit.take().flat().map(withoutLine);
   if (messages.length === 0) throw new WrongUse('standard input is empty');
   const receipt = await new Waits(context).explained(log.appendMany(messages, options)).catch((error: unknown) => {
-    // A condition makes the command safe to repeat: if the lines are already stored, the repetition fails.
+    // With `--expect` or `--expect-version`, the command is safe to repeat: if the lines are already stored,
+    // the repetition fails.
     const isConditional = (options.expectedSeq ?? fields.expectedVersion) !== undefined;
     if (!(error instanceof RlogError) || error.stored === false || isConditional) throw error;
     // The master advises a retry with the same ids, but every run of this command generates new ones.

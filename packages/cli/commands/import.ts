@@ -169,7 +169,7 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
 
 /**
  * Returns a check that rejects a unit if it needs format 3 and the log has format 2. The check returns null
- * if it has nothing to ask the log.
+ * instead of a promise if the unit fits either format, or if the log is already known to have format 3.
  *
  * The command cannot leave this to the master. A log of format 2 would accept several plain entries as a
  * unit, but would not keep them atomic.

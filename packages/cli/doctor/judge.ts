@@ -29,6 +29,7 @@ interface Details extends Health {
   readonly lagging?: true;
   readonly unsurvivable?: { readonly detail: string };
   readonly foreign?: unknown;
+  /** The node's shortage of disk space. It is present only while the free space is below DISK_FREE_MIN. */
   readonly storage?: unknown;
   readonly losses?: readonly string[];
   readonly full?: readonly string[];
@@ -36,6 +37,7 @@ interface Details extends Health {
   readonly broker: {
     readonly connected: boolean;
     readonly blocked: boolean;
+    /** The reason why the master cannot check the broker's policies, in the form "not known: …". */
     readonly policies?: string;
     readonly trouble?: string;
   };

@@ -59,6 +59,7 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   for (const name in fields) if (fields[name] === null) fields[name] = undefined;
   const unknown = unknownIn(fields);
   const { position } = fields;
+  // The exported position is hidden from `faultsOf`, because its value is not imported.
   if (position !== undefined) fields.position = undefined;
   const named = fields.stream;
   const mapped = typeof named === 'string' ? streamOf?.(named, line) : undefined;

@@ -125,9 +125,12 @@ export class Relay {
   }
 
   /**
-   * Returns whether the current position was stored by something other than an instance of the consumer, such
-   * as `rlog consumer rewind`. It searches the position entries since the position last moved, and skips
-   * those that an earlier call has covered.
+   * Returns whether an operator has rewound the relay since the last call. The publisher then repeats an
+   * interrupted batch from its beginning, instead of resuming it.
+   *
+   * A rewind shows as an entry that stores the current position, but was not appended by an instance of the
+   * consumer. The search goes backwards through the relay's stream, and ends at an entry with another
+   * position.
    */
   private async isRewound(signal: AbortSignal): Promise<boolean> {
     const { log } = this.context;
@@ -154,6 +157,7 @@ export class Relay {
   private async checkLog(): Promise<void> {
     const { last } = this.publisher;
     const signal = this.interrupt;
+    // If nothing was published yet, the read returns no entry and only waits for a master.
     const from = last?.seq ?? Number.MAX_SAFE_INTEGER;
     try {
       for await (const { epoch, id } of this.context.log.read({ from, limit: 1, linearizable: true, signal }))

@@ -1,8 +1,7 @@
 /**
  * The *leash* is a small process that runs an external program (RabbitMQ's server or the `docker` command),
- * and stops that program when the parent exits. The program cannot watch the parent's IPC channel, so the
- * leash does that for it (end-with-parent.ts). `OwnBroker` starts the leash, with a `Leash` in JSON as its
- * argument.
+ * and stops that program when the parent exits. `OwnBroker` starts the leash, with a `Leash` in JSON as its
+ * argument. It also preloads end-with-parent.ts, which raises SIGTERM in the leash when the parent exits.
  *
  * - On SIGTERM, the leash asks the program to stop, and kills it after `GRACE_MS`.
  * - On SIGUSR2, the leash kills the program at once.
