@@ -172,6 +172,7 @@ class Force {
       this.lastTransient = { at: performance.now(), turn: this.turn };
       return null;
     }
+    // An order with an unknown outcome is repeated only if the force is already halfway.
     const mayRepeat = error instanceof RlogError && isRetriable(error) && (isHalfway || error.stored === false);
     if (!mayRepeat && !isRefusal(error, 'standby')) throw error;
     this.turn += 1;
@@ -222,14 +223,15 @@ class Force {
       this.waitingSince = performance.now();
       return this.tryOrder();
     }
-    const { keptSeq } = this;
-    if (id.startsWith('damaged:')) {
+    const keptSeqBefore = this.keptSeq;
+    const setsDamageAside = id.startsWith('damaged:');
+    if (setsDamageAside) {
       this.keptSeq = plan.lastSeq ?? 0;
       this.tell('The nodes look for an intact copy once more.');
     }
     const accepted = await this.send(log, plan.plan).catch((error: unknown) => {
       // The master has not acted on this order, so the order has set nothing aside.
-      if (isRefusal(error, 'plan-changed')) this.keptSeq = keptSeq;
+      if (isRefusal(error, 'plan-changed')) this.keptSeq = keptSeqBefore;
       throw error;
     });
     return { accepted, before };

@@ -53,13 +53,13 @@ export interface SeenNode {
 export async function findNodes(context: Context): Promise<readonly SeenNode[]> {
   const given = (await Promise.all(context.urls.map((url) => nodesBehind(url, context)))).flat();
   const seen = masterOf(given) === null ? [...given, ...(await mastersNamedBy(given, context))] : given;
-  const known = secondariesOf(seen);
-  const others = known.filter(({ id, httpUrl }) => !seen.some((node) => isAt(node, id, httpUrl)));
+  const listed = secondariesOf(seen);
+  const unseen = listed.filter(({ id, httpUrl }) => !seen.some((node) => isSameNode(node, id, httpUrl)));
   const members = await Promise.all(
-    others.map(({ id, httpUrl }) => (httpUrl === null ? withoutAddress(id) : fetchNamedNode(id, httpUrl, context))),
+    unseen.map(({ id, httpUrl }) => (httpUrl === null ? withoutAddress(id) : fetchNamedNode(id, httpUrl, context))),
   );
   const nodes = [...seen, ...members]
-    .map((node) => (node.health === null ? { ...node, name: nameOf(node, known) } : node))
+    .map((node) => (node.health === null ? { ...node, name: nameOf(node, listed) } : node))
     .filter((node, at, all) => all.findIndex(({ name }) => name === node.name) === at);
   return withoutAliases(nodes, given);
 }
@@ -179,7 +179,7 @@ async function mastersNamedBy(nodes: readonly SeenNode[], context: Context): Pro
     (each) => each ?? [],
   );
   const names = new Map(masters.map(({ node, httpUrl }) => [httpUrl, node]));
-  const others = [...names].filter(([url, name]) => !nodes.some((node) => isAt(node, name ?? url, url)));
+  const others = [...names].filter(([url, name]) => !nodes.some((node) => isSameNode(node, name ?? url, url)));
   return Promise.all(
     others.map(([url, name]) => (name === null ? fetchNodeAt(url, context) : fetchNamedNode(name, url, context))),
   );
@@ -189,7 +189,7 @@ async function mastersNamedBy(nodes: readonly SeenNode[], context: Context): Pro
  * Returns whether a node that was already seen is the node `id`. A silent node cannot report its name, so it
  * also matches if its URL is `httpUrl`.
  */
-function isAt({ name, url, health }: SeenNode, id: string, httpUrl: string | null): boolean {
+function isSameNode({ name, url, health }: SeenNode, id: string, httpUrl: string | null): boolean {
   return name === id || (url === httpUrl && health === null);
 }
 

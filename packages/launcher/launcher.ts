@@ -83,12 +83,13 @@ export class Launcher {
     const { dataDir, memory, logLevel, token, logName, isAllPromotable } = settings;
     const folders = plans.flatMap((plan) => plan.dataDir ?? []);
     // A LOG_ID that the user has set takes precedence over the id kept in the data folder.
-    const keepsId = !memory && settings.logId === null;
-    checkNodes(settings, keepsId ? await this.findLogId(folders) : null);
+    const usesKeptId = !memory && settings.logId === null;
+    checkNodes(settings, usesKeptId ? await this.findLogId(folders) : null);
     const ports = plans.map(({ name, port }) => `${name} (${port})`).join(', ');
     say(`Setting up a replicated log in ${memory ? 'memory' : shownPath(dataDir)}: RabbitMQ, ${ports}`);
     this.lock = await takeLock(dataDir);
-    if (this.lock.takenFrom !== null) {
+    const wasLockAbandoned = this.lock.takenFrom !== null;
+    if (wasLockAbandoned) {
       say('  the previous launcher was killed: waiting for its nodes to exit');
       resumeLeftovers(dataDir);
     }
@@ -102,7 +103,7 @@ export class Launcher {
     const amqpUrl = await this.reserveLog(broker);
     // The broker took seconds to start, so another process may have taken a port since the first check.
     await this.requirePorts();
-    const kept = keepsId ? await prepareLog(dataDir, folders) : { id: null, isGone: false };
+    const keptLog = usesKeptId ? await prepareLog(dataDir, folders) : { id: null, isGone: false };
     const control = await Control.open(dataDir, () => this.nodes);
     this.control = control;
     const rlog = rlogFor(dataDir);
@@ -110,7 +111,7 @@ export class Launcher {
     const onHopeless = (error: LaunchError) => this.startFailed.abort(error);
     const surroundings = {
       broker: { amqpUrl, management: broker.management },
-      logId: kept.id,
+      logId: keptLog.id,
       controlUrl: control.url,
     };
     this.nodes = plans.map((plan) => {
@@ -120,9 +121,9 @@ export class Launcher {
     const present = this.nodes.filter(({ name }) => !absent.includes(name));
     for (const node of present) node.start();
     const nodes = await this.awaitNodes(present);
-    const keeping = memory ? null : this.keepLogId(kept.id);
+    const savingLogId = memory ? null : this.keepLogId(keptLog.id);
     // If the master is not ready, the greeting does not wait for it. The id is then saved in the background.
-    if (nodes[0].notReady === null) await keeping;
+    if (nodes[0].notReady === null) await savingLogId;
     const facts = {
       nodes,
       logName,
@@ -132,7 +133,7 @@ export class Launcher {
       rlog,
     };
     const places = { dataDir: memory ? null : shownPath(dataDir), logsDir: shownPath(logsDir) };
-    say(renderGreeting({ ...facts, ...places, broker, goneLog: kept.isGone ? kept.id : null }));
+    say(renderGreeting({ ...facts, ...places, broker, goneLog: keptLog.isGone ? keptLog.id : null }));
   }
 
   /** Starts every node that is down, including those that are waiting for an automatic restart. */

@@ -63,11 +63,16 @@ function replacementIn({ line, text }: Line): [number, Replacement] {
     return refuse('has a message that is no string: write JSON as a string, as tojson does');
   if (Buffer.byteLength(message) > ENTRY_BYTES_LIMIT)
     return refuse(`has a message that is too long: at most ${ENTRY_BYTES_LIMIT} bytes are allowed`);
-  if (headers !== null && (headersFault(headers) ?? headersFault({ ...headers, [ERASED_HEADER]: 'true' })) !== null)
+  if (headers !== null && !areValidHeaders(headers))
     return refuse(
       `has invalid headers: with ${ERASED_HEADER} they must be at most ${HEADERS_MAX} strings of ${HEADERS_BYTES_MAX} bytes in all, with lower-case names`,
     );
   return [seq, { line, id, message, headers: (headers ?? undefined) as Replacement['headers'] }];
+}
+
+/** Returns whether the headers are valid as given, and still valid once the erasure has added its own header. */
+function areValidHeaders(headers: unknown): boolean {
+  return headersFault(headers) === null && headersFault({ ...(headers as object), [ERASED_HEADER]: 'true' }) === null;
 }
 
 function objectIn(text: string): Record<string, unknown> | null {

@@ -62,12 +62,13 @@ export async function committedHeader(context: Context, retryMs: number, since?:
   const headerFor = async (query: NonNullable<RequestSpec['query']>): Promise<BackupHeader> => {
     for await (const header of nodes.stream(() => ({ path: '/backup', query, isForMaster: true }), headerIn, options))
       return header;
+    // This line is unreachable, because `headerIn` either yields or throws.
     throw new Error('a backup has a header');
   };
   // This read confirms that the master has a quorum. It also waits until appends that were acknowledged with
   // w=1 are committed.
   await nodes.json({ path: '/messages', query: { linearizable: true, limit: 1 }, isForMaster: true }, options);
-  const orElse = (kind: string, query: NonNullable<RequestSpec['query']>) => (error: unknown) => {
+  const fallBackOn = (kind: string, query: NonNullable<RequestSpec['query']>) => (error: unknown) => {
     if (error instanceof RefusedError && error.kind === kind) return headerFor(query);
     throw error;
   };
@@ -77,9 +78,9 @@ export async function committedHeader(context: Context, retryMs: number, since?:
   // - A master with a damaged snapshot (`lost`) cannot begin a full backup. The caller's incremental backup,
   //   if any, is requested instead, because it needs no snapshot.
   return headerFor({ linearizable: true, since: 'commit' })
-    .catch(orElse('invalid-request', { linearizable: true }))
-    .catch(orElse('invalid-request', {}))
-    .catch(orElse('lost', { linearizable: true, since }));
+    .catch(fallBackOn('invalid-request', { linearizable: true }))
+    .catch(fallBackOn('invalid-request', {}))
+    .catch(fallBackOn('lost', { linearizable: true, since }));
 }
 
 /**

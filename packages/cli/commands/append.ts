@@ -71,7 +71,7 @@ export const APPEND = defineCommand(PROGRAM, async ({ values, operands, rest }, 
   const fields = fieldsIn(values);
   checkEncoding([message, id, fields.type, ...Object.values(fields.headers ?? {})], context.host.environment);
   if (message !== undefined) return appendOne(message, id, { ...options, ...fields }, context);
-  return isBulk ? appendAll(fields, options, context) : appendLines(fields, options, context);
+  return isBulk ? appendAtomically(fields, options, context) : appendLines(fields, options, context);
 });
 
 async function appendOne(
@@ -135,8 +135,8 @@ function asStored(ids: readonly string[]): (error: unknown) => never {
   };
 }
 
-/** Appends all lines of standard input atomically (`--bulk`). */
-async function appendAll(fields: EntryFields, options: AppendOptions, context: Context): Promise<number> {
+/** Appends all lines of standard input as one unit (`--bulk`). */
+async function appendAtomically(fields: EntryFields, options: AppendOptions, context: Context): Promise<number> {
   const { host, log, output } = context;
   const unit = new PendingUnit();
   for await (const lines of messagesIn(bytesFrom('-', host), context))

@@ -159,19 +159,21 @@ function nullIfDenied(error: unknown): null {
  */
 async function show(name: string, { log, output }: Context): Promise<void> {
   const { position, message } = await storedConsumer(log, name);
+  // `message` comes from the last position entry. Without it, the input is taken from the list of consumers.
   const input = message === null ? await keptInput(log, name) : inputOfMessage(message);
   const start = input && (await inputStart(log, input, position));
-  const lag = input && start?.isLost === false ? await lagOf(log, input, start.from).catch(nullIfDenied) : null;
+  const isRetained = start?.isLost === false;
+  const lag = input && isRetained ? await lagOf(log, input, start.from).catch(nullIfDenied) : null;
   const waitingMs = lag && (lag.oldest === undefined ? 0 : Math.max(0, Date.now() - Date.parse(lag.oldest)));
   const trimmed = start?.isLost ?? null;
-  const stored = input && storedForm(input);
+  const shownInput = input && storedForm(input);
   const unknownLagText = trimmed ? 'trimmed' : '?';
   const lagText = lag === null ? unknownLagText : `${lag.entries}${lag.isExact ? '' : '+'}`;
   await output.table(
     {
       consumer: name,
       position,
-      input: stored,
+      input: shownInput,
       lag: lag?.entries ?? null,
       lagExact: lag?.isExact ?? false,
       trimmed,
@@ -182,7 +184,7 @@ async function show(name: string, { log, output }: Context): Promise<void> {
       [
         name,
         position,
-        stored === null ? '? (its last entry was trimmed)' : inputText(stored),
+        shownInput === null ? '? (its last entry was trimmed)' : inputText(shownInput),
         lagText,
         ageText(waitingMs),
       ],
@@ -204,7 +206,8 @@ function inputText(input: ConsumerInput): string {
 async function rewindTo(asked: Target | Date, name: string, isSure: boolean, context: Context): Promise<void> {
   const { log, output } = context;
   const target = await resolveTarget(log, name, asked);
-  if (typeof target === 'object') {
+  const hasNothingToRepeat = typeof target === 'object';
+  if (hasNothingToRepeat) {
     const { idleAt } = target;
     notify(context, `there is nothing to repeat: ${name} has had no input after entry ${idleAt}`);
     const unchanged = { consumer: name, position: idleAt, previous: idleAt };

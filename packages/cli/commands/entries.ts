@@ -129,13 +129,13 @@ Examples:
 function cellsOf(entry: Entry, isTerminal: boolean): (string | number)[] {
   const { seq, stream, version, type } = entry;
   const message = withBackslashesEscaped(entry.message);
-  const marks = isErased(entry) ? ['erased'] : [];
+  const erasedMark = isErased(entry) ? 'erased' : '';
   const writer = writerOf(entry);
-  if (stream === undefined && type === undefined && writer === undefined && marks.length === 0) return [seq, message];
+  if (stream === undefined && type === undefined && writer === undefined && erasedMark === '') return [seq, message];
   // In a pipe, the "erased" column stays empty if necessary, so that the writer's column does not move.
-  const further = writer === undefined ? marks : [marks.join(), writer];
-  if (!isTerminal) return [seq, message, stream ?? '', version ?? '', type ?? '', ...further];
-  const labels = [stream && `${stream}#${version}`, type, ...marks, writer && `by ${writer}`].filter(Boolean);
+  const lastColumns = writer === undefined ? [erasedMark].filter(Boolean) : [erasedMark, writer];
+  if (!isTerminal) return [seq, message, stream ?? '', version ?? '', type ?? '', ...lastColumns];
+  const labels = [stream && `${stream}#${version}`, type, erasedMark, writer && `by ${writer}`].filter(Boolean);
   return [seq, `[${labels.join(' ')}]`, message];
 }
 
@@ -160,11 +160,15 @@ async function explainGaps(selection: Selection, count: number, context: Context
     const { version, firstVersion } = await log.streamInfo(stream);
     if (version === 0) notify(context, `there is no stream "${stream}"; rlog streams lists those that exist`);
     else if (firstVersion > version) notify(context, `all entries of the stream "${stream}" were trimmed`);
-  } else if ((from ?? fromTime) === undefined && isFiltering({ ...selection, positions: true })) {
-    // The read had no start and searched with a filter. `--no-positions` alone does not count as a search.
+  } else if ((from ?? fromTime) === undefined && isSearch(selection)) {
     const { first = 1 } = await log.health();
     if (first > 1) notify(context, `the entries before ${first} were trimmed, and not searched`);
   }
+}
+
+/** Returns whether the selection has a filter other than `--no-positions`. */
+function isSearch(selection: Selection): boolean {
+  return isFiltering({ ...selection, positions: true });
 }
 
 /** Prints the entries until they end or standard output is closed, and returns their number. */

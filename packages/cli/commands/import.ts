@@ -35,12 +35,10 @@ import { logArgsIn, rerunAdvice } from '../rerun';
  */
 const NAMES_MAX = 100;
 
-/**
- * Counts the entries that were left out on request: `omitted` for the bookkeeping of consumers, and `skipped`
- * for the entries of skipped streams.
- */
+/** The numbers of entries that were left out on request. */
 interface LeftOut {
-  omitted: number;
+  bookkeeping: number;
+  /** The entries of skipped streams. */
   skipped: number;
 }
 
@@ -55,7 +53,7 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
   };
   const ended = new AbortController();
   const input = bytesFrom(path, context.host, ended.signal);
-  const leftOut: LeftOut = { omitted: 0, skipped: 0 };
+  const leftOut: LeftOut = { bookkeeping: 0, skipped: 0 };
   let units = mapping === null ? exportedUnitsIn(input, values, context) : eventsIn(input, mapping, values, context);
   if (values['--skip-stream'] !== null || values['--invalid-streams'] === 'skip')
     units = without(
@@ -68,7 +66,7 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
   // omitted, which also makes the consumers start over.
   if (values['--drop-positions'])
     units = values['--renumber']
-      ? without(units, isOfConsumer, () => (leftOut.omitted += 1))
+      ? without(units, isOfConsumer, () => (leftOut.bookkeeping += 1))
       : withConditionalPositions(units, context.connect(context.urls, context.bulkRetryMs), ended.signal);
   const produced = await produce(units, context, {
     options: given({ w: values['--w'] }),
@@ -82,11 +80,11 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
 
 function report(
   { entries, repeated, last }: Produced,
-  { omitted, skipped }: LeftOut,
+  { bookkeeping, skipped }: LeftOut,
   { host, output }: Context,
 ): Promise<void> {
   if (skipped > 0) host.printToStderr(`Omitted ${entryCount(skipped)} of skipped streams.`);
-  if (omitted > 0) host.printToStderr(`Omitted ${entryCount(omitted)} of consumers, which start over.`);
+  if (bookkeeping > 0) host.printToStderr(`Omitted ${entryCount(bookkeeping)} of consumers, which start over.`);
   else if (entries + skipped === 0) host.printToStderr('The input has no entries.');
   // The terminal and JSON forms of the result include the number of repeated entries, but the row for a pipe
   // does not.
@@ -106,15 +104,14 @@ function report(
  * stream that it renames or skips.
  */
 function streamsBy(values: ImportValues, host: Context['host']): StreamOf {
-  const named = new Set<string>();
+  const reported = new Set<string>();
   return (name, line) => {
     const stream = importedStream(name, values);
     const isKept = stream === name && stream !== SKIPPED;
-    if (stream === null || isKept || named.has(name) || named.size > NAMES_MAX) return stream;
+    if (stream === null || isKept || reported.has(name) || reported.size > NAMES_MAX) return stream;
+    reported.add(name);
     const change = `The stream ${inOneLine(quoted([name]))} is ${stream === SKIPPED ? 'skipped' : `renamed to ${stream}`}`;
-    host.printToStderr(
-      `${named.add(name).size > NAMES_MAX ? 'Further streams are changed' : change}, first on line ${line}.`,
-    );
+    host.printToStderr(`${reported.size > NAMES_MAX ? 'Further streams are changed' : change}, first on line ${line}.`);
     return stream;
   };
 }
@@ -139,7 +136,7 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
   let isFirst = true;
   let lastSeq = 0;
   let hasGap = false;
-  const named = new Set<string>();
+  const reported = new Set<string>();
   return mapBatches(jsonValuesIn(input), (value) => {
     const exported = exportedEntryIn(value, changes, isFirst);
     const { seq = 1, part, dropped } = exported;
@@ -159,8 +156,9 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
     lastSeq = seq;
     for (const member of dropped) {
       const name = inOneLine(quoted([member]));
-      if (named.has(name) || named.size > NAMES_MAX) continue;
-      const what = named.add(name).size > NAMES_MAX ? 'Further members are' : `The member ${name} is`;
+      if (reported.has(name) || reported.size > NAMES_MAX) continue;
+      reported.add(name);
+      const what = reported.size > NAMES_MAX ? 'Further members are' : `The member ${name} is`;
       host.printToStderr(`${what} not stored, first on line ${value.line}.`);
     }
     return exported;

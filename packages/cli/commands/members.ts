@@ -50,22 +50,22 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   },
   add: async (node, context) => {
     const { log, output, host } = context;
-    const member = await new Waits(context).changed(log.call<Member>('POST', '/members', { id: named(node) }));
-    await output.row(member, [named(node), 'is a member'], `${capitalLabel(named(node))} is a member.`);
+    const member = await new Waits(context).changed(log.call<Member>('POST', '/members', { id: required(node) }));
+    await output.row(member, [required(node), 'is a member'], `${capitalLabel(required(node))} is a member.`);
     if (member.lastSeenMs === null)
       host.printToStderr(
-        `The master has had no heartbeat from ${nodeLabel(named(node))} yet. Until it runs, appends with w=all wait for it.`,
+        `The master has had no heartbeat from ${nodeLabel(required(node))} yet. Until it runs, appends with w=all wait for it.`,
       );
   },
   remove: async (node, context, isSure) => {
     const { log, output } = context;
-    const loss = `This removes ${nodeLabel(named(node))}: its queue is deleted, and it no longer counts toward a quorum.`;
-    if (!isSure) await confirmChange(loss, named(node), context);
-    await new Waits(context).changed(log.call('DELETE', `/members/${encodeURIComponent(named(node))}`));
+    const loss = `This removes ${nodeLabel(required(node))}: its queue is deleted, and it no longer counts toward a quorum.`;
+    if (!isSure) await confirmChange(loss, required(node), context);
+    await new Waits(context).changed(log.call('DELETE', `/members/${encodeURIComponent(required(node))}`));
     await output.row(
       { id: node, removed: true },
-      [named(node), 'is no member any more'],
-      `${capitalLabel(named(node))} was removed.`,
+      [required(node), 'is no member any more'],
+      `${capitalLabel(required(node))} was removed.`,
     );
   },
   transfer: async (node, { log, output }) => {
@@ -77,7 +77,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     );
   },
   'what-if': async (nodes, { log, output }) => {
-    const found = await log.call<WhatIf>('GET', `/members/what-if?lose=${encodeURIComponent(named(nodes))}`);
+    const found = await log.call<WhatIf>('GET', `/members/what-if?lose=${encodeURIComponent(required(nodes))}`);
     const { canElect, canCommit, writable, atRisk, why } = found;
     const lost = atRisk === null ? 'none' : `${atRisk.count}, from ${atRisk.from} to ${atRisk.to}`;
     const verdicts = { 'can elect a master': canElect, 'can commit': canCommit, 'accepts appends': writable };
@@ -101,7 +101,7 @@ export const MEMBERS = defineCommand(
   WORDS,
 );
 
-function named(node: string | undefined): string {
+function required(node: string | undefined): string {
   if (node === undefined) throw new WrongUse('the name of a node is needed');
   return node;
 }

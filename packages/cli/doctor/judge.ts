@@ -88,13 +88,13 @@ const CHECKS: readonly (readonly [Check, Problems, (nodes: readonly AnsweringNod
 export function judge(nodes: readonly Examined[]): readonly Finding[] {
   const silent = nodes.filter(({ health }) => health === null);
   const answering = nodes.filter((node): node is AnsweringNode => node.health !== null);
-  const reached: Finding[] = silent.map(({ name, url, trouble, denial }) => {
+  const reachability: Finding[] = silent.map(({ name, url, trouble, denial }) => {
     // An unreachable node's `trouble` already contains its URL.
     const troubleNamesNode = name === url && denial === undefined;
     return { check: 'nodes', result: 'fault', says: troubleNamesNode ? `${trouble}.` : `${name}: ${trouble}.` };
   });
-  if (silent.length === 0) reached.push({ check: 'nodes', result: 'ok', says: `${nodes.length} answer.` });
-  if (answering.length === 0) return reached;
+  if (silent.length === 0) reachability.push({ check: 'nodes', result: 'ok', says: `${nodes.length} answer.` });
+  if (answering.length === 0) return reachability;
   const subject = silent.length === 0 ? ALL : ANSWERING;
   const found = CHECKS.flatMap(([check, problemsOf, okText]): Finding[] => {
     const bad = [...problemsOf(answering, silent)].map(([result, says]) => ({ check, result, says }));
@@ -102,7 +102,7 @@ export function judge(nodes: readonly Examined[]): readonly Finding[] {
   });
   const hint = upgradeHint(nodes);
   if (hint !== null) found.push({ check: 'version', result: 'ok', says: hint });
-  return [...reached, ...found];
+  return [...reachability, ...found];
 }
 
 /**
@@ -145,9 +145,9 @@ function* stateProblems(nodes: readonly AnsweringNode[], silent: readonly Examin
   for (const { name, health } of nodes) yield* nodeWarnings(name, health, 'state');
   for (const { name, health } of masters) {
     const { status, waitingFor, unsurvivable, secondaries = [] } = health;
-    const isOpen = status === 'ok' || status === 'degraded' || status === 'standby';
+    const isWorking = status === 'ok' || status === 'degraded' || status === 'standby';
     const cause = waitingFor === undefined ? '' : `: it waits for ${waitingFor}`;
-    if (!isOpen) yield ['fault', `${name} is ${status}${cause}. ${health.reason ?? ''}`.trimEnd()];
+    if (!isWorking) yield ['fault', `${name} is ${status}${cause}. ${health.reason ?? ''}`.trimEnd()];
     for (const { id, status: state } of secondaries)
       if (state !== 'Healthy') yield ['warning', `${capitalLabel(id)} is ${state}.`];
     if (unsurvivable !== undefined) yield ['warning', unsurvivable.detail];

@@ -35,27 +35,29 @@ export async function* eventTextsIn(input: Bytes, { keepArrays, warn }: Framing)
   const chunks = asUtf8(input);
   const reader = new Reader(chunks);
   const start = keepArrays ? 'rows' : await startOf(reader);
-  let isWarned = start === 'rows';
+  // Input that begins with rows needs no warning.
+  let mayWarn = start !== 'rows';
   const warnOnce = (text: string): void => {
-    if (!isWarned) warn(text);
-    isWarned = true;
+    if (mayWarn) warn(text);
+    mayWarn = false;
   };
-  function* checked(events: Iterable<EventText>): Generator<EventText> {
+  function* withArrayWarning(events: Iterable<EventText>): Generator<EventText> {
     for (const event of events) {
-      if (start === 'other' && reader.hasTaken && /^\s*\[\s*\{/.test(event.text))
+      if (start === 'no-array' && reader.hasLineEvents && /^\s*\[\s*\{/.test(event.text))
         warnOnce(`The array on line ${event.line} is stored as one event, like the lines before it.`);
       yield event;
     }
   }
   try {
     while (start !== 'list') {
-      yield checked(reader.takeLines());
+      yield withArrayWarning(reader.takeLines());
       if (!reader.isByLines || reader.isEnded) break;
       await reader.readMore();
     }
-    const splitter = new Splitter(start === 'rows' || reader.hasTaken, reader.line);
+    const arraysAreRows = start === 'rows' || reader.hasLineEvents;
+    const splitter = new Splitter(arraysAreRows, reader.line);
     do {
-      yield checked(splitter.split(reader.take(reader.held.length)));
+      yield withArrayWarning(splitter.split(reader.take(reader.held.length)));
       if (splitter.hasList && splitter.topValues > 1)
         warnOnce(
           'The input has several values, and each element of an array is one event. --keep-arrays stores each array whole.',
@@ -72,7 +74,7 @@ export async function* eventTextsIn(input: Bytes, { keepArrays, warn }: Framing)
  * stay in the reader. The function reads no further than it needs to, so that a list of objects is stored
  * while it arrives.
  */
-async function startOf(reader: Reader): Promise<'list' | 'rows' | 'other'> {
+async function startOf(reader: Reader): Promise<'list' | 'rows' | 'no-array'> {
   const probe = new Splitter();
   let size = 0;
   let hasObjects = false;
@@ -83,7 +85,7 @@ async function startOf(reader: Reader): Promise<'list' | 'rows' | 'other'> {
   try {
     while (size <= HELD_BYTES_MAX && isUndecided() && (await reader.readMore())) {
       for (const { text } of probe.split(reader.held.subarray(size))) {
-        if (!probe.hasList) return 'other';
+        if (!probe.hasList) return 'no-array';
         if (text.startsWith('{')) hasObjects = true;
         else hasOthers = true;
       }
@@ -93,7 +95,7 @@ async function startOf(reader: Reader): Promise<'list' | 'rows' | 'other'> {
     // The real split meets the same error, and throws it after it has yielded the events before it.
     if (!(error instanceof InputError)) throw error;
   }
-  if (!probe.hasList) return 'other';
+  if (!probe.hasList) return 'no-array';
   return hasOthers && probe.topValues > 1 ? 'rows' : 'list';
 }
 
@@ -106,7 +108,7 @@ class Reader {
   /** Whether each line so far was blank or held one JSON value. */
   isByLines = true;
   /** Whether some line has been taken as an event. */
-  hasTaken = false;
+  hasLineEvents = false;
   private readonly pending = new PendingText(Number.POSITIVE_INFINITY);
 
   constructor(private readonly chunks: AsyncIterator<Uint8Array>) {}
@@ -141,7 +143,7 @@ class Reader {
       if (!this.isByLines) return;
       this.take(end + 1);
       this.line += 1;
-      this.hasTaken ||= !isBlank;
+      this.hasLineEvents ||= !isBlank;
       if (!isBlank) yield { line, text, isChecked: true };
     }
   }

@@ -61,11 +61,12 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   const { position } = fields;
   // The exported position is hidden from `faultsOf`, because its value is not imported.
   if (position !== undefined) fields.position = undefined;
-  const named = fields.stream;
-  const mapped = typeof named === 'string' ? streamOf?.(named, line) : undefined;
+  const givenStream = fields.stream;
+  // This is null if the name is invalid, and undefined if there is no name to map or no `streamOf`.
+  const mappedStream = typeof givenStream === 'string' ? streamOf?.(givenStream, line) : undefined;
   // A placeholder hides the stream's name from `faultsOf`. An invalid name is reported later, because the
   // options that repair a name do not help if the input is not an export at all.
-  if (mapped !== undefined) fields.stream = 'valid';
+  if (mappedStream !== undefined) fields.stream = 'valid';
   const faults = faultsOf(fields);
   if (faults.length > 0) throw new InputError(line, `is not an exported entry: ${faults.join(', ')}`, suggestRaw());
   const duplicate = duplicateIn(text, fields);
@@ -74,25 +75,26 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
     const remedy = suggestRaw(`Add --drop-unknown to omit them. ${AS_EVENTS}`) ?? DROP_UNKNOWN;
     throw new InputError(line, `has members that an entry cannot keep: ${quoted(unknown)}`, remedy);
   }
-  if (mapped === null)
+  if (mappedStream === null)
     throw new InputError(
       line,
-      `has the stream ${quoted([String(named)])}, but a stream ${streamNameFault(String(named))}`,
+      `has the stream ${quoted([String(givenStream)])}, but a stream ${streamNameFault(String(givenStream))}`,
       STREAM_REMEDY,
     );
-  if (mapped !== undefined) fields.stream = mapped;
+  if (mappedStream !== undefined) fields.stream = mappedStream;
   const exported = fields as unknown as Entry & NewEntry;
   const { id, seq, stream, version, type, headers, message, part = SINGLE } = exported;
   if (stream !== undefined && stream !== SKIPPED && position !== undefined && !dropPositions) {
     const fault = `holds a position of the consumer "${stream}", which needs --drop-positions because seqs change`;
     throw new InputError(line, fault, DROP_POSITIONS);
   }
-  const before = stream === undefined || version === undefined ? exported.expectedVersion : version - 1;
-  const expectedVersion = renumber ? undefined : before;
+  const previousVersion = stream === undefined || version === undefined ? exported.expectedVersion : version - 1;
+  const expectedVersion = renumber ? undefined : previousVersion;
   // A position is reset to 0 instead of removed. Without a position the entry would count as input for
   // consumers, and the consumer's stream would become an ordinary stream.
-  const reset = stream === undefined || position === undefined ? undefined : 0;
-  const entry = { line, id, stream, type, headers, position: reset, message, expectedVersion };
+  const newPosition = stream === undefined || position === undefined ? undefined : 0;
+  const entry = { line, id, stream, type, headers, position: newPosition, message, expectedVersion };
+  // `looseStampIn` names `seq`, `epoch` and `ts` if only some of them are present.
   const dropped = unknown.concat(looseStampIn(fields));
   return { entry: entry satisfies EveryField<InputEntry>, seq: isOrdinal(seq) ? seq : undefined, part, dropped };
 }
@@ -130,6 +132,7 @@ function objectIn({ text, line }: Line, suggestRaw: (lead?: string, json?: strin
   try {
     value = parseBoundedJson(text);
   } catch (error) {
+    // A value beyond the parser's limits is not searched for event fields, so '' stands in for its text.
     throw new InputError(
       line,
       `is ${jsonFault(error)}`,

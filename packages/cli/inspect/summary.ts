@@ -9,11 +9,14 @@ import type { DamageFound } from '#storage/log-walk';
 const NAME_WIDTH = 14;
 
 export function summaryOf(found: Inspection): string {
+  const { identity } = found;
+  // Each force appends a reign to the identity. Without a force, the identity is just the log id.
+  const wasForced = identity?.includes('/') === true;
   return [
     line('folder', found.directory),
     ...stateLines(found),
     line('log', found.logId ?? 'none yet: the store is blank'),
-    ...(found.identity?.includes('/') === true ? [line('identity', found.identity)] : []),
+    ...(wasForced ? [line('identity', identity)] : []),
     line('log name', found.logName ?? 'not recorded'),
     line('store', `${found.storeId ?? 'unknown'}${found.node === null ? '' : ` of node ${found.node}`}`),
     line('log format', String(found.format)),
@@ -26,7 +29,7 @@ export function summaryOf(found: Inspection): string {
       'committed',
       `at least up to index ${found.commit.index} (${found.commit.index > found.lastIndex ? 'beyond the damage' : `seq ${found.commit.seq}`})`,
     ),
-    ...listLines(found),
+    ...configurationLines(found),
     ...epochLines(found),
     line('files', `${counted(found.segments, 'segment')}, ${counted(found.bytes, 'byte')}`),
     ...(found.checkpoint === null ? [] : [line('checkpoint', `of the records up to index ${found.checkpoint}`)]),
@@ -80,9 +83,9 @@ function hardStateOf({ promised: hardState }: Inspection): string {
   return `epoch ${epoch}${log === null ? '' : ` of log ${log}`}, ${vote}`;
 }
 
-function listLines({ list }: Inspection): string[] {
-  if (list === null) return [line('voters', 'the log has no configuration')];
-  const { index, voters, members, removed, forced } = list;
+function configurationLines({ list: configuration }: Inspection): string[] {
+  if (configuration === null) return [line('voters', 'the log has no configuration')];
+  const { index, voters, members, removed, forced } = configuration;
   return [
     line('voters', `${namesOf(voters.map(voterOf))} (record ${index}${forced ? ', forced by an operator' : ''})`),
     line('members', namesOf(members)),
