@@ -46,8 +46,8 @@ function followAddress(source: LabSource): void {
     void source.open(address);
   };
   addEventListener('hashchange', follow);
-  // "Next" and the user's acts change the lab, but not the URL. A link to the current fragment must therefore
-  // reopen it, although the browser fires no `hashchange`.
+  // A click on a link to the current fragment fires no `hashchange`. The link must still be reopened, because
+  // the button "Next" and the user's acts change the lab without changing the URL.
   addEventListener('click', ({ target }) => {
     if (target instanceof HTMLAnchorElement && target.getAttribute('href') === location.hash) follow();
   });

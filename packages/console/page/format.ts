@@ -16,6 +16,7 @@ export function rate(value: number): string {
 
 /** Formats a duration in a unit that suits it: `2.4 ms`, `350 ms`, `1.2 s`, `48 s`, `3 min`, `2 h`. */
 export function duration(ms: number): string {
+  // Each limit is the value from which rounding would give 10 ms, 1,000 ms, 10 s, 120 s or 120 min.
   if (ms < 9.95) return `${ONE_PLACE.format(Math.max(0, ms))} ms`;
   if (ms < 999.5) return `${WHOLE.format(ms)} ms`;
   const s = ms / 1000;

@@ -9,7 +9,7 @@ export const NODES_MAX = 9;
 export const SIZES: readonly number[] = Array.from({ length: NODES_MAX }, (_, at) => at + 1);
 
 /**
- * The time that "Delay" adds to a message, in simulated milliseconds. It lets gap repair overtake the
- * message.
+ * The time that the button "Delay" adds to a message, in simulated milliseconds. It is long enough for a
+ * secondary to notice that a delayed batch is missing, and to fetch its records before the batch arrives.
  */
 export const DELAY_MS = 1_000;

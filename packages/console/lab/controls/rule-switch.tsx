@@ -1,5 +1,7 @@
 /**
- * Renders the switch that replays the current step with or without the scene's rule, and a code tour link.
+ * Renders the switch "Without this rule", and a link to the rule in the code tour. A scene can teach a rule
+ * of the protocol (../cluster/rules.ts). The switch replays the scene's current step with or without that
+ * rule.
  */
 import codeTour from 'virtual:code-tour';
 import { useEffect, useState } from 'preact/hooks';
@@ -17,7 +19,8 @@ export function RuleSwitch({ rule: { id, name, statement, removal, isRemoved }, 
   useEffect(() => setOn(isRemoved), [isRemoved]);
   const flip = (): void => {
     setOn(!isOn);
-    // "Next" does not change the URL, so the URL may already equal `other`. Assigning it would fire no event.
+    // The URL may already equal `other`, because the button "Next" changes the step without changing the URL.
+    // Assigning the same fragment would fire no `hashchange`.
     if (location.hash === other) dispatchEvent(new HashChangeEvent('hashchange'));
     else location.hash = other;
   };

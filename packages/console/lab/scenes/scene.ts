@@ -35,8 +35,8 @@ export interface SceneStep extends Claim {
   /** The factor by which the user's speed is multiplied during this step. The default is 1. */
   readonly pace?: number;
   /**
-   * Turns slow motion off. It is for a step whose many messages would take half a minute, although only their
-   * result matters.
+   * Turns slow motion off during this step. A step with many messages could otherwise take half a minute of
+   * real time.
    */
   readonly skipsSlowMotion?: true;
 }
@@ -122,6 +122,7 @@ export class ScenePlay {
 
   /**
    * Performs the steps in order. After the last step or a stuck one, the cluster keeps running without acts.
+   * Each `yield` lets the cluster run until the yielded time.
    */
   *course(): Course {
     for (const at of this.scene.steps.keys()) {

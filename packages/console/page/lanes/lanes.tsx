@@ -1,7 +1,8 @@
 /**
  * Shows the "Entries" panel. Each node has a *lane*, a row of cells on a common axis of seqs, and each *cell*
  * shows what the node holds at one seq. The lanes are painted on a canvas, which takes pointer and keyboard
- * input. An inspector describes the selected cell, and a table repeats the positions as text.
+ * input. The *stage* (stage.ts) scrolls, zooms and repaints that canvas. An inspector describes the selected
+ * cell, and a table repeats the positions as text.
  */
 import { effect } from '@preact/signals';
 import { useLayoutEffect, useRef } from 'preact/hooks';

@@ -23,7 +23,7 @@ const TEXT_WIDTH_MIN = 34;
  * message.
  */
 const BOTH_WIDTH_MIN = 50;
-/** From this width on, a cell has text. The narrowest such cells show only the epoch. */
+/** From this width on, a cell that is too narrow for its message shows its epoch. */
 const EPOCH_WIDTH_MIN = 22;
 /** The width of the slash at the right end of a cell that differs from the master's. */
 const SLASH_WIDTH = 15;
@@ -51,6 +51,7 @@ export type Palette = Readonly<Record<(typeof COLOUR_NAMES)[number], string>>;
 export interface Row extends Lane {
   /** Whether the node is silent, so that the row shows its last known positions. Such a row is faded. */
   readonly isSilent: boolean;
+  /** The newest epoch in the node's log if that epoch has no entry yet. Only the lab sets this field. */
   readonly emptyEpoch?: number | null;
 }
 

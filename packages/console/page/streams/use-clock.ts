@@ -6,7 +6,7 @@ import { useEffect, useState } from 'preact/hooks';
 
 const REFRESH_MS = 1_000;
 
-/** Returns a counter that grows every `REFRESH_MS`, for use in the `revision` of a read. */
+/** Returns a counter that grows every `REFRESH_MS`. As the `revision` of `useRead`, it repeats the read. */
 export function useClock(): number {
   const [revision, setRevision] = useState(0);
   useEffect(() => {

@@ -80,6 +80,8 @@ function Verdict({ holds, yes, no }: { readonly holds: boolean; readonly yes: st
 function useAnswer(lost: readonly string[]): Answer | string | null {
   const { source } = useConsole();
   const [answer, setAnswer] = useState<Answer | string | null>(null);
+  // `lost` is a new array at every render. The effect depends on its JSON text, so that polling restarts only
+  // when the nodes change.
   const question = JSON.stringify(lost);
   useEffect(() => {
     const asked = JSON.parse(question) as readonly string[];
