@@ -49,8 +49,9 @@ export class Appender {
         body: bodyOf(request, timeoutMs),
         signal,
       });
-      const isFinal = isHeld || timeoutMs === request.timeoutMs || !isConcernTimeout(answer);
-      const last = isFinal ? answer : await this.pollReplication(answer, request, { elapsedMs, signal, onProgress });
+      const isTimeoutShortened = timeoutMs !== request.timeoutMs;
+      const mustPoll = isTimeoutShortened && isConcernTimeout(answer);
+      const last = mustPoll ? await this.pollReplication(answer, request, { elapsedMs, signal, onProgress }) : answer;
       return outcomeOf(request, last, elapsedMs());
     } catch (error) {
       return unanswered(error, signal, elapsedMs());

@@ -35,7 +35,10 @@ export function clusterView(known: KnownState, nowMs: number): ClusterView {
   const ageOf = (ms: number) => Math.max(0, nowMs - localTime(ms, leading));
   const names = namesOf(known, live, master);
   const setup = master?.setup ?? live.find(({ report }) => report.setup !== undefined)?.report.setup;
-  const waiting = appendsAmong(master?.waiting ?? []);
+  // A client may send copies of a request, so several requests can wait for one entry.
+  const requests = master?.waiting ?? [];
+  const waiting = appendsAmong(requests);
+  const copies = requests.length - waiting.length;
   return {
     atMs: nowMs,
     log: master?.log ?? live.find(({ report }) => report.log !== null)?.report.log ?? null,
@@ -48,10 +51,8 @@ export function clusterView(known: KnownState, nowMs: number): ClusterView {
     closed: (leading ?? masters[0])?.report.closed ?? (leading === null ? NO_MASTER : null),
     exposure: master === null ? null : exposureOf(master, ageOf),
     waiting: waiting.map((wait) => ({ ...wait, sinceMs: localTime(wait.sinceMs, leading) })),
-    // Older releases lack `waitingEntries`, and count requests instead of entries. Their count is reduced by
-    // the duplicates that `appendsAmong` has found among the listed requests.
-    waitingCount:
-      master === null ? 0 : (master.waitingEntries ?? master.waitingCount - master.waiting.length + waiting.length),
+    // Older releases lack `waitingEntries`, so their count of requests is used, without the known copies.
+    waitingCount: master === null ? 0 : (master.waitingEntries ?? master.waitingCount - copies),
     answered: master?.answered ?? [],
     servedBy: known.from,
     defaultW: (master ?? lastMaster(known))?.defaultW ?? null,
@@ -82,8 +83,9 @@ function localTime(ms: number, node: Live | null): number {
 function heardMaster(live: readonly Live[], { nodes }: KnownState): string | null {
   const followed = live.filter(({ report }) => report.leader !== null).sort((a, b) => b.report.epoch - a.report.epoch);
   const heard = followed[0]?.report.leader?.node ?? null;
-  const isLost = heard !== null && heard in nodes && nodes[heard]?.isLost !== false;
-  return isLost ? null : heard;
+  if (heard === null || !(heard in nodes)) return heard;
+  const isReadable = nodes[heard]?.isLost === false;
+  return isReadable ? heard : null;
 }
 
 /**
@@ -101,6 +103,7 @@ function namesOf(known: KnownState, live: readonly Live[], master: MasterReport 
 /** Returns the master's exposure, with the time of the oldest uncommitted entry converted to an age. */
 function exposureOf({ exposure }: MasterReport, ageOf: (ms: number) => number): ClusterView['exposure'] {
   const { masterOnly, belowMajority, oldestMs } = exposure;
+  // Without a time, either all entries are committed (age 0), or the age is unknown (null).
   if (oldestMs === null) return { masterOnly, belowMajority, oldestMs: belowMajority === 0 ? 0 : null };
   return { masterOnly, belowMajority, oldestMs: ageOf(oldestMs) };
 }
@@ -119,41 +122,41 @@ function nodeView(id: string, { known, leading, ageOf }: NodeContext): NodeView 
   // A new master can only guess about a member that it has never heard from, so `heard` is null for such a
   // member.
   const heard = member?.heardMs === null ? null : member;
-  const report = node?.report ?? null;
-  const own = node?.isLost === false ? report : null;
+  const lastReport = node?.report ?? null;
+  const liveReport = node?.isLost === false ? lastReport : null;
   const launched = known.launched.find((each) => each.id === id);
-  const secondary = own?.role === 'secondary' ? own : null;
+  const secondary = liveReport?.role === 'secondary' ? liveReport : null;
   const isPaused = launched?.state === 'paused';
   // A paused process cannot report, but it keeps its faults.
-  const keptFaults = isPaused && report?.role === 'secondary' ? report.faults : null;
+  const keptFaults = isPaused && lastReport?.role === 'secondary' ? lastReport.faults : null;
   return {
     id,
     // While a master leads, an unreadable node is shown as a secondary, even if it last reported as a master.
-    role: (master === null ? report : own)?.role ?? 'secondary',
-    state: own === null && launched?.state === 'stopped' ? 'stopped' : stateOf(own, member),
-    holdsLock: own?.role === 'master' && own.holdsLock,
+    role: (master === null ? lastReport : liveReport)?.role ?? 'secondary',
+    state: liveReport === null && launched?.state === 'stopped' ? 'stopped' : stateOf(liveReport, member),
+    holdsLock: liveReport?.role === 'master' && liveReport.holdsLock,
     isVoter: (master ?? lastMaster(known))?.voters.includes(id) === true && heard?.isVoter !== false,
-    epoch: report?.epoch ?? 0,
-    first: report?.first ?? 1,
-    applied: own?.applied ?? heard?.acked ?? report?.applied ?? 0,
-    hasReported: report !== null,
+    epoch: lastReport?.epoch ?? 0,
+    first: lastReport?.first ?? 1,
+    applied: liveReport?.applied ?? heard?.acked ?? lastReport?.applied ?? 0,
+    hasReported: lastReport !== null,
     acked: heard?.acked ?? undefined,
-    commit: report?.commit ?? 0,
+    commit: lastReport?.commit ?? 0,
     buffered: secondary?.buffered ?? [],
-    truncated: report?.cut ?? null,
+    truncated: lastReport?.cut ?? null,
     isCatchingUp: secondary?.isCatchingUp ?? false,
     queue: member?.queue ?? null,
     lastSeenMs: heard === null || heard.heardMs === null ? null : ageOf(heard.heardMs),
-    foreignLog: foreignLogOf(id, own, master),
+    foreignLog: foreignLogOf(id, liveReport, master),
     differsAt: member?.differsAt ?? secondary?.differsAt ?? null,
     duplicates: secondary?.duplicates,
     faults: secondary?.faults ?? keptFaults,
     canStop: launched !== undefined && id !== known.from,
     isPaused,
-    trouble: own?.trouble ?? null,
-    httpUrl: report?.httpUrl ?? member?.httpUrl ?? null,
-    setup: report?.setup,
-    storage: own?.storage,
+    trouble: liveReport?.trouble ?? null,
+    httpUrl: lastReport?.httpUrl ?? member?.httpUrl ?? null,
+    setup: lastReport?.setup,
+    storage: liveReport?.storage,
   };
 }
 

@@ -2,8 +2,10 @@
  * Subscribes a tab to the cluster's state while the tab is visible. The link uses the `StateHub` in the
  * browser's SharedWorker. If there is no such worker, the tab runs a hub of its own.
  */
-import { type Port, StateHub } from './state-hub';
+import { type Port, StateHub, type Subscription } from './state-hub';
 import type { StateUpdate } from './state-stream';
+
+const UNSUBSCRIBE: Subscription = null;
 
 interface LinkOptions {
   readonly baseUrl: string;
@@ -42,14 +44,14 @@ export class StateLink {
   close(): void {
     for (const [target, type] of VISIBILITY_EVENTS) target().removeEventListener(type, this.syncSubscription);
     this.isOpen = false;
-    this.port.postMessage(null);
+    this.port.postMessage(UNSUBSCRIBE);
   }
 
   /** Subscribes or unsubscribes, according to the tab's visibility. */
   private readonly syncSubscription = (event?: Event): void => {
     const { baseUrl } = this.options;
     const isVisible = document.visibilityState === 'visible' && event?.type !== 'pagehide';
-    this.port.postMessage(isVisible ? { baseUrl, token: this.token } : null);
+    this.port.postMessage(isVisible ? { baseUrl, token: this.token } : UNSUBSCRIBE);
     if (!isVisible) this.options.onHidden();
   };
 

@@ -11,11 +11,11 @@ export async function* matchesByReading(
   query: ReadQuery,
   filter: EntryFilter,
 ): AsyncIterable<Entry | ScanEnd> {
-  const step = query.order === 'desc' ? -1 : 1;
+  const isDescending = query.order === 'desc';
   let scanned = 0;
   let found = 0;
   let size = 0;
-  let older = 0;
+  let entriesBefore = 0;
   for await (const entry of reader.read({ ...query, limit: ENTRIES_MAX })) {
     if (isMatch(entry, filter)) {
       found += 1;
@@ -23,15 +23,15 @@ export async function* matchesByReading(
     }
     scanned += 1;
     size += entry.message.length;
-    // `older` counts the entries of the log or stream before this entry. If a descending read ends while
-    // `older` is above 0, those entries were trimmed.
-    older = (query.stream === undefined ? entry.seq : (entry.version ?? 1)) - 1;
-    if (step < 0 && older === 0) break;
+    const ordinal = query.stream === undefined ? entry.seq : (entry.version ?? 1);
+    entriesBefore = ordinal - 1;
+    if (isDescending && entriesBefore === 0) break;
     if (found < query.limit && scanned < ENTRIES_MAX && size < SIZE_MAX) continue;
-    yield { next: entry.seq + step };
+    yield { next: isDescending ? entry.seq - 1 : entry.seq + 1 };
     return;
   }
-  yield { next: step < 0 && older > 0 ? 'trimmed' : 'none' };
+  // If a descending read ends without reaching the first entry of the log or stream, the rest was trimmed.
+  yield { next: isDescending && entriesBefore > 0 ? 'trimmed' : 'none' };
 }
 
 function isMatch(entry: Entry, { prefix, type, header, positions }: EntryFilter): boolean {
@@ -39,5 +39,7 @@ function isMatch(entry: Entry, { prefix, type, header, positions }: EntryFilter)
   if (type !== undefined && entry.type !== type) return false;
   if (header !== undefined && !Object.entries(entry.headers ?? {}).some((pair) => pair.join(':') === header))
     return false;
-  return positions !== false || (entry.position === undefined && entry.type !== 'rlog.fence');
+  const isBookkeeping = entry.position !== undefined || entry.type === 'rlog.fence';
+  const hidesBookkeeping = positions === false;
+  return !(isBookkeeping && hidesBookkeeping);
 }

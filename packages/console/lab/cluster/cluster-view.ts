@@ -4,6 +4,7 @@ import { type AnsweredAppends, type Closed, type ClusterView, WAITING_SHOWN_MAX 
 import { appendsAmong } from '#console/model/waiting';
 import { exposure } from '#master/core/members/exposure';
 import { logIdOf } from '#protocol/identity';
+import type { LogRecord } from '#protocol/record';
 import { topologyOf } from '#protocol/topology';
 import type { MasterProcess } from '#simulator/model/master-process';
 import type { World } from '#simulator/model/world';
@@ -21,8 +22,9 @@ export interface Shown extends Pick<NodeContext, 'faultsOf' | 'canAct' | 'isUngu
 export function clusterView(shown: Shown): ClusterView {
   const { world, answered } = shown;
   const master = foremostMaster(world);
-  const view = master?.machine.view ?? null;
-  const outline = view?.outline ?? [...world.processes.values()][0]?.shown.outline;
+  const masterCore = master?.machine.view ?? null;
+  const [anyProcess] = world.processes.values();
+  const outline = masterCore?.outline ?? anyProcess?.shown.outline;
   const voters = outline?.newestConfiguration().members?.voters ?? [];
   const context: NodeContext = {
     world,
@@ -34,20 +36,20 @@ export function clusterView(shown: Shown): ClusterView {
   };
   const nodes = shown.nodes.map((id) => nodeView(id, context));
   const identity = outline?.identity ?? null;
-  const isLeading = view?.phaseName === 'leader';
+  const isLeading = masterCore?.phaseName === 'leader';
   return {
     atMs: world.now,
     log: identity === null ? null : logIdOf(identity),
     master: isLeading ? (master?.node ?? null) : null,
-    epoch: view?.epoch.epoch ?? Math.max(0, ...nodes.map(({ epoch }) => epoch)),
-    head: view?.head ?? Math.max(0, ...nodes.map(({ applied }) => applied)),
-    commit: view?.commit ?? Math.max(0, ...nodes.map(({ commit }) => commit)),
+    epoch: masterCore?.epoch.epoch ?? Math.max(0, ...nodes.map(({ epoch }) => epoch)),
+    head: masterCore?.head ?? Math.max(0, ...nodes.map(({ applied }) => applied)),
+    commit: masterCore?.commit ?? Math.max(0, ...nodes.map(({ commit }) => commit)),
     nodes,
-    quorum: view?.commitQuorum ?? null,
+    quorum: masterCore?.commitQuorum ?? null,
     closed: closedBy(master, world.now),
     exposure: master === null || !isLeading ? null : exposureOf(master, world.now),
     waiting: master === null ? [] : appendsAmong(waitingAt(master)),
-    waitingCount: view?.leadership?.clients.entryCount ?? 0,
+    waitingCount: masterCore?.leadership?.clients.entryCount ?? 0,
     answered,
     // These are the defaults that `npm start` sets with and without `--equal`.
     defaultW: world.options.isPromotable === true ? 'majority' : 'all',
@@ -78,15 +80,19 @@ function closedBy(master: MasterProcess | null, now: number): Closed | null {
 
 function exposureOf({ machine: { view }, disk }: MasterProcess, now: number): ClusterView['exposure'] {
   const { head, commit, members, voters } = view;
-  // Record indexes count from 1, so the record with index n is at array position n - 1.
-  const oldest = commit < head ? disk.durableRecords[(view.outline.indexOf(commit + 1) ?? 0) - 1] : undefined;
+  const oldest = commit < head ? recordAt(disk.durableRecords, view.outline.indexOf(commit + 1)) : undefined;
   const oldestMs = oldest === undefined ? 0 : now - takenAt(oldest);
   return exposure({ head, commit, acked: members.map((node) => view.ackedBy(node)), voters: voters.length, oldestMs });
 }
 
 function waitingAt({ machine: { view }, disk }: MasterProcess): ClusterView['waiting'] {
   return (view.leadership?.clients.longestWaiting(WAITING_SHOWN_MAX) ?? []).map(({ seq, id, w, acks }) => {
-    const record = disk.view[(view.outline.indexOf(seq) ?? 0) - 1];
+    const record = recordAt(disk.view, view.outline.indexOf(seq));
     return { seq, id, w, acks, sinceMs: record === undefined ? 0 : takenAt(record) };
   });
+}
+
+/** Returns the record with this log index, which counts from 1. */
+function recordAt(records: readonly LogRecord[], index: number | null): LogRecord | undefined {
+  return index === null ? undefined : records[index - 1];
 }

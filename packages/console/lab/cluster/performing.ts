@@ -100,7 +100,7 @@ function performOnDiskOrBroker(act: DiskOrBrokerAct, cluster: ClusterParts): voi
       return loseDisk(act.node, act.do, cluster);
     case 'stop broker':
       if (!world.broker.isUp) return undefined;
-      if (act.losesData) endGuarantee({ brokerData: true }, cluster);
+      if (act.losesData) giveUpIfSecondLogPossible({ brokerData: true }, cluster);
       return world.stopBroker(act.losesData);
     case 'start broker':
       return world.startBroker();
@@ -120,7 +120,8 @@ function stop(node: string, cluster: ClusterParts): void {
     if (process instanceof MasterProcess || process instanceof SecondaryProcess) process.dispatch({ type: 'shutdown' });
   });
   cluster.world.timeline.after(LEAVE_MS, () => {
-    if (process === cluster.world.processes.get(node)) kill(node, cluster);
+    const isSameProcess = process === cluster.world.processes.get(node);
+    if (isSameProcess) kill(node, cluster);
   });
 }
 
@@ -138,7 +139,7 @@ function transfer(to: string, world: World): void {
 function loseDisk(node: string, how: 'lose disk' | 'damage disk', cluster: ClusterParts): void {
   const { world, ledger, checker } = cluster;
   if (!mayLose(world, node)) ledger.giveUp(`${node} loses its disk`);
-  endGuarantee({ disks: [node] }, cluster);
+  giveUpIfSecondLogPossible({ disks: [node] }, cluster);
   kill(node, cluster);
   const disk = world.diskOf(node);
   if (how === 'lose disk') disk.wipe();
@@ -147,7 +148,7 @@ function loseDisk(node: string, how: 'lose disk' | 'damage disk', cluster: Clust
 }
 
 /** Ends the guarantee if these losses could let the blank nodes bootstrap a second log. */
-function endGuarantee(losses: Losses, { world, ledger }: ClusterParts): void {
+function giveUpIfSecondLogPossible(losses: Losses, { world, ledger }: ClusterParts): void {
   if (mayBootstrapBeside(world, losses)) ledger.giveUp('a second log may be bootstrapped beside the existing one');
 }
 

@@ -22,17 +22,18 @@ export function pointsOf(count: number): readonly Point[] {
  * Whether the segment from `from` to `to` crosses the connection between the broker and the node at `node`.
  */
 export function crosses(from: Point, to: Point, node: Point): boolean {
-  const isApart = (a: Point, b: Point, c: Point, d: Point) => side(a, b, c) * side(a, b, d) < 0;
-  return isApart(from, to, BROKER, node) && isApart(BROKER, node, from, to);
+  // Two segments cross if the ends of each lie on opposite sides of the other.
+  return side(from, to, BROKER) * side(from, to, node) < 0 && side(BROKER, node, from) * side(BROKER, node, to) < 0;
 }
 
 /** Returns the distance from `point` to the connection between the broker and the node at `node`. */
 export function distanceTo(point: Point, node: Point): number {
-  const along = { x: node.x - BROKER.x, y: node.y - BROKER.y };
-  const to = { x: point.x - BROKER.x, y: point.y - BROKER.y };
-  const share = (to.x * along.x + to.y * along.y) / (along.x ** 2 + along.y ** 2);
-  const nearest = Math.min(1, Math.max(0, share));
-  return Math.hypot(to.x - nearest * along.x, to.y - nearest * along.y);
+  const toNode = { x: node.x - BROKER.x, y: node.y - BROKER.y };
+  const toPoint = { x: point.x - BROKER.x, y: point.y - BROKER.y };
+  // The point is projected onto the connection, where 0 is the broker and 1 is the node.
+  const projection = (toPoint.x * toNode.x + toPoint.y * toNode.y) / (toNode.x ** 2 + toNode.y ** 2);
+  const nearest = Math.min(1, Math.max(0, projection));
+  return Math.hypot(toPoint.x - nearest * toNode.x, toPoint.y - nearest * toNode.y);
 }
 
 /** Returns a number whose sign says on which side of the line through `a` and `b` the point lies. */

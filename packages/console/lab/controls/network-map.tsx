@@ -24,20 +24,20 @@ export function NetworkMap({ lab, status: { nodes, broker } }: NetworkMapProps) 
   /** The current drag's last position, and whether it has cut a connection. It is null between drags. */
   const stroke = useRef<{ readonly at: Point; readonly hasCut: boolean } | null>(null);
   const points = pointsOf(nodes.length);
-  const nodesWhere = (isCut: boolean, fits: (point: Point) => boolean) =>
-    nodes.filter((node, at) => node.isCut === isCut && fits(points[at] ?? BROKER));
+  const nodesWhere = (fits: (node: NodeStatus, point: Point) => boolean) =>
+    nodes.filter((node, at) => fits(node, points[at] ?? BROKER));
   const draw = (event: MapPointerEvent) => {
     if (stroke.current === null) return;
     const { at: from, hasCut } = stroke.current;
     const to = pointAt(event);
-    const crossed = nodesWhere(false, (point) => crosses(from, to, point));
+    const crossed = nodesWhere(({ isCut }, point) => !isCut && crosses(from, to, point));
     for (const { id } of crossed) act(() => lab.perform({ do: 'cut', node: id }));
     stroke.current = { at: to, hasCut: hasCut || crossed.length > 0 };
   };
   const reconnect = (event: MapPointerEvent) => {
     const at = pointAt(event);
     if (stroke.current?.hasCut === false)
-      for (const { id } of nodesWhere(true, (point) => distanceTo(at, point) < HIT_DISTANCE))
+      for (const { id } of nodesWhere(({ isCut }, point) => isCut && distanceTo(at, point) < HIT_DISTANCE))
         act(() => lab.perform({ do: 'join', node: id }));
     stroke.current = null;
   };

@@ -15,10 +15,10 @@ interface RuleSwitchProps {
 
 export function RuleSwitch({ rule: { id, name, statement, removal, isRemoved }, other }: RuleSwitchProps) {
   // The switch moves at once, before the worker has replayed the scene.
-  const [isOn, setOn] = useState(isRemoved);
-  useEffect(() => setOn(isRemoved), [isRemoved]);
+  const [isChecked, setChecked] = useState(isRemoved);
+  useEffect(() => setChecked(isRemoved), [isRemoved]);
   const flip = (): void => {
-    setOn(!isOn);
+    setChecked(!isChecked);
     // The URL may already equal `other`, because the button "Next" changes the step without changing the URL.
     // Assigning the same fragment would fire no `hashchange`.
     if (location.hash === other) dispatchEvent(new HashChangeEvent('hashchange'));
@@ -33,8 +33,8 @@ export function RuleSwitch({ rule: { id, name, statement, removal, isRemoved }, 
         <input
           type="checkbox"
           role="switch"
-          checked={isOn}
-          aria-checked={isOn}
+          checked={isChecked}
+          aria-checked={isChecked}
           aria-describedby="lab-rule"
           onChange={flip}
         />{' '}

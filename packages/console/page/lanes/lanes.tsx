@@ -35,11 +35,11 @@ export function Lanes({ view }: { readonly view: ClusterView }) {
   useLayoutEffect(() => lanes.show(nodes, view, perSecond), [lanes, view]);
   // Another panel, possibly in another view, may have asked to show a range. This effect must follow the one
   // above, which gives the stage its entries. It clears the request, so that the range is shown only once.
-  const shown = state.shown.value;
+  const requestedRange = state.shown.value;
   useLayoutEffect(() => {
-    if (shown !== null) stage.showRange(shown);
+    if (requestedRange !== null) stage.showRange(requestedRange);
     state.shown.value = null;
-  }, [stage, state, shown]);
+  }, [stage, state, requestedRange]);
   return (
     <Panel title="Entries" area="area-lanes" aside={<Controls stage={stage} />}>
       <div class="lanes">

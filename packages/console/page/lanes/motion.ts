@@ -7,19 +7,20 @@
  */
 export type Positions = ReadonlyMap<string, number>;
 
-/** The usual interval between two states, in milliseconds. It is only the initial value of `lengthMs`. */
+/** The usual interval between two states, in milliseconds. */
 const USUAL_MS = 100;
 /**
  * The longest duration of a movement. Below this limit, a movement lasts as long as the interval between the
  * last two states.
  */
-const LENGTH_MS_MAX = 250;
+const DURATION_MS_MAX = 250;
+const FRAME_MS = 16;
 
 export class Motion {
   private from: Positions = new Map();
   private to: Positions = new Map();
   private startedAt = Number.NEGATIVE_INFINITY;
-  private lengthMs = USUAL_MS;
+  private durationMs = USUAL_MS;
 
   /** @param isSmooth returns false if the user prefers reduced motion, in which case positions jump */
   constructor(private readonly isSmooth: () => boolean) {}
@@ -28,11 +29,11 @@ export class Motion {
   move(to: Positions, now: number): void {
     const shown = this.at(now);
     const sinceLast = now - this.startedAt;
-    const wasIdle = sinceLast > LENGTH_MS_MAX * 4;
+    const wasIdle = sinceLast > DURATION_MS_MAX * 4;
     const jumps = !this.isSmooth() || wasIdle || hasDecrease(shown, to);
     this.from = jumps ? to : new Map([...to].map(([name, position]) => [name, shown.get(name) ?? position]));
     this.to = to;
-    this.lengthMs = Math.min(LENGTH_MS_MAX, Math.max(16, sinceLast));
+    this.durationMs = Math.min(DURATION_MS_MAX, Math.max(FRAME_MS, sinceLast));
     this.startedAt = now;
   }
 
@@ -53,7 +54,7 @@ export class Motion {
   }
 
   private progressAt(now: number): number {
-    return Math.min(1, Math.max(0, (now - this.startedAt) / this.lengthMs));
+    return Math.min(1, Math.max(0, (now - this.startedAt) / this.durationMs));
   }
 }
 

@@ -133,12 +133,12 @@ function paintSegment(
 
 /** Writes the message, and the epoch at the right end if there is room. A narrow cell has only the epoch. */
 function paintEntry(brush: Brush, { x, y, width }: Box, { epoch, message }: Entry): void {
-  const tag = `e${epoch}`;
-  const tagX = width - tag.length * CHARACTER_WIDTH - 4;
-  const hasTag = width < TEXT_WIDTH_MIN || tagX >= BOTH_WIDTH_MIN;
+  const epochText = `e${epoch}`;
+  const epochX = width - epochText.length * CHARACTER_WIDTH - 4;
+  const showsEpoch = width < TEXT_WIDTH_MIN || epochX >= BOTH_WIDTH_MIN;
   const middle = y + CELL_HEIGHT / 2 + 0.5;
-  if (hasTag && tagX >= 0) brush.fillText(tag, x + tagX, middle);
-  if (width >= TEXT_WIDTH_MIN) brush.fillText(fitting(message, (hasTag ? tagX - 4 : width) - 5), x + 3, middle);
+  if (showsEpoch && epochX >= 0) brush.fillText(epochText, x + epochX, middle);
+  if (width >= TEXT_WIDTH_MIN) brush.fillText(fitting(message, (showsEpoch ? epochX - 4 : width) - 5), x + 3, middle);
 }
 
 /**
@@ -255,7 +255,8 @@ function paintAxis(brush: Brush, { rows, head, window, width, last }: Scene, pal
   brush.fillStyle = palette.quiet;
   brush.textAlign = 'center';
   // The labels are the multiples of `step`, with 1 in place of 0.
-  for (let seq = first; seq <= Math.min(last, seqAt(window, width)); seq += seq === 1 && step > 1 ? step - 1 : step) {
+  const nextMultiple = (seq: number): number => seq - (seq % step) + step;
+  for (let seq = first; seq <= Math.min(last, seqAt(window, width)); seq = nextMultiple(seq)) {
     const x = xOf(window, seq + 0.5);
     const text = count(seq);
     const half = (text.length * CHARACTER_WIDTH) / 2;

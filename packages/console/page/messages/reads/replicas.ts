@@ -23,10 +23,11 @@ export function holdersOf(view: ClusterView, { seq, epoch }: Pick<Entry, 'seq' |
   const holds = (node: NodeView): boolean => {
     if (seq < node.first || seq > node.applied || node.foreignLog !== null) return false;
     if (node.differsAt !== null && seq >= node.differsAt) return false;
-    // A node that stayed in another epoch may hold a different uncommitted entry at this seq, so it counts
-    // only if its epoch is the entry's or the cluster's. Epoch 0 means that the node has not reported, and
-    // its `applied` is then the position that it acknowledged to the master.
-    return seq <= node.commit || [0, epoch, view.epoch].includes(node.epoch);
+    if (seq <= node.commit) return true;
+    // Epoch 0 means that the node has not reported. Its `applied` then comes from its ack to the master.
+    if (node.epoch === 0) return true;
+    // A node that stayed in another epoch may hold a different uncommitted entry at this seq.
+    return node.epoch === epoch || node.epoch === view.epoch;
   };
   return view.nodes.filter(holds).map(({ id }) => id);
 }
