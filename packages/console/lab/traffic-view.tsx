@@ -49,7 +49,8 @@ export function TrafficView({ lab, status, view, children }: TrafficViewProps) {
   };
   const openNext = () => act(async () => setOpenId(await lab.call('nextMessage', opened?.id ?? 0)));
   const tamper = (hop: number, how: Tampering) => {
-    // The pressed button disappears with the message, so the keyboard focus moves to "Inspect a message".
+    // The pressed button disappears once the message is dropped or has arrived, and would lose the keyboard
+    // focus. The focus therefore moves to "Inspect a message".
     opener.current?.focus();
     act(() => lab.perform({ do: 'tamper', hop, how }));
   };
