@@ -14,12 +14,14 @@
  *
  * In every status, no state machine may throw, and a client whose timeout has expired must get an answer.
  *
- * A run that is `given up` skips S4 at the end, the order of acknowledged appends, L1, and L2 for clients
- * without a timeout. S6 still holds within a branch, however many disks are lost. A replaced store has a new
- * id and cannot vote for the lost one, so the remaining nodes may stall but cannot form a false majority.
+ * A run that is `given up` may lose or reorder acknowledged appends (S4 at the end, and `order`). Its logs need
+ * not converge (L1), and a client without a timeout may wait forever (L2).
  *
- * A disk counts as lost if it is swapped with another node's, or replaced by a disk of another log or by one
- * that was lost earlier. ledger.ts decides which disks may be lost.
+ * Within a branch, committed records still never change (S6), however many disks are lost. A replaced store has
+ * a new id and cannot vote for the lost one, so the remaining nodes may stall but cannot form a false majority.
+ *
+ * A node also loses its disk when it gets a different one: another node's, one of another log, or one that was
+ * lost earlier. ledger.ts decides which disks may be lost.
  */
 export type GuaranteeStatus = 'guaranteed' | 'given up' | 'set back';
 

@@ -5,7 +5,7 @@
  * - More than a minority of the voters is lost, in any configuration that may be in force. Entries that a
  *   majority acknowledged could then disappear (rule S4 in README.md). A voter is *lost* when its node has
  *   another store by now.
- * - A second log can be bootstrapped, or adopted, beside the existing one.
+ * - A second log can run beside the existing one, because a master bootstraps it or finds it on a disk.
  */
 import { blanksNeeded } from '#master/core/election/bootstrap';
 import { logIdOf } from '#protocol/identity';
@@ -50,9 +50,10 @@ export interface Losses {
 
 /**
  * Returns whether, after these losses, a second log could take appends while the nodes of the first are away.
- * That needs enough blank secondaries for a majority, and a master that may lead them. Such a master is
- * either blank and allowed to bootstrap, at a broker that knows of no log, or it holds or can fetch another
- * log.
+ * That needs enough blank secondaries for a majority, and one of the following:
+ *
+ * - Some disk holds another log, which a master can lead or fetch.
+ * - The master that may bootstrap is blank, and nothing tells it that a log exists.
  */
 export function mayBootstrapBeside(
   world: World,

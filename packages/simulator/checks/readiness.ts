@@ -3,8 +3,9 @@
  * a master and all its members report ready in one epoch, each of their stores must have been a voter in a
  * configuration that the master has committed.
  *
- * The check passes if one of the stores without a vote is a former learner, because the announcement that
- * revokes its readiness may still be in flight.
+ * There is one exception. A learner reports ready while the master's announcements name it, and the first
+ * announcement without it may still be in flight. So the check passes if one of the stores without a vote is
+ * a former learner.
  */
 import type { MasterEffect } from '#master/core/events';
 import type { Voter } from '#protocol/record';

@@ -3,11 +3,12 @@
  * simulation.ts runs the check on some converged clusters. The rules are (see also README.md):
  *
  * - L5: While no node fails, the master stays.
- * - L6: Each append is acknowledged within a time that follows from its bytes and the rates, and no member
- *   fetches its entries twice. A failover ends within a time that follows from the syncs and hops of one
- *   election. That holds even if the *heir*, the node whose turn to campaign comes first, lacks megabytes.
+ * - L6: Each append is acknowledged within a time limit, and no member fetches its entries twice. A failover
+ *   also has a time limit. That limit holds even if the *heir*, the node whose turn to campaign comes first,
+ *   lacks megabytes.
  *
- * The bounds are computed from the model's rates, not from anything that the nodes measure.
+ * The limits are computed from the speed of the model's disks and links, not from anything that the nodes
+ * measure. A *hop* is one trip between a node and the broker, so a round trip between two nodes has four.
  */
 import { electionTimeoutMs } from '#protocol/election-timeout';
 import type { SeededRandom } from '#simulator/seeded-random';
@@ -113,6 +114,7 @@ export class Slowness {
   /** Pauses the heir during a large append, so that it lags when the master fails. */
   private *leaveHeirBehind(master: MasterProcess): Course {
     const { world, random } = this.parts;
+    // The nodes take their turns in the order of their ids.
     const heir = world.secondaryOf(master.machine.view.members.toSorted()[0] ?? '');
     heir?.dispatch({ type: 'pause', paused: true });
     yield* this.append(master, random.pick(LARGE), 'majority');

@@ -17,6 +17,7 @@ export class TrimBook {
 
   /** Records a trim request, given the effects of the step in which the master handled it. */
   record({ request, before, isUnrecorded }: TrimLog, master: Shown, effects: readonly MasterEffect[]): void {
+    // With `not-purged` the trim has taken effect, and only its purge is unconfirmed.
     const isRefused = effects.some(
       (effect) =>
         effect.do === 'reply' &&

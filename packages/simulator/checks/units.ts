@@ -16,9 +16,13 @@ import { isInsideUnit, lineOf, positionOf } from '../model/records';
 import type { SimProcess } from '../model/sim-process';
 import { Violation } from './violation';
 
-/** Checks a record on the first disk that stores it. S1 extends the result to its copies. */
+/**
+ * Checks a record on the first disk that stores it. Its copies need no check, because rule S1 in README.md
+ * requires them to be identical and to have the same predecessor.
+ */
 export function checkNewRecord({ node, durableRecords, base }: DiskModel, record: LogRecord, format: LogFormat): void {
   const { index, part, stream, version, control } = record;
+  // Indexes count from 1, so this is the preceding record.
   const before = durableRecords[index - 2];
   if (format === 2 && (part !== undefined || stream !== undefined))
     throw new Violation('F1', `${node} stores ${lineOf(record)} in a log of format 2`);

@@ -53,6 +53,7 @@ export class BrokerModel {
    */
   carrier: Carrier | null = null;
   readonly exclusive: ExclusiveQueues;
+  /** The host whose broker does not respond (`silenceHost`), or null if there is none. */
   private silentHost: number | null = null;
   private readonly connections = new Set<Connection>();
   /** The publishes that wait for an alarm to end, or for their broker to rejoin the cluster. */

@@ -2,6 +2,9 @@
  * Models a node's control connection (services/node/control). The connection holds the node's inbox, which is
  * an exclusive queue that also serves as the lock on the node id. A promotable node has a reply queue on it
  * too. That node's session outlives each change of role: the old role detaches, and the new role attaches.
+ *
+ * `connection.up(run)` calls `run` at the broker after one trip, and `connection.down(run)` calls it at the
+ * node.
  */
 import { findHolder, takeName } from '#protocol/exclusive-names';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
@@ -31,6 +34,7 @@ export interface ControlUser {
   readonly isFrozen: boolean;
   /** True for the master's role, which also receives the messages of the reply queue. */
   readonly leads: boolean;
+  /** Calls `run` as a turn of the process's event loop, which waits while the process is frozen. */
   enter(run: () => void): void;
   controlChanged(state: 'up' | 'down' | 'locked'): void;
   controlBlocked(isBlocked: boolean): void;

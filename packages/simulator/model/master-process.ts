@@ -62,12 +62,15 @@ export class MasterProcess extends SimProcess<MasterHost> {
   readonly leads = true;
   /** The number of times that this process has taken the lock. */
   locksTaken = 0;
-  /** The queue name under which the lock was last taken. It may be a fallback name. */
+  /**
+   * The queue name under which the lock was last taken. It differs from `REPLIES` if that name was stuck on a
+   * broker that was down (shared/protocol/exclusive-names.ts).
+   */
   private lock = REPLIES;
   private lockedOut = false;
   /** The callbacks of the appends that wait for an answer, by request number. */
   private readonly listeners = new Map<number, (answer: AppendAnswer, request: number) => void>();
-  /** The callback that `append` was last given, for the machine's `took` effect. */
+  /** The `took` argument of the latest call of `append`. */
   private took: ((count: number) => void) | undefined;
   private readonly replies = new Map<number, (reply: never) => void>();
   /** The requests whose clients have disconnected. The machine may still answer them. */
@@ -127,9 +130,11 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /**
-   * Returns false if this process wrongly believes that it holds the lock, and then severs its connection. It
-   * also returns false if the control connection is severed, because broadcasts may then have been missed. A
-   * process that is not up does not believe that it holds the lock, so the result is true.
+   * Checks with the broker that this process still holds the lock. The result is:
+   *
+   * - False if the process has lost the lock without noticing. Its connection is then severed.
+   * - False if the control connection is severed, because broadcasts may have been missed.
+   * - True otherwise. That includes a process that is not up, because it does not claim to hold the lock.
    */
   confirmLock(): boolean {
     const { isUp, connection } = this;
@@ -454,11 +459,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
     this.refused(publish);
   }
 
-  /**
-   * Reports a publish as unconfirmed. A publish that is not pending is reported only while the process is not
-   * up, as when it could not be sent at all.
-   */
+  /** Tells the machine that a publish is unconfirmed. */
   private refused(publish: number): void {
+    // A publish that could not be sent was never pending. It is still reported, unless the process is up by
+    // now.
     if (!this.pending.delete(publish) && this.isUp) return;
     this.dispatch({ type: 'unconfirmed', publish, random: this.world.random.next() });
   }

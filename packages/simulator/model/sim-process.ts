@@ -84,8 +84,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   /** The bytes of the records that this process has sent in answer to fetches. */
   servedBytes = 0;
   /**
-   * The time at which the session came up, or null while it is down. For the sake of `steadyMs`, it moves to
-   * the current time after a freeze, and when an alarm begins or ends.
+   * The time from which `steadyMs` counts, or null while the session is down. It is set when the session
+   * comes up, after a freeze, and when an alarm begins or ends.
    */
   private upSince: number | null = null;
   /**
@@ -300,8 +300,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
    * message is for the machine instead.
    */
   protected takeRepairMessage(message: WireMessage, replyTo: string | null): boolean {
-    // An older release passes even a repair's fetch to its machine. It ignores only the fetches that it has
-    // broadcast itself.
+    // An older release does not know repairs, so every fetch goes to its machine. The exception is the node's
+    // own broadcast fetch, which is ignored.
     if (message.type === 'fetch' && this.isOlder) return message.node === this.node;
     const effects = this.repair.receive(this.world.now, message, replyTo, this.repairFacts);
     for (const effect of effects ?? []) this.performRepair(effect);
@@ -331,9 +331,9 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   }
 
   /**
-   * Fetches a snapshot from the owner of the queue `to`, or of the queue `REPLIES` if `to` is null. One delay
-   * stands for the transfer of all pieces. Nothing arrives if the source has become unreachable or has
-   * dropped more records meanwhile.
+   * Fetches a snapshot from the owner of the queue `to`. If `to` is null, that queue is the lock under its
+   * first name (`REPLIES`). One delay stands for the transfer of all pieces. Nothing arrives if the source
+   * has become unreachable or has dropped more records meanwhile.
    */
   protected takeSnapshot({ to, baseIndex }: { readonly to: string | null; readonly baseIndex: number }): void {
     if (this.awaitedSnapshotBase === baseIndex) return;

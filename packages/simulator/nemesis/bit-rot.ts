@@ -1,7 +1,8 @@
 /**
  * The `bit rot` schedule damages single committed records, in addition to the random faults (rule R1 in
  * checks/README.md). Each round damages the same record on several nodes. It always leaves an intact copy on
- * a voter that will still be a member at the end, so that the record can be repaired.
+ * a voting secondary, so that the record can be repaired. That copy lasts, because these runs lose no store
+ * and remove no member (profile.ts).
  */
 import { includesVoter } from '#protocol/voters';
 import type { Nemesis } from './nemesis';

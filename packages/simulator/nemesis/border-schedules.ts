@@ -18,8 +18,8 @@ import type { Nemesis } from './nemesis';
  * Runs the `list changes` schedule. It aims at the known flaw of Raft's single-server changes: unless a
  * leader first commits a record of its own epoch, two leaders can change one configuration in two ways.
  *
- * The schedule either removes and admits members, or wipes stores. Both together could leave a configuration
- * that is stuck for good.
+ * To cause the changes, a run either removes and admits members, or wipes stores. A run that did both could
+ * reach a configuration whose majority is gone for good.
  */
 export function configurationChanges(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;

@@ -71,6 +71,10 @@ export class Nemesis {
     else this.actTame(action, node);
   }
 
+  /**
+   * Performs an act that any run may use. strange-disks.ts performs the further acts of *wild* runs
+   * (profile.ts).
+   */
   private actTame(action: Action, node: string): void {
     const { world, random } = this;
     const ms = this.drawFaultMs();

@@ -205,7 +205,8 @@ function withStreams(profile: Profile, random: SeededRandom): Profile {
     hasStreams: true,
     logFormat: random.chance(0.25) ? 2 : 3,
     olderNodes: isMixed ? profile.secondaries.filter(() => random.chance(0.5)) : [],
-    // The limit fits the longest record, but not most units.
+    // With this limit, the longest record fits into one broker message, but most atomic appends must be
+    // split.
     messageBytesMax: random.chance(0.7) ? messageBytesOf(random.between(1_200, 2_500)) : undefined,
   };
 }

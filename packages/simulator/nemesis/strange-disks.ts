@@ -45,7 +45,7 @@ interface Nemesis {
 const ASK_AGAIN_MS = 500;
 /** The maximum number of such repetitions. */
 const ASKS = 25;
-/** A master must have heard every node that has been connected for this long. */
+/** Once a node has been connected for this long, the checker assumes that the master has heard from it. */
 const HEARD_MS = 6_000;
 
 export class StrangeDisks {

@@ -13,9 +13,9 @@ import { Violation } from '../checks/violation';
 import type { MasterProcess } from '../model/master-process';
 import type { World } from '../model/world';
 
-/** The share of the runs in which the log is trimmed. */
+/** The share of the runs in which the log is trimmed, unless the trimmer is eager (`isEager`). */
 const SHARE = 0.3;
-/** The share of the runs in which an *eager* trimmer acts. Such a trimmer trims close to the commit. */
+/** The share of the runs in which the log is trimmed, if the trimmer is eager. */
 const EAGER_SHARE = 0.5;
 /** In an eager run, an operator trims to a seq that is at most this far below the commit. */
 const EAGER_KEPT = 10;
@@ -86,8 +86,9 @@ export class Trimmer {
   }
 
   /**
-   * Returns the seq of the first entry that RETENTION_AGE would keep. Throws a `Violation` if the master's
-   * time would expire an entry that is still young.
+   * Returns the seq of the first entry that RETENTION_AGE would keep. The master's `time` comes from the
+   * voters' clocks, and `world.now` is the true time. Throws a `Violation` if the master's time would expire
+   * an entry that is really still young.
    */
   private firstYoung({ node, machine, disk, time }: MasterProcess): number {
     const { view } = machine;
