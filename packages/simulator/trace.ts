@@ -14,9 +14,11 @@ interface Step {
 }
 
 const STEPS_KEPT = 600;
+const FNV_OFFSET_BASIS = 0x811c9dc5;
+const FNV_PRIME = 0x01000193;
 
 export class RunTrace {
-  hash = 0x811c9dc5;
+  hash = FNV_OFFSET_BASIS;
   steps = 0;
   /** The number of steps, not counting ticks that had no effect. */
   busySteps = 0;
@@ -55,7 +57,7 @@ export class RunTrace {
     this.mix(this.codeOf(what.split(' ')[0] ?? ''));
     const kept = { at, node: '---', event: { type: what }, effects: [], state: null };
     if (this.isFull || this.kept.length < STEPS_KEPT) this.kept.push(kept);
-    // With the offset, the note does not overwrite the latest step.
+    // The slot `steps % STEPS_KEPT` may hold the latest step, so the note takes a slot a little further on.
     else this.kept[(this.steps + 7) % STEPS_KEPT] = kept;
   }
 
@@ -68,14 +70,14 @@ export class RunTrace {
   }
 
   private mix(value: number): void {
-    this.hash = Math.imul(this.hash ^ value, 0x01000193) >>> 0;
+    this.hash = Math.imul(this.hash ^ value, FNV_PRIME) >>> 0;
   }
 
   private codeOf(word: string): number {
     const known = this.codes.get(word);
     if (known !== undefined) return known;
-    let code = 0x811c9dc5;
-    for (let at = 0; at < word.length; at += 1) code = Math.imul(code ^ word.charCodeAt(at), 0x01000193);
+    let code = FNV_OFFSET_BASIS;
+    for (let at = 0; at < word.length; at += 1) code = Math.imul(code ^ word.charCodeAt(at), FNV_PRIME);
     this.codes.set(word, code);
     return code;
   }

@@ -14,11 +14,12 @@
  *
  * In every status, no state machine may throw, and a client whose timeout has expired must get an answer.
  *
- * A run that is `given up` may lose or reorder acknowledged appends (S4 at the end, and `order`). Its logs need
- * not converge (L1), and a client without a timeout may wait forever (L2).
+ * A run that is `given up` may lose or reorder acknowledged appends (S4 at the end, and `order`). Its logs
+ * need not converge (L1), and a client without a timeout may wait forever (L2).
  *
- * Within a branch, committed records still never change (S6), however many disks are lost. A replaced store has
- * a new id and cannot vote for the lost one, so the remaining nodes may stall but cannot form a false majority.
+ * Within a branch, committed records still never change (S6), however many disks are lost. A replaced store
+ * has a new id and cannot vote for the lost one, so the remaining nodes may stall but cannot form a false
+ * majority.
  *
  * A node also loses its disk when it gets a different one: another node's, one of another log, or one that was
  * lost earlier. ledger.ts decides which disks may be lost.

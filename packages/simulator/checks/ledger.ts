@@ -28,12 +28,14 @@ import type { World } from '../model/world';
  */
 export function mayLose(world: World, node: string, arriving: readonly LogRecord[] = []): boolean {
   // Where any node may lead, a new master drops nobody from the configuration.
-  const masters = world.options.isPromotable === true ? [] : world.options.masters;
+  const droppable = world.options.isPromotable === true ? [] : world.options.masters;
   return [...configurationsInForce(world), ...newestConfigurations(arriving)].every((configuration) => {
     const possible = possibleVoters(world, configuration, node);
-    const lost = possible.filter((voter) => isLost(world, voter)).length;
-    const rest = lost === 0 ? possible : possible.filter((voter) => !masters.includes(voter.node));
-    return [possible, rest].every((voters) => lost + 1 <= Math.floor((voters.length - 1) / 2));
+    const lostCount = possible.filter((voter) => isLost(world, voter)).length;
+    const remaining = lostCount === 0 ? possible : possible.filter((voter) => !droppable.includes(voter.node));
+    const bearsAnotherLoss = (voters: readonly Voter[]): boolean =>
+      lostCount + 1 <= Math.floor((voters.length - 1) / 2);
+    return [possible, remaining].every(bearsAnotherLoss);
   });
 }
 
@@ -65,7 +67,9 @@ export function mayBootstrapBeside(
   const blank = secondaries.filter((node) => disks.includes(node) || isBlank(world, node)).length;
   if (blank < blanksNeeded({ secondaries, needsVotes: true }) || logsOf(world).size === 0) return false;
   if (strangeDisk || logsOf(world).size > 1) return true;
-  const isLogUnknown = brokerData || !world.broker.knowsLog || (inMemory && blank === secondaries.length);
+  // A log in memory ends when all its nodes have restarted, so the master then ignores what the broker knows.
+  const hasEndedInMemory = inMemory && blank === secondaries.length;
+  const isLogUnknown = brokerData || !world.broker.knowsLog || hasEndedInMemory;
   return isLogUnknown && (disks.includes(bootstrapNode) || isBlank(world, bootstrapNode));
 }
 
@@ -102,7 +106,8 @@ function possibleVoters(world: World, { voters, members }: MembersControl, node:
   for (const other of new Set([...members, node])) {
     // A voter is already in the list. But if `node` votes with a store that it has lost, its current store
     // must still be added.
-    if (voters.some((voter) => voter.node === other && (other !== node || !isLost(world, voter)))) continue;
+    const isListed = voters.some((voter) => voter.node === other && (other !== node || !isLost(world, voter)));
+    if (isListed) continue;
     const { store, lostStores } = world.diskOf(other);
     const former = [...lostStores].at(-1);
     if (other === node) all.push({ node, store });

@@ -40,11 +40,10 @@ export function checkRejection(
         lines.some(({ position = 0 }) => position > arrival.commit),
       );
     case 'wrong-expected-version': {
+      // A line without an expected version defaults to the reported one, so that its rejection is a violation.
       const { stream, expectedVersion = answer.version } = lines[answer.line - 1] ?? {};
-      check(
-        'V2',
-        stream === answer.stream && expectedVersion !== answer.version && answer.seq <= shown.outline.lastSeq,
-      );
+      const isUnmet = stream === answer.stream && expectedVersion !== answer.version;
+      check('V2', isUnmet && answer.seq <= shown.outline.lastSeq);
       const index = shown.outline.indexOf(answer.seq) ?? 0;
       if (index > shown.durableIndex) return;
       // The reported version also counts the earlier lines of the same append that go to this stream.

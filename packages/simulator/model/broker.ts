@@ -264,23 +264,23 @@ export class BrokerModel {
     const bound = [...this.queues].filter(([, queue]) => queue.isBound);
     if (bound.length === 0 && mandatory) return connection.down(() => done('returned'));
     const isRefused = random.chance(faults.nackRate);
-    let last = timeline.now;
+    let lastArrivalAt = timeline.now;
     for (const [node, { host }] of bound) {
       if (isRefused && random.chance(0.5)) continue;
-      const takenAt = Math.max(timeline.now + this.randomDelay(faults.skewMs), this.hosts.servesAt(host));
-      const at = Math.max(connection.queueAt.get(node) ?? 0, takenAt);
-      connection.queueAt.set(node, at);
-      last = Math.max(last, at);
-      timeline.at(at, () => {
+      const earliestAt = Math.max(timeline.now + this.randomDelay(faults.skewMs), this.hosts.servesAt(host));
+      const arrivalAt = Math.max(connection.queueAt.get(node) ?? 0, earliestAt);
+      connection.queueAt.set(node, arrivalAt);
+      lastArrivalAt = Math.max(lastArrivalAt, arrivalAt);
+      timeline.at(arrivalAt, () => {
         if (stops === this.stops) this.enqueue(node, envelope);
       });
     }
-    const confirmAt = last + this.randomDelay(faults.confirmMs);
-    const group = faults.confirmGroupMs;
+    const confirmAt = lastArrivalAt + this.randomDelay(faults.confirmMs);
+    const groupMs = faults.confirmGroupMs;
     let end: PublishEnd = 'confirmed';
     if (isRefused) end = 'nacked';
     else if (random.chance(faults.lostConfirmRate)) end = 'lost';
-    timeline.at(group > 0 ? Math.ceil(confirmAt / group) * group : confirmAt, () => {
+    timeline.at(groupMs > 0 ? Math.ceil(confirmAt / groupMs) * groupMs : confirmAt, () => {
       if (stops === this.stops) connection.down(() => done(end));
     });
   }

@@ -109,10 +109,10 @@ export class ControlSession {
    * session is down or ends first.
    */
   probe(queue: string, done: (isGone: boolean) => void): void {
-    const { up, world } = this;
-    up?.up(() =>
-      world.broker.exclusive.probe(up, queue, (state) => {
-        if (state !== 'unknown') up.down(() => this.enter(() => done(state !== 'alive')));
+    const { up: connection, world } = this;
+    connection?.up(() =>
+      world.broker.exclusive.probe(connection, queue, (state) => {
+        if (state !== 'unknown') connection.down(() => this.enter(() => done(state !== 'alive')));
       }),
     );
   }
@@ -125,11 +125,11 @@ export class ControlSession {
   withdraw(): void {
     const { connection, world } = this;
     this.withdrawals += 1;
-    const restMs = retryDelayMs(WITHDRAWN, this.withdrawals, world.random.next());
+    const backoffMs = retryDelayMs(WITHDRAWN, this.withdrawals, world.random.next());
     this.later(1 + world.random.below(3), () => {
       if (connection === null || this.connection !== connection) return;
       world.broker.abandon(connection);
-      this.closed(connection, restMs);
+      this.closed(connection, backoffMs);
     });
   }
 
@@ -186,14 +186,14 @@ export class ControlSession {
     if (this.world.broker.isBlocked) this.tellBlocked(true);
   }
 
-  private closed(connection: Connection | null, restMs: number): void {
+  private closed(connection: Connection | null, backoffMs: number): void {
     if (connection === null || this.connection !== connection) return;
     const wasUp = this.up !== null;
     this.connection = null;
     this.up = null;
     this.setBlocked(false);
     if (wasUp) this.user?.controlChanged('down');
-    this.later(restMs, () => this.connect());
+    this.later(backoffMs, () => this.connect());
   }
 
   private setBlocked(isBlocked: boolean): void {

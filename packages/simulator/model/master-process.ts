@@ -172,14 +172,14 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /**
-   * Appends one message with w=1, and returns the request number. If `holds` is true, the record is held back
+   * Appends one message with w=1, and returns the request number. If `deferFlush` is true, the record is held back
    * from the store, and the caller must dispatch the `flush`.
    */
-  appendHeld(message: string, holds: boolean, onOutcome: (answer: AppendAnswer, request: number) => void): number {
+  appendHeld(message: string, deferFlush: boolean, onOutcome: (answer: AppendAnswer, request: number) => void): number {
     const request = this.world.nextRequest();
     this.listeners.set(request, onOutcome);
     const entries = [{ message, id: null }];
-    this.dispatch({ type: 'append', request, entries, ts: this.world.timestamp, writeConcern: 1, deferFlush: holds });
+    this.dispatch({ type: 'append', request, entries, ts: this.world.timestamp, writeConcern: 1, deferFlush });
     return request;
   }
 
@@ -279,7 +279,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
     if (!this.isUp) return;
     this.isUp = false;
     this.dispatch({ type: 'down' });
-    for (const publish of this.pending) this.refused(publish);
+    for (const publish of this.pending) this.reportUnconfirmed(publish);
   }
 
   protected override setBlocked(blocked: boolean): void {
@@ -424,7 +424,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
   private publish({ publish, header }: Extract<MasterEffect, { do: 'publish' }>): void {
     const { connection, world } = this;
     const { id, records } = publish;
-    if (connection === null || !this.isUp) return this.soon(() => this.refused(id));
+    if (connection === null || !this.isUp) return this.soon(() => this.reportUnconfirmed(id));
     this.pending.add(id);
     const envelope = pack({ ...header, records }, this.lock, world.options.asBytes);
     const mandatory = this.machine.view.members.length > 0;
@@ -437,13 +437,13 @@ export class MasterProcess extends SimProcess<MasterHost> {
         mandatory,
         done: (end) =>
           this.enter(() => {
-            if (end === 'returned' || end === 'lost') return this.returned(id, end === 'returned');
+            if (end === 'returned' || end === 'lost') return this.publishFailed(id, end === 'returned');
             this.pending.delete(id);
             this.dispatch({ type: end, publish: id });
           }),
       });
     };
-    const onDropped = () => connection.down(() => this.enter(() => this.returned(id, false)));
+    const onDropped = () => connection.down(() => this.enter(() => this.publishFailed(id, false)));
     connection.up(route, { envelope, via: 'entries', onDropped });
   }
 
@@ -451,16 +451,15 @@ export class MasterProcess extends SimProcess<MasterHost> {
    * Handles a publish that was returned, or whose confirm was lost. If no queue was bound, it first sends
    * declarations of the members' queues, so that they reach the broker before the machine's retry.
    */
-  private returned(publish: number, unbound: boolean): void {
-    const members = unbound ? this.machine.view.members : [];
+  private publishFailed(publish: number, isUnbound: boolean): void {
+    const members = isUnbound ? this.machine.view.members : [];
     this.declaring((connection) => {
       for (const member of members) this.world.broker.declare(member, connection);
     });
-    this.refused(publish);
+    this.reportUnconfirmed(publish);
   }
 
-  /** Tells the machine that a publish is unconfirmed. */
-  private refused(publish: number): void {
+  private reportUnconfirmed(publish: number): void {
     // A publish that could not be sent was never pending. It is still reported, unless the process is up by
     // now.
     if (!this.pending.delete(publish) && this.isUp) return;

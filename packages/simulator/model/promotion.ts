@@ -32,8 +32,8 @@ export class Promotion {
   }
 
   tick(process: SimProcess): void {
-    if (process instanceof MasterProcess) this.lead(process);
-    else if (process instanceof SecondaryProcess) this.follow(process);
+    if (process instanceof MasterProcess) this.tickAsMaster(process);
+    else if (process instanceof SecondaryProcess) this.tickAsSecondary(process);
   }
 
   /** Ends the node's current role, and starts `role` after a short delay. */
@@ -44,15 +44,17 @@ export class Promotion {
     world.changeRole(process, role, 1 + world.random.below(CHANGE_MS));
   }
 
-  private lead(process: MasterProcess): void {
+  private tickAsMaster(process: MasterProcess): void {
     const { succession, world } = this;
     const { view } = process.machine;
-    const decision = succession.lead(world.now, view.leaderStatus, !process.disk.hasSpace && view.hasSuccessor);
+    const status = view.leaderStatus;
+    const canLeaveFullDisk = !process.disk.hasSpace && view.hasSuccessor;
+    const decision = succession.lead(world.now, status, canLeaveFullDisk);
     if (decision === 'follow') this.change(process, 'secondary');
     if (decision === 'transfer') process.dispatch({ type: 'transfer', request: world.nextRequest(), to: null });
   }
 
-  private follow(process: SecondaryProcess): void {
+  private tickAsSecondary(process: SecondaryProcess): void {
     const { succession, world } = this;
     for (const move of succession.follow(world.now, process.machine.eligibility)) {
       if (move === 'lead') this.change(process, 'master');

@@ -221,7 +221,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
    * down.
    */
   connect(): void {
-    if (this.connection !== null || this.isConnectDue || this.control?.up === null) return;
+    const isControlDown = this.control !== null && this.control.up === null;
+    if (this.connection !== null || this.isConnectDue || isControlDown) return;
     const opened = this.world.isBarred(this.node)
       ? null
       : this.world.broker.connect(this.node, () => this.enter(() => this.closed(opened)));
@@ -281,8 +282,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
       const { recordsOutbox: connection, replyTo, disk } = this;
       // If the records were dropped meanwhile, nothing is sent. The node is told so when it asks again.
       if (connection === null || header.prevIndex < disk.base) return;
-      const hole = disk.holes.find(({ next }) => next > header.prevIndex)?.next ?? Number.POSITIVE_INFINITY;
-      const read = disk.view.slice(header.prevIndex, Math.min(lastIndex, header.prevIndex + limit, hole - 1));
+      const firstDamaged = disk.holes.find(({ next }) => next > header.prevIndex)?.next ?? Number.POSITIVE_INFINITY;
+      const read = disk.view.slice(header.prevIndex, Math.min(lastIndex, header.prevIndex + limit, firstDamaged - 1));
       const records = fittingRecords(read, this.world.options.messageBytesMax ?? Number.POSITIVE_INFINITY);
       const message = withChecksum
         ? { ...header, records, prevChecksum: disk.checksumAt(header.prevIndex) }

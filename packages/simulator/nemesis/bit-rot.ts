@@ -9,16 +9,16 @@ import type { Nemesis } from './nemesis';
 
 export function bitRot(nemesis: Nemesis): void {
   const { random, world, nodes } = nemesis;
-  const again = (): void => {
+  const round = (): void => {
     const { base, hardState } = world.diskOf(random.pick(nodes));
     // Half of the rounds pick one of the newest records, because those are the records that a candidate may
     // lack.
     const index = hardState.commit - random.below(random.chance(0.5) ? 3 : hardState.commit - base + 1);
     for (const node of nodes) if (random.chance(0.7)) flip(nemesis, node, index);
-    nemesis.plan(random.between(50, 1_500), again);
+    nemesis.plan(random.between(50, 1_500), round);
   };
   nemesis.startRandom();
-  again();
+  round();
 }
 
 function flip(nemesis: Nemesis, node: string, index: number): void {

@@ -19,7 +19,7 @@ import type { Nemesis } from './nemesis';
  * leader first commits a record of its own epoch, two leaders can change one configuration in two ways.
  *
  * To cause the changes, a run either removes and admits members, or wipes stores. A run that did both could
- * reach a configuration whose majority is gone for good.
+ * leave a configuration that is stuck for good.
  */
 export function configurationChanges(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
@@ -149,7 +149,7 @@ export function bootstraps(nemesis: Nemesis): void {
    * master hears these blank secondaries first.
    */
   function wipeYoungLog(): void {
-    const blank = random.shuffle(profile.secondaries).slice(0, majority(nodeCount(profile.secondaries.length)) - 1);
+    const blank = random.shuffle(profile.secondaries).slice(0, votesNeeded(profile.secondaries.length));
     const others = profile.secondaries.filter((node) => !blank.includes(node));
     const [first = ''] = blank;
     for (const node of blank) nemesis.cut(node);
@@ -169,9 +169,9 @@ export function bootstraps(nemesis: Nemesis): void {
     });
   }
 
-  /** Kills the bootstrap node soon after each of its next `left` elections, and then starts random faults. */
-  function round(left: number): void {
-    if (left === 0) return nemesis.startRandom();
+  /** Kills the bootstrap node soon after each of its next `count` elections, and then starts random faults. */
+  function round(count: number): void {
+    if (count === 0) return nemesis.startRandom();
     nemesis.slowDisk(bootstrapNode, random.chance(0.6) ? random.between(5, 150) : 0);
     when(
       nemesis,
@@ -180,15 +180,15 @@ export function bootstraps(nemesis: Nemesis): void {
         nemesis.plan(random.chance(0.7) ? random.below(40) : random.below(800), () => {
           nemesis.kill(bootstrapNode);
           if (random.chance(0.2)) nemesis.act('lose broker data', bootstrapNode);
-          for (const node of profile.secondaries) if (random.chance(0.3)) away(node);
+          for (const node of profile.secondaries) if (random.chance(0.3)) takeAway(node);
           nemesis.plan(random.below(1_200), () => nemesis.start(bootstrapNode));
-          nemesis.plan(random.below(2_500), () => round(left - 1));
+          nemesis.plan(random.below(2_500), () => round(count - 1));
         });
       },
     );
   }
 
-  function away(node: string): void {
+  function takeAway(node: string): void {
     if (random.chance(0.3)) nemesis.lose(node, 'wipe');
     else nemesis.cut(node);
     nemesis.plan(random.below(2_000), () => {
@@ -217,17 +217,17 @@ export function splitVotes(nemesis: Nemesis): void {
     const first = leadingMaster(nemesis) ?? random.pick(profile.masters);
     const second = profile.masters.find((node) => node !== first) ?? first;
     const voters = profile.secondaries.filter((node) => node !== first && node !== second);
-    const kept = random.shuffle(voters).slice(0, majority(nodeCount(voters.length)) - 1);
+    const electors = random.shuffle(voters).slice(0, votesNeeded(voters.length));
     for (const node of [first, second]) nemesis.kill(node);
     for (const node of voters) {
-      if (kept.includes(node)) world.diskOf(node).hardStateMs = random.between(50, 400);
+      if (electors.includes(node)) world.diskOf(node).hardStateMs = random.between(50, 400);
       else nemesis.cut(node);
     }
     nemesis.start(first);
     const isFirstElected = (): boolean => isElected(nemesis, first);
     when(nemesis, isFirstElected, () => {
       nemesis.kill(first);
-      for (const node of kept) nemesis.kill(node);
+      for (const node of electors) nemesis.kill(node);
       for (const node of voters) {
         world.diskOf(node).hardStateMs = 0;
         world.allow(node);
@@ -247,13 +247,13 @@ export function splitVotes(nemesis: Nemesis): void {
     when(
       nemesis,
       () => world.broker.holder !== null,
-      () => requestVotesTwice(random.between(1, 3)),
+      () => startRivalCampaign(random.between(1, 3)),
       2_000,
     );
   }
 
   /** Makes the broker forget the lock, so that the other master campaigns while the first still holds it. */
-  function requestVotesTwice(times: number): void {
+  function startRivalCampaign(times: number): void {
     const epochs = profile.secondaries.map((node) => world.secondaryOf(node)?.machine.epoch ?? 0);
     world.broker.forgetLock();
     const hasSavedEpoch = (): boolean =>
@@ -267,7 +267,7 @@ export function splitVotes(nemesis: Nemesis): void {
       nemesis.kill(node);
       nemesis.plan(random.below(100), () => nemesis.start(node));
     }
-    if (times > 1) return nemesis.plan(random.below(500), () => requestVotesTwice(times - 1));
+    if (times > 1) return nemesis.plan(random.below(500), () => startRivalCampaign(times - 1));
     nemesis.plan(random.between(500, 2_500), next);
   }
 }
@@ -292,17 +292,17 @@ export function lostMajority(nemesis: Nemesis): void {
     const second = masters.find((node) => node !== first) ?? first;
     nemesis.cut(first);
     nemesis.start(second);
-    const left = random.pick(secondaries);
-    if (random.chance(0.5)) nemesis.cut(left);
+    const survivor = random.pick(secondaries);
+    if (random.chance(0.5)) nemesis.cut(survivor);
     nemesis.plan(random.between(4_000, 6_000), () => {
-      world.allow(left);
-      for (const node of nodes) if (node !== first && node !== left) nemesis.kill(node);
+      world.allow(survivor);
+      for (const node of nodes) if (node !== first && node !== survivor) nemesis.kill(node);
       world.allow(first);
       const isBack = (): boolean => world.broker.holder === first && world.masterOf(first)?.isUp === true;
       when(nemesis, isBack, () => {
         nemesis.act('force', '');
         nemesis.plan(random.between(4_000, 7_000), () =>
-          otherSide(nodes.filter((node) => ![first, left].includes(node))),
+          otherSide(nodes.filter((node) => ![first, survivor].includes(node))),
         );
       });
     });
@@ -339,6 +339,11 @@ export function lostMajority(nemesis: Nemesis): void {
       nemesis.plan(random.between(500, 3_000), begin);
     });
   }
+}
+
+/** Returns how many of its secondaries a master needs for a majority. */
+function votesNeeded(secondaryCount: number): number {
+  return majority(nodeCount(secondaryCount)) - 1;
 }
 
 /** Whether the node is a master whose newest configuration comes after its last committed entry. */

@@ -141,7 +141,8 @@ export class Nemesis {
   /** Admits a node as an operator would, even if it was removed. Members and masters are skipped. */
   admit(master: MasterProcess, node: string): void {
     const { masters, isPromotable } = this.profile;
-    if (master.machine.view.members.includes(node) || (isPromotable ? [master.node] : masters).includes(node)) return;
+    const isMaster = isPromotable ? node === master.node : masters.includes(node);
+    if (master.machine.view.members.includes(node) || isMaster) return;
     this.note('admit', node);
     this.events.admitting(node);
     master.enter(() => master.dispatch({ type: 'admit', request: this.world.nextRequest(), node }));
@@ -290,7 +291,9 @@ export class Nemesis {
    * @param isMinority whether the lost voters would remain a minority
    */
   private mayDo(losses: Losses, isMinority = true): boolean {
-    if (!this.ledger.isGuaranteed || (isMinority && !mayBootstrapBeside(this.world, losses))) return true;
+    if (!this.ledger.isGuaranteed) return true;
+    const isSurvivable = isMinority && !mayBootstrapBeside(this.world, losses);
+    if (isSurvivable) return true;
     if (this.profile.wild?.isBeyond !== true) return false;
     this.ledger.giveUp(JSON.stringify(losses));
     return true;

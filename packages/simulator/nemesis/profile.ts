@@ -199,12 +199,12 @@ function withTimers(profile: Profile, { timers }: ProfileWish, random: SeededRan
 function withStreams(profile: Profile, random: SeededRandom): Profile {
   // Older masters are not modelled, so older nodes need fixed roles. An upgrade restarts a node, which must
   // keep its own store. That excludes in-memory and wild runs.
-  const isMixed = random.chance(0.4) && !profile.isPromotable && !profile.inMemory && profile.wild === null;
+  const mixesReleases = random.chance(0.4) && !profile.isPromotable && !profile.inMemory && profile.wild === null;
   return {
     ...profile,
     hasStreams: true,
     logFormat: random.chance(0.25) ? 2 : 3,
-    olderNodes: isMixed ? profile.secondaries.filter(() => random.chance(0.5)) : [],
+    olderNodes: mixesReleases ? profile.secondaries.filter(() => random.chance(0.5)) : [],
     // With this limit, the longest record fits into one broker message, but most atomic appends must be
     // split.
     messageBytesMax: random.chance(0.7) ? messageBytesOf(random.between(1_200, 2_500)) : undefined,
@@ -220,9 +220,10 @@ function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
   const isPromotable = random.split('promotable').chance(PROMOTABLE_SHARE);
   const profile = (wish.promotable ?? isPromotable) ? withPromotableNodes(tame, random.split('hosts')) : tame;
   const wild = random.split('wild');
-  const isWild = wild.chance(WILD_SHARE);
+  const isDrawnWild = wild.chance(WILD_SHARE);
+  const isWild = wish.wild ?? (isDrawnWild && wish.schedule === undefined);
   const fitsWild = !profile.inMemory && profile.name !== 'amnesia' && profile.name !== 'calm';
-  return fitsWild && (wish.wild ?? (isWild && wish.schedule === undefined)) ? drawWild(profile, wild) : profile;
+  return fitsWild && isWild ? drawWild(profile, wild) : profile;
 }
 
 /**
@@ -272,13 +273,12 @@ function drawWild(profile: Profile, random: SeededRandom): Profile {
   const guests = openMembership ? ['g1'] : [];
   // Removing members while stores are lost can leave a configuration that is stuck for good. So a run that
   // stays within the guarantees does not draw both kinds of act.
-  const changes: Action[] = openMembership && !(losesStores && !isBeyond) ? ['remove', 'admit'] : [];
+  const mayRemove = isBeyond || !losesStores;
+  const changes: Action[] = openMembership && mayRemove ? ['remove', 'admit'] : [];
   const losses: Action[] = losesStores ? (['wipe', 'damage'] as const).filter(() => random.chance(0.5)) : [];
   const excluded: readonly Action[] = ['remove', 'admit', 'wipe', 'damage'];
   const tame = profile.actions.filter((action) => !excluded.includes(action) && random.chance(0.6));
-  const actions = WILD_ACTIONS.filter(
-    (action) => random.chance(0.6) && fitsGuarantee(action, { isBeyond, losesStores }),
-  );
+  const actions = WILD_ACTIONS.filter((action) => random.chance(0.6) && fitsWildRun(action, { isBeyond, losesStores }));
   const late = new Map<string, number>();
   for (const node of new Set([...profile.masters, ...profile.secondaries, ...guests]))
     if (random.chance(0.2))
@@ -300,12 +300,13 @@ function drawWildSchedule(
   random: SeededRandom,
 ): Schedule {
   const drawn = random.pick(['random', 'random', schedule, random.pick(BORDER_SCHEDULES)] as const);
-  const isLarge = masters.length > 1 && secondaries.length > 1;
-  const fits = (isLarge || !TWO_MASTER_SCHEDULES.has(drawn)) && (isBeyond || drawn !== 'lost majority');
-  return fits ? drawn : 'random';
+  const canTakeTurns = masters.length > 1 && secondaries.length > 1;
+  const fitsCluster = canTakeTurns || !TWO_MASTER_SCHEDULES.has(drawn);
+  const fitsGuarantees = isBeyond || drawn !== 'lost majority';
+  return fitsCluster && fitsGuarantees ? drawn : 'random';
 }
 
-function fitsGuarantee(
+function fitsWildRun(
   action: WildAction,
   { isBeyond, losesStores }: { isBeyond: boolean; losesStores: boolean },
 ): boolean {
@@ -385,7 +386,7 @@ function withDropsAndDelays(faults: Faults, schedule: Schedule, random: SeededRa
 function drawActions(random: SeededRandom, openMembership: boolean): Action[] {
   const drawnElsewhere: readonly Action[] = ['admit', 'pause', 'transfer', 'break host'];
   const drawn = ACTIONS.filter(
-    (action) => !drawnElsewhere.includes(action) && random.chance(0.5) && fits(action, openMembership),
+    (action) => !drawnElsewhere.includes(action) && random.chance(0.5) && fitsTameRun(action, openMembership),
   );
   if (drawn.includes('remove') && random.split('admit').chance(0.7)) drawn.push('admit');
   if (random.split('pause').chance(PAUSE_SHARE)) drawn.push('pause');
@@ -396,7 +397,7 @@ function drawActions(random: SeededRandom, openMembership: boolean): Action[] {
  * Whether a tame run may draw the act. Its random acts never include both removals and losses of stores,
  * because together they can leave a configuration that is stuck for good.
  */
-function fits(action: Action, openMembership: boolean): boolean {
+function fitsTameRun(action: Action, openMembership: boolean): boolean {
   if (action === 'remove') return openMembership;
   return !openMembership || (action !== 'wipe' && action !== 'damage');
 }

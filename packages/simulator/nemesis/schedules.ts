@@ -121,31 +121,34 @@ function wipeAfterAck(nemesis: Nemesis): void {
   function begin(): void {
     const { secondaries } = profile;
     const away = random.shuffle(secondaries).slice(0, Math.floor(secondaries.length / 2));
-    const here = secondaries.filter((node) => !away.includes(node));
+    const holders = secondaries.filter((node) => !away.includes(node));
     for (const node of away) nemesis.cut(node);
-    nemesis.plan(random.between(50, 900), () => lose(away, here));
+    nemesis.plan(random.between(50, 900), () => lose(away, holders));
   }
 
-  function lose(away: readonly string[], here: readonly string[]): void {
+  function lose(away: readonly string[], holders: readonly string[]): void {
     const master = leadingMaster(nemesis);
-    const victim = random.pick(random.chance(0.8) && here.length > 0 ? here : nemesis.nodes);
+    const victim = random.pick(random.chance(0.8) && holders.length > 0 ? holders : nemesis.nodes);
     const isLost = nemesis.lose(victim, random.chance(0.7) ? 'wipe' : 'damage');
-    const gone = here.filter((node) => node !== victim && random.chance(0.7));
-    if (master !== null && random.chance(0.8)) gone.push(master);
-    for (const node of gone) {
+    const failed = holders.filter((node) => node !== victim && random.chance(0.7));
+    if (master !== null && random.chance(0.8)) failed.push(master);
+    for (const node of failed) {
       if (random.chance(0.5)) nemesis.kill(node);
       else nemesis.cut(node);
     }
     nemesis.plan(random.below(300), () => {
       for (const node of away) world.allow(node);
       if (isLost) nemesis.start(victim);
-      const hasSuccessor = (): boolean => ![null, master].includes(leadingMaster(nemesis));
-      when(nemesis, hasSuccessor, () => comeBack(gone), random.between(500, 4_000));
+      const hasSuccessor = (): boolean => {
+        const leader = leadingMaster(nemesis);
+        return leader !== null && leader !== master;
+      };
+      when(nemesis, hasSuccessor, () => comeBack(failed), random.between(500, 4_000));
     });
   }
 
-  function comeBack(gone: readonly string[]): void {
-    for (const node of gone) {
+  function comeBack(failed: readonly string[]): void {
+    for (const node of failed) {
       world.allow(node);
       nemesis.start(node);
     }

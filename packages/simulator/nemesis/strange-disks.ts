@@ -109,12 +109,12 @@ export class StrangeDisks {
 
   private replace(node: string, snapshot: DiskSnapshot, what: string): void {
     const { nemesis, world } = this;
-    const isStrange = what === 'another log';
-    if (isStrange && logsOf(world).size === 0) return;
-    if (!this.allows([node], { strangeDisk: isStrange, arriving: snapshot.durableRecords }, `${what} at ${node}`))
+    const isAnotherLog = what === 'another log';
+    if (isAnotherLog && logsOf(world).size === 0) return;
+    if (!this.allows([node], { strangeDisk: isAnotherLog, arriving: snapshot.durableRecords }, `${what} at ${node}`))
       return;
     nemesis.note(what, node);
-    if (isStrange) this.logs.add(snapshot.hardState.identity ?? '');
+    if (isAnotherLog) this.logs.add(snapshot.hardState.identity ?? '');
     nemesis.end(node);
     const lost = world.diskOf(node).snapshot();
     this.put(node, snapshot);
@@ -166,8 +166,8 @@ export class StrangeDisks {
 
   private force(): void {
     const { nemesis, world, random } = this;
-    const up = nemesis.profile.masters.flatMap((node) => world.masterOf(node) ?? []);
-    if (up.length > 0) this.ask(random.pick(up), random.chance(0.8) ? 'best' : 'new', ASKS);
+    const running = nemesis.profile.masters.flatMap((node) => world.masterOf(node) ?? []);
+    if (running.length > 0) this.ask(random.pick(running), random.chance(0.8) ? 'best' : 'new', ASKS);
   }
 
   /** Asks a master for a force, and repeats the request up to `asks` times until it is ready or refused. */
@@ -200,7 +200,8 @@ export class StrangeDisks {
     for (const { node: other, steadyMs, shown: theirs } of world.processes.values()) {
       if (world.masterOf(other) !== null || steadyMs < HEARD_MS || !isPrefixOf(last.log, theirs.outline.last.log))
         continue;
-      if (isAtLeastAsUpToDate(theirs.outline.last, last) && !isAtLeastAsUpToDate(last, theirs.outline.last))
+      const isAhead = isAtLeastAsUpToDate(theirs.outline.last, last) && !isAtLeastAsUpToDate(last, theirs.outline.last);
+      if (isAhead)
         throw new Violation('force', `${node} begins a branch at ${last.index}@${last.epoch}, and ${other} has more`);
     }
   }

@@ -38,7 +38,8 @@ function upgrade(nemesis: Nemesis, master: MasterProcess): void {
     if (outcome === 'done' && view.outline.formatAt(view.durableIndex) !== 3)
       throw new Violation('F1', `${master.node} confirms an upgrade without a durable format record`);
   });
-  if (hadRecord || view.outline.formatIndex === null) return;
+  const hasJustUpgraded = !hadRecord && view.outline.formatIndex !== null;
+  if (!hasJustUpgraded) return;
   nemesis.note('upgrade log', master.node);
   const older = view.members.find((node) => nemesis.world.olderNodes.has(node));
   if (older !== undefined)
