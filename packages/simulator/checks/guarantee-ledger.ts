@@ -21,8 +21,8 @@
  * has a new id and cannot vote for the lost one, so the remaining nodes may stall but cannot form a false
  * majority.
  *
- * A node also loses its disk when it gets a different one: another node's, one of another log, or one that was
- * lost earlier. ledger.ts decides which disks may be lost.
+ * A node also loses its disk when it gets a different one: another node's, one of another log, or one that
+ * was lost earlier. ledger.ts decides which disks may be lost.
  */
 export type GuaranteeStatus = 'guaranteed' | 'given up' | 'set back';
 

@@ -40,7 +40,7 @@ export function checkRejection(
         lines.some(({ position = 0 }) => position > arrival.commit),
       );
     case 'wrong-expected-version': {
-      // A line without an expected version defaults to the reported one, so that its rejection is a violation.
+      // The default makes it a violation to reject a line that has no expected version.
       const { stream, expectedVersion = answer.version } = lines[answer.line - 1] ?? {};
       const isUnmet = stream === answer.stream && expectedVersion !== answer.version;
       check('V2', isUnmet && answer.seq <= shown.outline.lastSeq);

@@ -172,8 +172,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /**
-   * Appends one message with w=1, and returns the request number. If `deferFlush` is true, the record is held back
-   * from the store, and the caller must dispatch the `flush`.
+   * Appends one message with w=1, and returns the request number. If `deferFlush` is true, the record is held
+   * back from the store, and the caller must dispatch the `flush`.
    */
   appendHeld(message: string, deferFlush: boolean, onOutcome: (answer: AppendAnswer, request: number) => void): number {
     const request = this.world.nextRequest();

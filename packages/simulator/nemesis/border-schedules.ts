@@ -169,7 +169,7 @@ export function bootstraps(nemesis: Nemesis): void {
     });
   }
 
-  /** Kills the bootstrap node soon after each of its next `count` elections, and then starts random faults. */
+  /** Kills the bootstrap node soon after each of its next `count` elections. Then random faults start. */
   function round(count: number): void {
     if (count === 0) return nemesis.startRandom();
     nemesis.slowDisk(bootstrapNode, random.chance(0.6) ? random.between(5, 150) : 0);
