@@ -1,7 +1,7 @@
 import { hashKey } from '#storage/disk/indexes/runs/hash';
 import { POSTING_BYTES, writePosting } from '#storage/disk/indexes/runs/postings';
 import { writeRun } from '#storage/disk/indexes/runs/run-writer';
-import { CrashingFileSystem } from '../../crashing-file-system';
+import { CrashingFileSystem } from '#tests/unit/shared/storage/disk/crashing-file-system';
 
 const SALT = 'fedcba9876543210';
 const FOUND = { index: 7, value: 1 };
