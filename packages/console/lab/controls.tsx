@@ -97,7 +97,7 @@ function Controls({ lab }: { readonly lab: LabSource }) {
   );
 }
 
-/** The setup that the form offers during a run of `npm run sim`, which has no setup of its own. */
+/** The setup that the form offers while the lab replays a run of `npm run sim`, which has no setup. */
 const DEFAULT_FORM_SETUP: Setup = { seed: 0, nodes: 3, leaders: 'master' };
 
 /** Returns the sentence that says which invariants are checked, and whether one is violated. */

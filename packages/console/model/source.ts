@@ -26,7 +26,8 @@ export interface AppendRequest {
 }
 
 /**
- * The progress of an append that waits for its write concern. `acks` names the nodes known to hold the entry.
+ * The progress of an append that still waits for its write concern. Unlike the API's receipt, it is not a
+ * final result. `acks` names the nodes known to hold the entry.
  */
 export interface Receipt {
   readonly seq: number;
@@ -85,8 +86,8 @@ export class Refusal extends Error {
     /** The kind `token` means that the node requires a token, or a token with more rights. */
     readonly kind: 'token' | 'unreachable' | 'trimmed' | 'refused' = 'refused',
     /**
-     * The details of the kind `trimmed`. `first` is the first retained seq. Only positions and fences were
-     * trimmed above `lastInput`, so a consumer that has processed `lastInput` has missed nothing.
+     * The details of the kind `trimmed`. `first` is the first retained seq. `lastInput` is the last trimmed
+     * seq that a consumer may have to handle. Any trimmed entries after it are only consumers' bookkeeping.
      */
     readonly trim: { readonly first: number; readonly lastInput: number } | null = null,
   ) {

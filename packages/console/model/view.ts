@@ -13,10 +13,14 @@ export interface SeqRange {
 }
 
 /**
- * The state of a node. The first five values are a master's status, but `recovering` is also used for a
- * secondary. The capitalized values are the health of a member as the master sees it. `unreachable` means
- * that the node's own state cannot be read, so the view shows its last report and what the master knows of
- * it.
+ * The state of a node:
+ *
+ * - `ok`, `degraded`, `read-only`, `recovering` and `standby` are a master's status. A secondary can be
+ *   `recovering` too.
+ * - The capitalized values are the health of a member as the master sees it.
+ * - `differs` means that the node holds an entry that differs from the master's.
+ * - `unreachable` means that the node's own state cannot be read. The view then shows the node's last report
+ *   and what the master knows of it.
  */
 export type NodeState =
   | 'ok'
@@ -58,7 +62,8 @@ export interface NodeView {
   readonly isElected?: boolean;
   /**
    * The fault that the lab has injected, whether or not any node has noticed it. `word` is the label to show,
-   * such as "Frozen". Absent or null means that there is no such fault.
+   * such as "Frozen". `isOutage` is true if the node is frozen, cut off or out of disk space. Absent or null
+   * means that there is no such fault.
    */
   readonly injected?: { readonly word: string; readonly isOutage: boolean } | null;
   /** Whether the node holds the log's lock at the broker. Only one of several masters can hold it. */

@@ -1,11 +1,11 @@
 /**
  * Extends the simulation's invariant checker with the lab's reactions to processes that start and end. A
- * `World` reports these events to a single `Watcher`, so the checker also has to handle them:
+ * `World` reports to only one `Watcher`, so the checks and these reactions share a class:
  *
- * - A new secondary gets a fault injector.
- * - A process ends when it halts, changes its role (`changing`), or restarts with a new store id or a
- *   snapshot (`renewed`). Its waiting clients then lose their connection.
- * - A simulated supervisor restarts a process that has halted.
+ * - When a secondary starts, it gets a fault injector.
+ * - When a process ends, its waiting clients lose their connection. A process ends by halting, by changing
+ *   its role (`changing`), or by restarting with a new store id or a snapshot (`renewed`).
+ * - When a process has halted, a simulated supervisor restarts it.
  */
 
 import type { GuaranteeLedger } from '#simulator/checks/guarantee-ledger';
@@ -57,9 +57,9 @@ export class LabChecker extends LogChecker {
 }
 
 /**
- * Returns a watcher that keeps the checker's reactions, but does not check steps or disks. A cluster with a
- * rule removed (rules.ts) needs it, because a failed check would stop the cluster before the user sees the
- * harm.
+ * Returns a watcher that keeps the checker's reactions, but does not check steps or disks. It is used when
+ * the lab removes a rule of the protocol, such as deduplication, to show the harm (rules.ts). A failed check
+ * would stop the cluster before the user sees that harm.
  */
 export function withoutChecks(checker: LabChecker): Watcher {
   const ignore = (): void => undefined;

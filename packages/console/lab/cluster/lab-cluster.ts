@@ -1,10 +1,15 @@
 /**
- * Runs a cluster on which the user can act: the production state machines (the *cores*) and their clients, on
- * the simulation's broker, disks and clock. The cluster records every act, so that a link can replay it.
+ * Runs the production state machines (the *cores*) and their clients on the simulation's broker, disks and
+ * clock. The user or a scene performs *acts* on this cluster, such as an append or a kill. The cluster
+ * records every act, so that a link can replay it.
  *
- * The simulation's checkers verify the invariants at every step, unless a rule is removed (rules.ts). A user
- * may cause more damage than the log is guaranteed to survive, such as the loss of most disks. The checkers
- * then skip the invariants that such damage may break (packages/simulator/checks/guarantee-ledger.ts).
+ * The simulation's checkers verify the invariants at every step, with two exceptions:
+ *
+ * - The setup may remove a rule of the protocol, such as deduplication, to show the harm (rules.ts). The
+ *   invariants are then not checked.
+ * - A user may cause more damage than the log is guaranteed to survive, such as the loss of most disks. The
+ *   checkers then skip the invariants that such damage may break
+ *   (packages/simulator/checks/guarantee-ledger.ts).
  */
 
 import type { AppendOutcome, Biography } from '#console/model/source';
@@ -85,6 +90,7 @@ export class LabCluster implements Stage {
     return [...new Set([...masters, ...secondaries])];
   }
 
+  /** Whether a rule of the protocol is removed. */
   get isUnguarded(): boolean {
     return this.setup.without !== undefined;
   }

@@ -5,8 +5,8 @@ import type { World } from '#simulator/model/world';
 /**
  * Returns the most authoritative master, or null if no master is up.
  *
- * With fixed roles, that is the holder of the lock, or else the leader of the newest epoch. If any node may
- * lead, the leader comes before the holder. Without either, the first master of the newest epoch is returned.
+ * With fixed roles, the holder of the lock is preferred to the leader of the newest epoch. With promotable
+ * nodes, the leader is preferred. If neither exists, the first master of the newest epoch is returned.
  */
 export function foremostMaster(world: World): MasterProcess | null {
   const masters = world.options.masters.flatMap((node) => world.masterOf(node) ?? []);

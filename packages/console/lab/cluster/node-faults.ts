@@ -57,10 +57,12 @@ export class NodeFaults {
     if (process === null || injector === null) return;
     injector.change(change);
     const { paused } = change;
+    // A pause discards the batches that the injector holds back. The broker will deliver them again.
     if (paused === true) injector.clear();
     if (paused !== undefined) process.enter(() => process.dispatch({ type: 'pause', paused }));
   }
 
+  /** Switches off all faults of the node's injector. */
   end(node: string): void {
     if (this.of(node) !== null) this.change(node, NO_FAULTS);
   }

@@ -1,6 +1,10 @@
 /**
- * Controls simulated time on the current stage (../cluster/stage.ts): plays it at any speed, steps through
- * single events, and rewinds.
+ * Controls the lab's simulated time: plays it at any speed, steps through single events, and rewinds.
+ *
+ * The *stage* is the simulated cluster that is being played. It is built from an *address*, the parsed
+ * parameters of a link. An address names a cluster with the user's recorded *acts* (appends and faults), a
+ * scripted *scene*, or a run of `npm run sim` to replay. A scene consists of steps. A step is finished
+ * (`isMet`) once its caption has become true.
  *
  * Rewinding rebuilds the stage, and replays it from time 0 to the chosen moment. The same seed and acts
  * always give the same events. Recorded acts after that moment happen again as time advances. If the user
@@ -73,6 +77,9 @@ export class Session {
     return this.stage.world.now;
   }
 
+  /**
+   * The simulated time including its fraction of a millisecond, so that messages move smoothly on the page.
+   */
   get exactMs(): number {
     return this.nowMs + this.owedMs;
   }
@@ -203,6 +210,7 @@ export class Session {
     // All other events of this millisecond run before the act, as they will in a replay.
     this.stage.runUntil(this.nowMs);
     this.reportDiscarded(this.actsAfter(cluster.acts.length));
+    // Without an argument, `follow` cancels the remaining acts of the scene or the recording.
     cluster.follow();
     this.opened.scene = null;
     this.furthestMs = this.nowMs;

@@ -1,6 +1,7 @@
 /**
- * Defines the scenes about what a client waits for: blocking replication, the write concerns 1 to 3, and the
- * self-check of the exercise (docs/tutorial.md).
+ * Defines the scenes about what a client waits for: blocking replication, the write concerns 1 to 3, and
+ * appends while a secondary is down. The last scene is the "self-check" of the course exercise that
+ * docs/tutorial.md solves.
  */
 import type { Act } from '../cluster/acts';
 import { acksOf, append, beginning, isEqual, isSettled, isWell, lose, RECOVERY, shows } from './parts';

@@ -1,7 +1,7 @@
 /**
- * Computes the state of each cell in a node's lane, that is, what the node holds at each seq. Only the seqs
- * at which the state can change are examined, so a range of a million entries costs no more than a single
- * entry.
+ * Computes what a node holds at each seq. The page draws a node's log as a *lane*: a row with one *cell* per
+ * seq. Only the seqs at which a cell's state can change are examined, so a range of a million entries costs
+ * no more than a single entry.
  *
  * A cell counts as committed by the node's own commit position, not the master's. A former master may hold
  * other entries at seqs that have since been committed.

@@ -70,7 +70,9 @@ export function Inspector({ nodes, view, lanes }: InspectorProps) {
   );
 }
 
-/** A longer message may need scrolling, so it is made focusable for keyboard users. */
+/**
+ * A message with more characters than this may need scrolling, so it is made focusable for keyboard users.
+ */
 const UNSCROLLED_LENGTH_MAX = 100;
 /** A message is cut off after this many characters. The Messages view shows the rest. */
 const SHOWN_LENGTH = 2_000;

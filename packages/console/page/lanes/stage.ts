@@ -1,14 +1,14 @@
 /**
- * Controls the lanes' canvas: decides which part of the log is visible (the *window*), and repaints when
- * something changes. The stage is in one of two modes:
+ * Controls the canvas that shows each node's log as a row (a *lane*). The stage decides which part of the log
+ * is visible (the *window*), and repaints when something changes. It is in one of two modes:
  *
- * - Following: The newest entries stay at the right edge. The width of an entry adapts to the append rate,
- *   unless the user has zoomed.
+ * - Following: The newest entries stay at the right edge. The width of an entry (the *scale*) adapts to the
+ *   append rate, unless the user has zoomed.
  * - Free: The user has scrolled away. The window stays in place until `follow()` is called, or until the user
  *   scrolls to the end again.
  *
- * The lanes grow with the page's text, so one pixel of the lanes is 1/16 rem. All lengths are in these
- * pixels, except that `resize`, `scrollBy`, `zoomBy` and `cellAt` take CSS pixels.
+ * The lanes grow with the page's font size. Lengths are therefore in *lane pixels* of 1/16 rem, which equal
+ * CSS pixels at the default font size. Only `resize`, `scrollBy`, `zoomBy` and `cellAt` take CSS pixels.
  *
  * The stage paints in animation frames, and requests a further frame only while something moves.
  */
@@ -63,7 +63,7 @@ export class Stage {
   /** The width of an entry that suits the append rate. It is used while `chosenScale` is null. */
   private followedScale = SCALE_MAX;
   private width = 0;
-  /** The number of CSS pixels per pixel of the lanes. */
+  /** The number of CSS pixels per lane pixel. */
   private magnification = 1;
   private palette: Palette | null = null;
   private cell: Cell | null = null;

@@ -9,6 +9,7 @@ import { isoTimeOf } from '#process/iso-time';
 export function linkTimeOf(text: string): Date | Refusal {
   const isYearOrMonth = /^\d{4}(?:-\d\d)?$/.test(text);
   const completed = isYearOrMonth ? `${text}-01-01`.slice(0, 10) : text;
+  // `allowsMidnight` accepts a date without a time of day, and the time 24:00.
   const parsed = isoTimeOf(completed, { allowsMidnight: true, allowsLocalTime: true });
   if (parsed !== null && 'fault' in parsed) return new Refusal(`The time "${text}" ${parsed.fault}.`);
   const moment = new Date(parsed?.ms ?? Number.NaN);

@@ -46,8 +46,8 @@ export function leadershipOf({ role, state, isElected }: NodeView): 'master' | '
 /**
  * Returns false for a node that the page shows as silent, with a faded lane and a dashed card.
  *
- * An Unhealthy node is silent only if the master has never heard from it. So the positions of a node that
- * counts as heard may still be out of date.
+ * An Unhealthy node counts as heard if the master has ever heard from it. A result of true therefore does not
+ * mean that the node's positions are up to date.
  */
 export function isHeard({ state, lastSeenMs }: Pick<NodeView, 'state' | 'lastSeenMs'>): boolean {
   if (state === 'Unhealthy') return lastSeenMs !== null;

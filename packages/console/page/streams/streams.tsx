@@ -18,7 +18,8 @@ export function Streams({ view }: { readonly view: ClusterView }) {
   const node = nodeToRead(view);
   const { query } = route.value;
   const prefix = query.get('prefix') || undefined;
-  // The URL of an older page carries a `StreamsCursor`, whose field `holds` is a resume token.
+  // After the user has pressed "Older", the URL holds the list's `StreamsCursor`. Its field `holds` is a
+  // resume token.
   const holds = query.get('holds');
   const start = holds === null ? undefined : { at: Number(query.get('at')), holds, from: Number(query.get('from')) };
   const consumers = useRef<HTMLDivElement>(null);

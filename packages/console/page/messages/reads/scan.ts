@@ -66,7 +66,9 @@ export async function scan(reader: LogReader, query: ScanQuery, report: (partial
   let size = 0;
   /** The number of older entries in the log or stream, including those that are trimmed or filtered out. */
   let olderCount = 0;
+  /** Returns the share of the entries or of the size limit that the scan has used, whichever is larger. */
   const progress = (): number => Math.max(scanned / Math.min(entriesMax, scanned + olderCount), size / sizeMax);
+  /** Returns the final result. If no older entries exist, `older` is replaced by `none`. */
   const ended = (older: Scan['older']): Scan => ({
     rows,
     scanned,
@@ -100,6 +102,7 @@ export async function scan(reader: LogReader, query: ScanQuery, report: (partial
     if (filter === undefined && scanned < scannedIfFull) break;
     if (progress() >= 1) return ended(from);
   }
+  // No retained entry is left. If any older entries exist, they were trimmed.
   return ended('trimmed');
 }
 
