@@ -43,7 +43,7 @@ function Controls({ lab }: { readonly lab: LabSource }) {
   useLayoutEffect(() => document.documentElement.style.setProperty('--lab-nodes', `${nodeCount}`), [nodeCount]);
   if (status === null || view === null) return null;
   const { setup } = status;
-  const [first] = titles;
+  const [firstScene] = titles;
   return (
     <>
       <section class="panel lab" aria-labelledby="lab-title">
@@ -55,7 +55,7 @@ function Controls({ lab }: { readonly lab: LabSource }) {
             {sentence(lab.problem)} A new cluster was started instead.
           </p>
         )}
-        {status.isUntouched && first !== undefined && <Invitation first={first} />}
+        {status.isUntouched && firstScene !== undefined && <Invitation first={firstScene} />}
         <TimeBar lab={lab} status={status} />
         <SceneBar lab={lab} titles={titles} scene={status.scene} />
         {status.scene === null && setup?.without !== undefined && (

@@ -57,7 +57,7 @@ export class NodeRequests {
   async ask(spec: RequestSpec): Promise<HttpResponse> {
     const response = await this.send(spec, 'application/json');
     // A response that breaks off in the body counts as no response.
-    return answerOf(response, await response.text().catch(unanswered(spec.signal)));
+    return answerOf(response, await response.text().catch(throwUnreachableUnlessAborted(spec.signal)));
   }
 
   /** Resolves with a response of any status, whose body is still unread. */
@@ -70,7 +70,7 @@ export class NodeRequests {
       redirect: 'manual',
     };
     if (body !== undefined) init.body = JSON.stringify(body);
-    return fetch(`${this.baseUrl}${target.slice(1)}`, init).catch(unanswered(signal));
+    return fetch(`${this.baseUrl}${target.slice(1)}`, init).catch(throwUnreachableUnlessAborted(signal));
   }
 
   /**
@@ -101,7 +101,7 @@ export class NodeRequests {
   }
 }
 
-function unanswered(signal: AbortSignal | undefined): (error: unknown) => never {
+function throwUnreachableUnlessAborted(signal: AbortSignal | undefined): (error: unknown) => never {
   return (error) => {
     if (signal?.aborted) throw error;
     throw new Refusal(`The node does not answer: ${error instanceof Error ? error.message : error}`, 'unreachable');

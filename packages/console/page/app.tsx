@@ -39,6 +39,7 @@ export function Page({ controls }: PageProps) {
   const view = state.view.value;
   const name = state.source.kind === 'lab' ? 'lab' : route.value.name;
   const Panels = VIEWS[name];
+  const connection = state.link;
   const trouble = troubleOf(state);
   useEffect(() => {
     document.title = trouble === null ? 'replicated-log' : `${trouble}: replicated-log`;
@@ -51,8 +52,8 @@ export function Page({ controls }: PageProps) {
         {controls}
         {view === null ? (
           <p class="empty first">
-            {state.link.value instanceof Refusal ? (
-              <Unanswered refusal={state.link.value} />
+            {connection.value instanceof Refusal ? (
+              <Unanswered refusal={connection.value} />
             ) : (
               'Waiting for the state of the log.'
             )}
@@ -120,7 +121,8 @@ function Unanswered({ refusal }: { readonly refusal: Refusal }) {
 }
 
 /** Returns the problem that the tab's title names, or null if there is none. */
-function troubleOf({ link, view }: ConsoleState): string | null {
-  if (link.value instanceof Refusal) return 'No connection';
-  return (view.value?.closed ?? null) === null ? null : 'Refuses appends';
+function troubleOf({ link: connection, view }: ConsoleState): string | null {
+  if (connection.value instanceof Refusal) return 'No connection';
+  const closed = view.value?.closed ?? null;
+  return closed === null ? null : 'Refuses appends';
 }

@@ -11,11 +11,11 @@ import type { World } from '#simulator/model/world';
 export function foremostMaster(world: World): MasterProcess | null {
   const masters = world.options.masters.flatMap((node) => world.masterOf(node) ?? []);
   const holder = masters.find(({ node }) => node === world.broker.holder);
-  const newest = Math.max(...masters.map(epochOf));
-  const latest = masters.filter((master) => epochOf(master) === newest);
-  const leader = latest.find(({ machine }) => machine.view.phaseName === 'leader');
+  const newestEpoch = Math.max(...masters.map(epochOf));
+  const inNewestEpoch = masters.filter((master) => epochOf(master) === newestEpoch);
+  const leader = inNewestEpoch.find(({ machine }) => machine.view.phaseName === 'leader');
   const preferred = world.options.isPromotable === true ? (leader ?? holder) : (holder ?? leader);
-  return preferred ?? latest[0] ?? null;
+  return preferred ?? inNewestEpoch[0] ?? null;
 }
 
 function epochOf({ machine }: MasterProcess): number {

@@ -46,7 +46,7 @@ interface NodeRowProps {
 
 function NodeRow({ node, perform }: NodeRowProps) {
   const { id, isUp, isCut, isFrozen, isDiskFull, diskDelayMs } = node;
-  const once = (word: string, act: Act) => (
+  const button = (word: string, act: Act) => (
     <button type="button" class="button-small" aria-label={`${word}: ${id}`} onClick={() => perform(act)}>
       {word}
     </button>
@@ -71,7 +71,7 @@ function NodeRow({ node, perform }: NodeRowProps) {
         <bdi>{id}</bdi>
       </th>
       <Buttons>
-        {isUp ? once('Kill', { do: 'kill', node: id }) : once('Start', { do: 'start', node: id })}
+        {isUp ? button('Kill', { do: 'kill', node: id }) : button('Start', { do: 'start', node: id })}
         {toggle('Freeze', isFrozen, [
           { do: 'freeze', node: id },
           { do: 'thaw', node: id },
@@ -86,8 +86,8 @@ function NodeRow({ node, perform }: NodeRowProps) {
       <Buttons>
         {toggle('Slow', diskDelayMs > 0, [slow(SLOW_MS), slow(0)])}
         {toggle('Full', isDiskFull, [fill(true), fill(false)])}
-        {once('Flip a bit', { do: 'damage disk', node: id })}
-        {once('Lose it', { do: 'lose disk', node: id })}
+        {button('Flip a bit', { do: 'damage disk', node: id })}
+        {button('Lose it', { do: 'lose disk', node: id })}
       </Buttons>
     </tr>
   );

@@ -146,7 +146,7 @@ export class Session {
   /** Pauses, and runs until a state machine has taken a *busy step*, which is any step but an idle tick. */
   step(): void {
     this.pause();
-    this.runToStep(this.stage.world.trace.busySteps + 1);
+    this.runToBusyStep(this.stage.world.trace.busySteps + 1);
   }
 
   /** Pauses, and rewinds to before the last event that caused a busy step. */
@@ -154,12 +154,12 @@ export class Session {
     this.pause();
     const { busySteps } = this.stage.world.trace;
     this.opened = openStage(this.address, this.onOutcome);
-    const beforeLastEvent = this.runToStep(busySteps - 1);
+    const stepsBeforeLastEvent = this.runToBusyStep(busySteps - 1);
     if (this.stage.world.trace.busySteps < busySteps) return;
     // The last event caused several busy steps, so the replay overshot. A second replay stops before that
     // event.
     this.opened = openStage(this.address, this.onOutcome);
-    this.runToStep(beforeLastEvent);
+    this.runToBusyStep(stepsBeforeLastEvent);
   }
 
   /**
@@ -182,19 +182,19 @@ export class Session {
    */
   pass(realMs: number, hasTime: () => boolean): void {
     const target = Math.min(this.seekTargetMs ?? this.nowMs + this.takeDueMs(realMs), TIME_MS_MAX);
-    let isStepMet = false;
-    while (this.nowMs < target && !this.stage.isOver && !isStepMet && hasTime()) {
+    let hasFinishedSceneStep = false;
+    while (this.nowMs < target && !this.stage.isOver && !hasFinishedSceneStep && hasTime()) {
       const wasMet = this.scene?.isMet ?? true;
       // The end of a scene's step and the start of slow motion must be noticed within a millisecond.
       const sliceMs = this.scene === null && !this.maySlowDown ? SLICE_MS : 1;
       this.stage.runUntil(Math.min(target, this.nowMs + sliceMs));
-      isStepMet = !wasMet && this.scene?.isMet === true && this.seekTargetMs === null;
+      hasFinishedSceneStep = !wasMet && this.scene?.isMet === true && this.seekTargetMs === null;
       if (this.isSlowed) {
         this.owedMs = 0;
         break;
       }
     }
-    if (isStepMet || this.stage.isOver || this.nowMs >= TIME_MS_MAX) this.isPlaying = false;
+    if (hasFinishedSceneStep || this.stage.isOver || this.nowMs >= TIME_MS_MAX) this.isPlaying = false;
     this.updateProgress();
   }
 
@@ -237,7 +237,7 @@ export class Session {
   /**
    * Runs events until the trace has counted `busySteps` busy steps. Returns the count before the last event.
    */
-  private runToStep(busySteps: number): number {
+  private runToBusyStep(busySteps: number): number {
     const { stage } = this.opened;
     let before = 0;
     while (stage.world.trace.busySteps < busySteps && !stage.isOver && this.nowMs < TIME_MS_MAX) {

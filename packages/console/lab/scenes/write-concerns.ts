@@ -7,7 +7,7 @@ import type { Act } from '../cluster/acts';
 import { acksOf, append, beginning, isEqual, isSettled, isWell, lose, RECOVERY, shows } from './parts';
 import type { Scene, Seen } from './scene';
 
-const THREE = { seed: 1, nodes: 3, leaders: 'master' } as const;
+const THREE_NODES = { seed: 1, nodes: 3, leaders: 'master' } as const;
 const SECONDARIES = ['secondary-1', 'secondary-2'];
 const ALL = ['master', ...SECONDARIES];
 /** The pace of a step that would be too quick to see: an entry reaches all nodes in about 10 ms. */
@@ -16,7 +16,7 @@ const SLOW = 0.01;
 export const BLOCKING: Scene = {
   id: 'blocking',
   title: 'Blocking replication',
-  setup: THREE,
+  setup: THREE_NODES,
   steps: [
     beginning('A master and two secondaries. Only the master accepts appends; each node keeps a log of its own.'),
     {
@@ -55,7 +55,7 @@ function isAcknowledgedBy(seen: Seen, id: string, nodes: readonly string[]): boo
 export const CONCERNS: Scene = {
   id: 'w',
   title: 'Write concern',
-  setup: THREE,
+  setup: THREE_NODES,
   rule: 'write-concern',
   steps: [
     beginning(
@@ -115,7 +115,7 @@ export const CONCERNS: Scene = {
 export const SELF_CHECK: Scene = {
   id: 'self-check',
   title: 'Self-check',
-  setup: THREE,
+  setup: THREE_NODES,
   steps: [
     beginning('The exercise’s self-check: a master and two secondaries, of which one will be down.'),
     {

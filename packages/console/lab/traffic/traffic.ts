@@ -57,10 +57,11 @@ export class Traffic {
    */
   get isBusy(): boolean {
     const { now, faults } = this.world;
-    return [...this.flights.values()].some(
-      ({ hop, arrivesAtMs }) =>
-        !hop.connection.isSevered && !isRoutine(hop.cargo.envelope.type) && arrivesAtMs - now <= faults.hopMs,
-    );
+    const normalHopMsMax = faults.hopMs;
+    return [...this.flights.values()].some(({ hop, arrivesAtMs }) => {
+      const arrivesSoon = arrivesAtMs - now <= normalHopMsMax;
+      return !hop.connection.isSevered && !isRoutine(hop.cargo.envelope.type) && arrivesSoon;
+    });
   }
 
   get inFlight(): readonly MessageInFlight[] {
@@ -68,13 +69,14 @@ export class Traffic {
     return alive.slice(0, SHOWN_MAX).flatMap(([id, { hop, ...times }]) => {
       const message = unpack(hop.cargo.envelope);
       if (message === null) return [];
+      const publishedAtMs = this.publishedAtMs.get(hop.cargo.envelope);
       return {
         id,
         ...times,
         node: hop.connection.node,
         via: hop.cargo.via,
         isToBroker: hop.isToBroker,
-        hasWaited: times.sentAtMs > (this.publishedAtMs.get(hop.cargo.envelope) ?? times.sentAtMs),
+        hasWaited: publishedAtMs !== undefined && times.sentAtMs > publishedAtMs,
         type: message.type,
         label: labelOf(message),
         description: describeMessage(message),

@@ -39,7 +39,7 @@ export function Members({ view }: { readonly view: ClusterView }) {
   const [change, setChange] = useState<MemberChange | null>(null);
   const master = view.nodes.find(({ id }) => id === view.master);
   const canOperate = operator !== undefined && master !== undefined && !isOutdated;
-  const isFixed = (node: NodeView | undefined): boolean => node?.setup?.promotable === false;
+  const hasFixedRole = (node: NodeView | undefined): boolean => node?.setup?.promotable === false;
   const action = (label: string, wanted: MemberChange, isPossible = true) => (
     <button type="button" class="button-small" disabled={!canOperate || !isPossible} onClick={() => setChange(wanted)}>
       {label}
@@ -50,7 +50,7 @@ export function Members({ view }: { readonly view: ClusterView }) {
       {action(
         'Make master',
         { kind: 'transfer', node: node.id },
-        node.state === 'Healthy' && !isFixed(node) && !isFixed(master),
+        node.state === 'Healthy' && !hasFixedRole(node) && !hasFixedRole(master),
       )}{' '}
       {action('Remove', { kind: 'remove', node: node.id }, node.state !== 'removed')}
     </>
@@ -85,7 +85,7 @@ export function Members({ view }: { readonly view: ClusterView }) {
           ))}
         </tbody>
       </table>
-      {view.nodes.some(isFixed) && (
+      {view.nodes.some(hasFixedRole) && (
         <p class="quiet">
           Leadership transfer needs <code>PROMOTABLE=true</code> on both nodes, as with{' '}
           <code>npm start -- --equal</code>.

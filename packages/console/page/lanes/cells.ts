@@ -42,11 +42,11 @@ export type Lane = Pick<
  */
 export function segmentsOf(lane: Lane, head: number, shown: SeqRange): readonly Segment[] {
   const buffered = lane.buffered.filter(({ from, to }) => from <= shown.to && to >= shown.from);
-  const seen = { ...lane, buffered };
+  const visibleLane = { ...lane, buffered };
   const segments: Segment[] = [];
-  const starts = startsOf(seen, head, shown);
+  const starts = startsOf(visibleLane, head, shown);
   for (const [at, from] of starts.entries()) {
-    const state = stateOf(seen, head, from);
+    const state = stateOf(visibleLane, head, from);
     const to = (starts[at + 1] ?? shown.to + 1) - 1;
     const last = segments.at(-1);
     if (state === null) continue;

@@ -29,7 +29,7 @@ export class EntryCache {
   /** The chunks by node and first seq, oldest first. */
   private chunks = new Map<string, Chunk>();
   /** The keys of the chunks that are being fetched. */
-  private asked = new Set<string>();
+  private pending = new Set<string>();
   private size = 0;
 
   /** @param onFetched called whenever a fetch has completed */
@@ -53,29 +53,30 @@ export class EntryCache {
       (chunk.isCommitted || chunk.node.epoch === node.epoch);
     const entry = isValid ? chunk.entries.find((each) => each.seq === seq) : undefined;
     // If a valid chunk lacks the entry, another fetch is useless until the node's log has changed.
-    const isAnswered = isValid && chunk.node.applied === node.applied;
-    if (entry === undefined && !isAnswered && !this.asked.has(key)) void this.fetch(key, node, from);
+    const isUpToDate = isValid && chunk.node.applied === node.applied;
+    if (entry === undefined && !isUpToDate && !this.pending.has(key)) void this.fetch(key, node, from);
     return entry;
   }
 
   /** Empties the cache. Called when the page shows another log, or a simulation has been rewound. */
   clear(): void {
     this.chunks = new Map();
-    this.asked = new Set();
+    this.pending = new Set();
     this.size = 0;
   }
 
   private async fetch(key: string, node: Node, from: number): Promise<void> {
-    const { asked } = this;
-    asked.add(key);
+    const pendingAtStart = this.pending;
+    pendingAtStart.add(key);
     const entries = await this.source.entries(node.id, from, CHUNK).catch(noneIfRefused);
-    // `clear` was called during the fetch, so the entries may belong to another history.
-    if (asked !== this.asked) return;
-    this.asked.delete(key);
+    // `clear` has replaced the set during the fetch, so the entries may belong to another history.
+    if (pendingAtStart !== this.pending) return;
+    this.pending.delete(key);
     this.forget(key);
-    const last = entries.at(-1)?.seq ?? Number.POSITIVE_INFINITY;
+    const last = entries.at(-1);
+    const isCommitted = last !== undefined && last.seq <= node.commit;
     const size = entries.reduce((sum, { message }) => sum + message.length + ENTRY_SIZE, ENTRY_SIZE);
-    this.chunks.set(key, { entries, node, isCommitted: last <= node.commit, size });
+    this.chunks.set(key, { entries, node, isCommitted, size });
     this.size += size;
     for (const oldest of this.chunks.keys()) {
       if (this.size <= SIZE_MAX || oldest === key) break;

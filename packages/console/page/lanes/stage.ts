@@ -36,7 +36,10 @@ import {
 /** The time constant of an animated zoom, in milliseconds. After this time, 1 − 1/e of the change is done. */
 const ZOOM_MS = 70;
 
-const FONT_SIZE = 16;
+/** One frame advances the zoom by at most this time, however long ago the last paint was. */
+const FRAME_MS_MAX = 50;
+
+const LANE_PIXELS_PER_REM = 16;
 
 interface StageParts {
   /** Returns false if the user prefers reduced motion. */
@@ -83,11 +86,11 @@ export class Stage {
     this.nodes = nodes;
     this.head = head;
     this.perSecond = perSecond;
-    const own = nodes.flatMap(({ id, applied, commit }) => [
+    const nodePositions = nodes.flatMap(({ id, applied, commit }) => [
       [`applied ${id}`, applied] as const,
       [`commit ${id}`, commit] as const,
     ]);
-    this.motion.move(new Map([['head', head], ['last', this.last], ...own]), performance.now());
+    this.motion.move(new Map([['head', head], ['last', this.last], ...nodePositions]), performance.now());
     if (hasRowCountChanged) this.resize(this.width * this.magnification);
     this.updatePosition();
     this.repaint();
@@ -119,7 +122,7 @@ export class Stage {
   resize(width: number): void {
     const { canvas } = this;
     if (canvas === null) return;
-    this.magnification = Number.parseFloat(getComputedStyle(document.documentElement).fontSize) / FONT_SIZE;
+    this.magnification = Number.parseFloat(getComputedStyle(document.documentElement).fontSize) / LANE_PIXELS_PER_REM;
     const height = (this.nodes.length * ROW_HEIGHT + AXIS_HEIGHT) * this.magnification;
     this.width = width / this.magnification;
     canvas.width = Math.round(width * devicePixelRatio);
@@ -161,8 +164,8 @@ export class Stage {
    * and the middle otherwise.
    */
   zoomBy(factor: number, x?: number): void {
-    const usual = this.isFollowing.value ? this.width : this.width / 2;
-    const zoomed = zoom(this.window, factor, x === undefined ? usual : x / this.magnification, this.extent);
+    const defaultX = this.isFollowing.value ? this.width : this.width / 2;
+    const zoomed = zoom(this.window, factor, x === undefined ? defaultX : x / this.magnification, this.extent);
     this.chosenScale = zoomed.scale;
     this.move(zoomed);
   }
@@ -266,11 +269,13 @@ export class Stage {
     const { scale } = this.window;
     this.followedScale = followedScale(this.followedScale, this.perSecond, this.extent);
     const wanted = this.chosenScale ?? this.followedScale;
-    const skipsAnimation = Math.abs(Math.log(wanted / scale)) < 0.01 || !this.parts.isSmooth() || this.paintedAt === 0;
+    const isAlmostReached = Math.abs(Math.log(wanted / scale)) < 0.01;
+    const skipsAnimation = isAlmostReached || !this.parts.isSmooth() || this.paintedAt === 0;
     // A frame's timestamp is the start of that frame, so it may be earlier than the paint of a resize.
-    const passedMs = Math.min(50, Math.max(0, now - this.paintedAt));
-    const part = 1 - Math.exp(-passedMs / ZOOM_MS);
-    this.window = newest(skipsAnimation ? wanted : scale * (wanted / scale) ** part, extent);
+    const passedMs = Math.min(FRAME_MS_MAX, Math.max(0, now - this.paintedAt));
+    const shareOfZoom = 1 - Math.exp(-passedMs / ZOOM_MS);
+    const animatedScale = scale * (wanted / scale) ** shareOfZoom;
+    this.window = newest(skipsAnimation ? wanted : animatedScale, extent);
     return !skipsAnimation;
   }
 

@@ -47,7 +47,7 @@ export function Toolbar({ address, head }: { readonly address: Address; readonly
       <label class="tick">
         <input
           type="checkbox"
-          checked={(address.positions ?? address.stream) !== undefined}
+          checked={address.positions !== undefined || address.stream !== undefined}
           disabled={address.stream !== undefined}
           onChange={({ currentTarget }) => go({ ...address, positions: currentTarget.checked ? 'true' : undefined })}
         />

@@ -74,9 +74,11 @@ export function positionsOf(node: NodeView): Readonly<Record<'applied' | 'commit
  */
 export function lagOf(node: NodeView, { master, head }: Pick<ClusterView, 'master' | 'head'>): number | null {
   if (master === null || positionsOf(node).applied === null) return null;
+  if (node.foreignLog !== null) return null;
   const wasNeverSeen = node.lastSeenMs === null && node.epoch === 0 && node.applied === 0;
+  if (wasNeverSeen && head > 0) return null;
   // Under load, the node's own report (`applied`) is older than the master's, which supplies `head` and
   // `acked`. Using `applied` alone would overstate the lag.
   const position = node.state === 'Healthy' ? Math.max(node.applied, node.acked ?? 0) : node.applied;
-  return node.foreignLog !== null || (wasNeverSeen && head > 0) ? null : Math.max(0, head - position);
+  return Math.max(0, head - position);
 }

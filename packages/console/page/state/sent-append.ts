@@ -44,5 +44,7 @@ export function waitsFor({ acks, required }: Omit<Progress, 'seq'>, nodes: reado
   const missing = nodes.filter((node) => !acks.includes(node)).map(nodeLabel);
   const more = (required ?? 0) - acks.length;
   if (more <= 0) return null;
-  return more >= missing.length ? missing.join(', ') || `${more} more` : `${more} of ${missing.join(', ')}`;
+  const names = missing.join(', ');
+  if (more < missing.length) return `${more} of ${names}`;
+  return names === '' ? `${more} more` : names;
 }

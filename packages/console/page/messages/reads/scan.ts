@@ -81,7 +81,7 @@ export async function scan(reader: LogReader, query: ScanQuery, report: (partial
     for await (const entry of olderEntries(reader, { from, limit, stream }, filter, requests > 0)) {
       // A filtered request ends with a `ScanEnd`, which says where the next request starts.
       if ('next' in entry) {
-        if (typeof entry.next === 'string') return { ...ended(from), older: entry.next };
+        if (typeof entry.next === 'string') return { rows, scanned, progress: 1, older: entry.next };
         from = entry.next;
         olderCount = entry.next;
         continue;
@@ -145,8 +145,9 @@ export async function newerPage(reader: LogReader, { from, stream, filter }: Sca
         continue;
       }
       size += entry.message.length;
-      // `limit` counts down from `ROWS_MAX`, so the page gets at least one entry, however large.
-      if (size >= PAGE.sizeMax && limit < ROWS_MAX) return top;
+      // The page gets at least one entry, however large.
+      const hasEntry = limit < ROWS_MAX;
+      if (size >= PAGE.sizeMax && hasEntry) return top;
       top = entry.seq;
       limit -= 1;
     }
