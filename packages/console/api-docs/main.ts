@@ -32,10 +32,14 @@ const node: Node = {
   baseUrl,
   serves: (method, path) =>
     Object.entries(paths).some(
-      ([template, methods]) =>
-        method.toLowerCase() in methods && RegExp(`^${template.replace(/\{\w+\}/g, '[^/?]+')}(\\?|$)`).test(path),
+      ([template, methods]) => method.toLowerCase() in methods && matchesTemplate(path, template),
     ),
 };
+
+/** Whether `path`, which may end in a query, matches an OpenAPI path template such as `/messages/{seq}`. */
+function matchesTemplate(path: string, template: string): boolean {
+  return RegExp(`^${template.replace(/\{\w+\}/g, '[^/?]+')}(\\?|$)`).test(path);
+}
 
 /** Returns a placeholder document that only says why the real document is missing. */
 function notice(description: string): Document {

@@ -38,7 +38,7 @@ export class LabSource implements ClusterSource {
   /** The functions that resolve the waiting calls of `append`, by entry id. */
   private readonly appends = new Map<string, (outcome: AppendOutcome) => void>();
   private failure: Refusal | null = null;
-  private calls = 0;
+  private lastCallNumber = 0;
 
   constructor(private readonly port: LabPort) {
     port.listen((message) => this.receive(message));
@@ -49,8 +49,8 @@ export class LabSource implements ClusterSource {
     name: Name,
     ...args: Parameters<LabCalls[Name]>
   ): Promise<ReturnType<LabCalls[Name]>> {
-    this.calls += 1;
-    const call = this.calls;
+    this.lastCallNumber += 1;
+    const call = this.lastCallNumber;
     return new Promise((resolve, reject) => {
       this.pending.set(call, { resolve, reject });
       this.port.send({ call, name, args });
@@ -93,21 +93,21 @@ export class LabSource implements ClusterSource {
   }
 
   /**
-   * Appends an entry, and waits for the outcome. Aborting `gone` ends the wait, but does not remove the
+   * Appends an entry, and waits for the outcome. Aborting `signal` ends the wait, but does not remove the
    * entry.
    */
-  async append(request: AppendRequest, gone: AbortSignal): Promise<AppendOutcome> {
-    gone.throwIfAborted();
+  async append(request: AppendRequest, signal: AbortSignal): Promise<AppendOutcome> {
+    signal.throwIfAborted();
     const id = request.id ?? randomId();
     try {
       return await new Promise((resolve, reject) => {
         this.appends.set(id, resolve);
-        gone.addEventListener('abort', () => reject(gone.reason as Error), { once: true });
+        signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true });
         this.perform({ do: 'append', ...request, w: request.w ?? this.view?.defaultW ?? 'all', id }).catch(reject);
       });
     } finally {
       this.appends.delete(id);
-      if (gone.aborted) await this.perform({ do: 'leave', id });
+      if (signal.aborted) await this.perform({ do: 'leave', id });
     }
   }
 

@@ -43,11 +43,12 @@ export class HttpReader implements LogReader {
     try {
       const response = await this.send({ ...query, ...filter, partial: true });
       const next = response.headers.get('Rlog-Next');
-      if (!response.ok || next === null) return yield* this.matchesWithoutNode(query, filter, response);
+      if (!response.ok || next === null) return yield* this.filterInPage(query, filter, response);
       yield* entriesOf(response);
       const isTrimmed = query.stream === undefined && Number(response.headers.get('Rlog-First')) > 1;
+      const endReason = isTrimmed ? 'trimmed' : 'none';
       // `Rlog-Next` is 0 if the scan has no next page.
-      yield { next: Number(next) || (isTrimmed ? 'trimmed' : 'none') };
+      yield { next: Number(next) || endReason };
     } catch (error) {
       throw this.refusalOf(error);
     }
@@ -104,7 +105,7 @@ export class HttpReader implements LogReader {
    *
    * Any other error response is thrown as a `Refusal`.
    */
-  private async *matchesWithoutNode(
+  private async *filterInPage(
     query: ReadQuery,
     filter: EntryFilter,
     response: Response,
@@ -142,11 +143,12 @@ export class HttpReader implements LogReader {
       readonly firstVersion?: number;
       readonly lastInput?: number;
     };
-    if (firstVersion === undefined || query.order !== 'desc' || query.limit === 1)
-      throw Refusal.trimmed(first, lastInput);
+    const canShorten = firstVersion !== undefined && query.order === 'desc' && query.limit !== 1;
+    if (!canShorten) throw Refusal.trimmed(first, lastInput);
     const newest = await readOne(this, query);
     if (newest?.version === undefined) return;
-    yield* this.read({ ...query, from: newest.seq, limit: Math.min(query.limit, newest.version - firstVersion + 1) });
+    const retainedCount = newest.version - firstVersion + 1;
+    yield* this.read({ ...query, from: newest.seq, limit: Math.min(query.limit, retainedCount) });
   }
 
   private deadline(): AbortSignal {

@@ -43,7 +43,7 @@ export interface LiveSourceOptions {
 }
 
 /** The key of the token in the tab's storage. */
-const TOKEN = 'rlog.token';
+const TOKEN_KEY = 'rlog.token';
 
 /**
  * Returns the `WhatIf` for an empty list of lost nodes. It follows from the view, so no request is needed.
@@ -73,7 +73,7 @@ export class LiveSource implements ClusterSource {
   constructor(private readonly options: LiveSourceOptions) {
     const { baseUrl, connect, tokens } = options;
     this.requests = new NodeRequests(baseUrl);
-    this.requests.token = tokens.getItem(TOKEN);
+    this.requests.token = tokens.getItem(TOKEN_KEY);
     this.appender = new Appender(this.requests, () => this.view?.master ?? null);
     this.operator = new LiveOperator(this.requests, () => this.view?.master ?? null);
     const onHidden = () => {
@@ -97,7 +97,7 @@ export class LiveSource implements ClusterSource {
   }
 
   useToken(token: string): void {
-    this.options.tokens.setItem(TOKEN, token);
+    this.options.tokens.setItem(TOKEN_KEY, token);
     this.requests.token = token;
     if (this.listeners.size > 0) this.link.open(token);
   }
@@ -107,8 +107,8 @@ export class LiveSource implements ClusterSource {
   }
 
   async entries(node: string, from: number, limit: number): Promise<readonly Entry[]> {
-    const foreign = this.view?.nodes.find(({ id }) => id === node)?.foreignLog ?? null;
-    const log = foreign === null ? '' : `&log=${encodeURIComponent(foreign)}`;
+    const foreignLog = this.view?.nodes.find(({ id }) => id === node)?.foreignLog ?? null;
+    const log = foreignLog === null ? '' : `&log=${encodeURIComponent(foreignLog)}`;
     const path = `/messages?from=${from}&limit=${limit}${log}`;
     const answer = await this.requests.ask({ node, path });
     // The start of the range was trimmed, so only its retained part is read.

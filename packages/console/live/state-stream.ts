@@ -68,23 +68,23 @@ export class StateStream {
    */
   private async follow(): Promise<Pick<StateUpdate, 'refusal'>> {
     const { baseUrl, token } = this.options;
-    const silence = new AbortController();
+    const connection = new AbortController();
     let timer: ReturnType<typeof setTimeout>;
-    const onEnd = () => {
+    const disconnect = () => {
       clearTimeout(timer);
-      silence.abort();
+      connection.abort();
     };
-    timer = setTimeout(onEnd, SILENT_MS_MAX);
-    this.ending.signal.addEventListener('abort', onEnd);
+    timer = setTimeout(disconnect, SILENT_MS_MAX);
+    this.ending.signal.addEventListener('abort', disconnect);
     try {
       const authorization = token === null ? {} : { Authorization: `Bearer ${token}` };
       const headers = { Accept: 'text/event-stream', ...authorization };
-      const response = await fetch(`${baseUrl}state`, { headers, signal: silence.signal, cache: 'no-store' });
+      const response = await fetch(`${baseUrl}state`, { headers, signal: connection.signal, cache: 'no-store' });
       if (!response.ok || response.body === null) return { refusal: await refusalOf(response) };
       let count = 0;
       for await (const event of eventsOf(response.body)) {
         clearTimeout(timer);
-        timer = setTimeout(onEnd, SILENT_MS_MAX);
+        timer = setTimeout(disconnect, SILENT_MS_MAX);
         if (event === null) continue;
         count += 1;
         this.take(event);
@@ -92,7 +92,7 @@ export class StateStream {
       return { refusal: count === 0 ? unreachable('The node closed the connection.') : null };
     } finally {
       clearTimeout(timer);
-      this.ending.signal.removeEventListener('abort', onEnd);
+      this.ending.signal.removeEventListener('abort', disconnect);
     }
   }
 

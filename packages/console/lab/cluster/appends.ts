@@ -21,7 +21,7 @@ import { foremostMaster } from './leader';
 type Append = ActOf<'append'>;
 
 /** A single append that still waits for its answer. */
-interface Open {
+interface OpenAppend {
   readonly append: Append;
   readonly process: MasterProcess;
   readonly beganAt: number;
@@ -39,7 +39,7 @@ const LOAD_SEQ_MAX = 200_000;
 export class Appends {
   /** The outcome of the latest single append with each id. */
   readonly outcomes = new Map<string, AppendOutcome>();
-  private readonly open = new Set<Open>();
+  private readonly open = new Set<OpenAppend>();
   private readonly counts = new AnswerCounts();
   private load: ActOf<'load'> = { do: 'load', perSecond: 0, w: 1 };
   /** Rises with each change of the load, which tells the timer of the previous load to stop. */
@@ -87,9 +87,9 @@ export class Appends {
     const beganAt = this.world.now;
     if (process === null)
       return refuse(append.to === undefined ? 'No master is up.' : `${capitalLabel(append.to)} is not the master.`);
-    const open: Open = { append, process, beganAt, request: null };
+    const open: OpenAppend = { append, process, beganAt, request: null };
     this.open.add(open);
-    process.enter(() => this.ask(open));
+    process.enter(() => this.submit(open));
     const { timeoutMs } = append;
     if (timeoutMs !== null) this.world.timeline.after(timeoutMs, () => this.giveUp(open, 'timeout'));
   }
@@ -102,7 +102,7 @@ export class Appends {
   setLoad(load: ActOf<'load'>): void {
     this.load = load;
     this.loadGeneration += 1;
-    if (load.perSecond > 0) this.keepLoading(this.loadGeneration, 0);
+    if (load.perSecond > 0) this.scheduleLoadTick(this.loadGeneration, 0);
   }
 
   /** Reports a lost connection to every waiting client whose master's process has ended. */
@@ -115,7 +115,7 @@ export class Appends {
     }
   }
 
-  private ask(open: Open): void {
+  private submit(open: OpenAppend): void {
     const { append, process } = open;
     const { id, message, w, expectedSeq, stream, type, expectedVersion } = append;
     const entries = [{ message, id, stream, type, expectedVersion }];
@@ -124,7 +124,7 @@ export class Appends {
     });
   }
 
-  private giveUp(open: Open, why: 'timeout' | 'gone'): void {
+  private giveUp(open: OpenAppend, why: 'timeout' | 'gone'): void {
     const { process } = open;
     process.enter(() => {
       if (!this.open.has(open) || open.request === null) return;
@@ -133,7 +133,7 @@ export class Appends {
     });
   }
 
-  private answer({ append, process, beganAt }: Open, answer: AppendAnswer): void {
+  private answer({ append, process, beganAt }: OpenAppend, answer: AppendAnswer): void {
     const elapsedMs = this.world.now - beganAt;
     if (answer.outcome === 'acknowledged') this.counts.add(append.w, elapsedMs);
     this.end(append, process.node, endingOf(append, answer, elapsedMs));
@@ -151,16 +151,16 @@ export class Appends {
    * @param generation identifies the load. The timer stops once another load is set.
    * @param owed the fraction of an append that is left over from the previous tick
    */
-  private keepLoading(generation: number, owed: number): void {
+  private scheduleLoadTick(generation: number, owed: number): void {
     const due = owed + (this.load.perSecond * LOAD_EVERY_MS) / 1_000;
     this.world.timeline.after(LOAD_EVERY_MS, () => {
       if (generation !== this.loadGeneration) return;
-      for (let at = 1; at <= due; at += 1) this.appendOne();
-      this.keepLoading(generation, due % 1);
+      for (let at = 1; at <= due; at += 1) this.appendForLoad();
+      this.scheduleLoadTick(generation, due % 1);
     });
   }
 
-  private appendOne(): void {
+  private appendForLoad(): void {
     const process = this.masterFor(undefined);
     // The load skips a frozen master. Queued appends would grow without a limit until the thaw.
     if (process === null || process.isFrozen || process.machine.view.head >= LOAD_SEQ_MAX) return;

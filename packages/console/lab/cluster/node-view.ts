@@ -73,10 +73,10 @@ export function nodeView(id: string, context: NodeContext): NodeView {
  */
 function firstDifference(durableRecords: Disk['durableRecords'], master: MasterProcess | null): number | null {
   if (master?.machine.view.phaseName !== 'leader') return null;
-  const theirs = master.disk.view;
-  const differs = (record: LogRecord, their: LogRecord | undefined): boolean =>
-    record.control === null && (their === undefined || !isSame(record, their));
-  return durableRecords.find((record, at) => differs(record, theirs[at]))?.seq ?? null;
+  const masterRecords = master.disk.view;
+  const differs = (record: LogRecord, onMaster: LogRecord | undefined): boolean =>
+    record.control === null && (onMaster === undefined || !isSame(record, onMaster));
+  return durableRecords.find((record, at) => differs(record, masterRecords[at]))?.seq ?? null;
 }
 
 /** Returns the newest epoch in the log if that epoch has no entry yet, and otherwise null. */
@@ -123,8 +123,8 @@ function masterState(view: MasterProcess['machine']['view'], now: number): NodeS
   if (!countsAsLeader) return phaseName;
   if (view.refusal(now) !== null) return 'read-only';
   // `voters` includes the master, and `members` does not.
-  const doAllVote = voters.length > members.length;
-  const isWell = members.every((id) => view.member(now, id).status === 'Healthy') && doAllVote;
+  const allMembersVote = voters.length > members.length;
+  const isWell = members.every((id) => view.member(now, id).status === 'Healthy') && allMembersVote;
   return isWell ? 'ok' : 'degraded';
 }
 

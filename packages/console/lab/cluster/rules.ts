@@ -83,8 +83,9 @@ function appendingAtEnd(isMisplaced: (batch: EntriesMessage, log: OutlineView) =
   return secondariesThat((step, { log: { outline } }) => (now, event) => {
     if (event.type !== 'delivery' || event.message.type !== 'entries') return step(now, event);
     const batch = event.message;
-    const isMoved = batch.records.every(({ control }) => control === null) && isMisplaced(batch, outline);
-    return step(now, isMoved ? { ...event, message: movedToEnd(batch, outline) } : event);
+    const hasOnlyEntries = batch.records.every(({ control }) => control === null);
+    const shouldMove = hasOnlyEntries && isMisplaced(batch, outline);
+    return step(now, shouldMove ? { ...event, message: movedToEnd(batch, outline) } : event);
   }).secondary;
 }
 

@@ -22,8 +22,8 @@ export class SeedRun implements Stage {
   private readonly cores = new RecordedCores();
   private readonly simulation: Simulation;
 
-  constructor(wish: Omit<SimulationOptions, 'cores' | 'isTraced'>) {
-    this.simulation = new Simulation({ ...wish, cores: this.cores });
+  constructor(options: Omit<SimulationOptions, 'cores' | 'isTraced'>) {
+    this.simulation = new Simulation({ ...options, cores: this.cores });
     this.journal = new Journal(this.world);
     this.traffic = new Traffic(this.world, this.journal);
   }

@@ -5,17 +5,18 @@
 import type { LabStatus } from '../play/calls';
 
 export function RunReport({ status }: { readonly status: LabStatus }) {
-  const { run, hash, failure, isOver, recent } = status;
+  const { run: profile, hash, failure, isOver, recent: traceLines } = status;
+  const isRun = profile !== null;
   return (
     <>
       {failure !== null && <p class="lab-problem">{failure}</p>}
-      {run !== null && isOver && failure === null && (
+      {isRun && isOver && failure === null && (
         <p>The run has ended with the hash {hash}, and no invariant was violated.</p>
       )}
-      {run !== null && (
+      {isRun && (
         <details>
           <summary>The run’s profile and raw trace</summary>
-          <pre class="lab-run scrolls">{[run, ...recent].join('\n')}</pre>
+          <pre class="lab-run scrolls">{[profile, ...traceLines].join('\n')}</pre>
         </details>
       )}
     </>

@@ -21,7 +21,7 @@ export function SceneBar({ lab, titles, scene }: SceneBarProps) {
     if (list.current && current)
       list.current.scrollLeft = current.offsetLeft - (list.current.clientWidth - current.offsetWidth) / 2;
   }, [scene?.id, titles]);
-  const following = titles[titles.findIndex(({ id }) => id === scene?.id) + 1];
+  const nextScene = titles[titles.findIndex(({ id }) => id === scene?.id) + 1];
   return (
     <>
       <nav class="lab-scenes" aria-label="Scenes" ref={list}>
@@ -32,7 +32,7 @@ export function SceneBar({ lab, titles, scene }: SceneBarProps) {
           </a>
         ))}
       </nav>
-      {scene !== null && <Scene lab={lab} scene={scene} following={following} />}
+      {scene !== null && <Scene lab={lab} scene={scene} nextScene={nextScene} />}
     </>
   );
 }
@@ -41,18 +41,20 @@ interface SceneProps {
   readonly lab: LabSource;
   readonly scene: SceneStatus;
   /** The next scene, or undefined after the last one. */
-  readonly following: SceneTitle | undefined;
+  readonly nextScene: SceneTitle | undefined;
 }
 
-function Scene({ lab, scene, following }: SceneProps) {
+function Scene({ lab, scene, nextScene }: SceneProps) {
   const act = useAct(lab);
   const { id, title, at, count, caption, isMet, isStuck, rule } = scene;
   const isOver = isStuck || (isMet && at === count - 1);
   const isRemoved = rule?.isRemoved === true;
   const unmetNote = isStuck ? ': this state was not reached' : ' …';
-  // `at` counts steps from 0, and a link counts them from 1. So `at` links to the previous step.
-  const linkTo = (step: number, isWithout: boolean): string =>
-    `#lab?scene=${id}&step=${step}${isWithout ? `&without=${rule?.id}` : ''}`;
+  // `at` counts steps from 0, whereas the page and its links count them from 1.
+  const currentStep = at + 1;
+  const previousStep = Math.max(currentStep - 1, 1);
+  const linkTo = (step: number, withoutRule: boolean): string =>
+    `#lab?scene=${id}&step=${step}${withoutRule ? `&without=${rule?.id}` : ''}`;
   return (
     <section class={`lab-scene${isRemoved ? ' lab-scene-without' : ''}`} aria-label={title}>
       <p class="lab-caption" aria-live="polite">
@@ -60,11 +62,11 @@ function Scene({ lab, scene, following }: SceneProps) {
       </p>
       <div class="lab-scene-ends">
         <span class="quiet">
-          Step {at + 1} of {count}
+          Step {currentStep} of {count}
           {isMet ? '' : unmetNote}
         </span>
         <span class="lab-line">
-          <a href={linkTo(Math.max(at, 1), isRemoved)}>{at === 0 ? 'Again' : 'Back'}</a>
+          <a href={linkTo(previousStep, isRemoved)}>{at === 0 ? 'Again' : 'Back'}</a>
           <button
             type="button"
             class="button-strong"
@@ -74,14 +76,14 @@ function Scene({ lab, scene, following }: SceneProps) {
           >
             Next
           </button>
-          {isOver && following !== undefined && (
-            <a href={`#lab?scene=${following.id}`} title={following.title}>
+          {isOver && nextScene !== undefined && (
+            <a href={`#lab?scene=${nextScene.id}`} title={nextScene.title}>
               Continue
             </a>
           )}
         </span>
       </div>
-      {rule !== null && <RuleSwitch rule={rule} other={linkTo(at + 1, !isRemoved)} />}
+      {rule !== null && <RuleSwitch rule={rule} other={linkTo(currentStep, !isRemoved)} />}
     </section>
   );
 }

@@ -63,10 +63,12 @@ export class LabHost {
     this.lastFrameAt = beganAt;
     if (!session.isPlaying && !session.isSeeking) return;
     const { trace } = session.stage.world;
-    const { steps } = trace;
+    const stepsBefore = trace.steps;
     // The elapsed time is capped, so that simulated time does not jump after the whole page was suspended.
-    session.pass(Math.min(passedMs, 3 * FRAME_MS), () => this.clock() - beganAt < BUSY_MS);
-    const rate = ((trace.steps - steps) / Math.max(passedMs, 1)) * 1_000;
+    const cappedMs = Math.min(passedMs, 3 * FRAME_MS);
+    const hasTimeLeft = (): boolean => this.clock() - beganAt < BUSY_MS;
+    session.pass(cappedMs, hasTimeLeft);
+    const rate = ((trace.steps - stepsBefore) / Math.max(passedMs, 1)) * 1_000;
     this.stepsPerSecond += (rate - this.stepsPerSecond) * RATE_WEIGHT;
     this.postState();
   }

@@ -37,7 +37,7 @@ function holdersOfOld(seen: Seen): readonly string[] {
 }
 
 /** A majority has Old, and no node has a record of epoch 3. */
-function isOnMajority(seen: Seen): boolean {
+function isOldOnMajority(seen: Seen): boolean {
   return (
     isEqual(holdersOfOld(seen), ['node-1', 'node-2', 'node-4']) &&
     seen.node('node-1').epoch === 3 &&
@@ -85,8 +85,8 @@ export const FIGURE_8: Scene = {
       ...ELECTION,
       holds: (seen) => {
         const { role, epoch } = seen.node('node-3');
-        const isFirst = role === 'master' && epoch === 2 && seen.node('node-3').emptyEpoch === 2;
-        return isFirst && isQuiet(seen) && ['node-4', 'node-5'].every((node) => seen.lastEpochOf(node) === 1);
+        const hasStartedEpoch2 = role === 'master' && epoch === 2 && seen.node('node-3').emptyEpoch === 2;
+        return hasStartedEpoch2 && isQuiet(seen) && ['node-4', 'node-5'].every((node) => seen.lastEpochOf(node) === 1);
       },
     },
     {
@@ -109,11 +109,11 @@ export const FIGURE_8: Scene = {
       ...ELECTION,
       // After a second, the others would give up on the master with the slow disk, and start an election.
       forMs: 300,
-      holds: (seen) => isOnMajority(seen) && seen.view.commit === 0,
+      holds: (seen) => isOldOnMajority(seen) && seen.view.commit === 0,
       without: {
         caption:
           'node-1 is elected and copies Old to node-4. It counts three copies of five, and commits Old, although Old is from epoch 1.',
-        holds: (seen) => isOnMajority(seen) && seen.view.commit === 1,
+        holds: (seen) => isOldOnMajority(seen) && seen.view.commit === 1,
       },
     },
     {
@@ -122,10 +122,10 @@ export const FIGURE_8: Scene = {
         'The client retries Old with the same id. A majority has the entry, and the client still waits. The next two steps show why.',
       ...ELECTION,
       forMs: 100,
-      holds: (seen) => isOnMajority(seen) && acksOf(seen, 'Old')?.length === 3 && seen.outcomeOf('Old') === null,
+      holds: (seen) => isOldOnMajority(seen) && acksOf(seen, 'Old')?.length === 3 && seen.outcomeOf('Old') === null,
       without: {
         caption: 'The client retries Old with the same id, and it is acknowledged with w=majority.',
-        holds: (seen) => isOnMajority(seen) && seen.isAcknowledged('Old'),
+        holds: (seen) => isOldOnMajority(seen) && seen.isAcknowledged('Old'),
       },
     },
     {

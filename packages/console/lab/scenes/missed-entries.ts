@@ -5,13 +5,13 @@
 import { append, beginning, isEqual, isSettled, isWell, queued, shows } from './parts';
 import type { Scene } from './scene';
 
-const THREE = { seed: 2, nodes: 3, leaders: 'master' } as const;
-const FOUR = ['Msg1', 'Msg2', 'Msg3', 'Msg4'];
+const THREE_NODES = { seed: 2, nodes: 3, leaders: 'master' } as const;
+const MESSAGES = ['Msg1', 'Msg2', 'Msg3', 'Msg4'];
 
 export const REJOIN: Scene = {
   id: 'rejoin',
   title: 'Lost queue',
-  setup: THREE,
+  setup: THREE_NODES,
   steps: [
     beginning('A master and two secondaries. The broker keeps a queue for each secondary.'),
     {
@@ -32,7 +32,7 @@ export const REJOIN: Scene = {
       caption:
         'secondary-2 is back. Its queue had only Msg3, which leaves a gap: it fetches the missing entries from the master, and then has all three in order.',
       pace: 0.25,
-      holds: (seen) => isEqual(seen.messagesOf('secondary-2'), FOUR.slice(0, 3)),
+      holds: (seen) => isEqual(seen.messagesOf('secondary-2'), MESSAGES.slice(0, 3)),
     },
     {
       acts: [append('Msg4', 'all')],
@@ -45,7 +45,7 @@ export const REJOIN: Scene = {
 export const GAP: Scene = {
   id: 'gap',
   title: 'Total order',
-  setup: THREE,
+  setup: THREE_NODES,
   rule: 'order',
   steps: [
     beginning('A master and two secondaries.'),
@@ -67,8 +67,10 @@ export const GAP: Scene = {
       pace: 0.02,
       holds: (seen) => {
         const { applied, buffered } = seen.node('secondary-1');
-        const [aside] = buffered;
-        return applied === 2 && aside?.from === 4 && isEqual(seen.messagesOf('secondary-1'), FOUR.slice(0, 2));
+        const [firstBuffered] = buffered;
+        return (
+          applied === 2 && firstBuffered?.from === 4 && isEqual(seen.messagesOf('secondary-1'), MESSAGES.slice(0, 2))
+        );
       },
       without: {
         caption: 'Msg4 arrives, and secondary-1 appends it at once (purple). Its readers see a gap: Msg1, Msg2, Msg4.',
@@ -80,11 +82,11 @@ export const GAP: Scene = {
       acts: [],
       caption: 'It fetches what it lacks from the master, and appends 3 and 4 in order.',
       forMs: 1_000,
-      holds: (seen) => isEqual(seen.messagesOf('secondary-1'), FOUR),
+      holds: (seen) => isEqual(seen.messagesOf('secondary-1'), MESSAGES),
       without: {
         caption: 'The gap stays. secondary-1 never gets Msg3, and has Msg4 at the seq where the other nodes have Msg3.',
         holds: (seen) =>
-          shows(seen, ['Msg1', 'Msg2', 'Msg4'], 'secondary-1') && shows(seen, FOUR, 'master', 'secondary-2'),
+          shows(seen, ['Msg1', 'Msg2', 'Msg4'], 'secondary-1') && shows(seen, MESSAGES, 'master', 'secondary-2'),
       },
     },
   ],
@@ -93,7 +95,7 @@ export const GAP: Scene = {
 export const WIPED_DISK: Scene = {
   id: 'wiped-disk',
   title: 'Wiped disk',
-  setup: THREE,
+  setup: THREE_NODES,
   steps: [
     beginning('A master and two secondaries, each with a vote.'),
     {
@@ -112,7 +114,7 @@ export const WIPED_DISK: Scene = {
       acts: [{ do: 'start', node: 'secondary-1' }],
       caption: 'The node starts, and gets the whole log from the master.',
       pace: 0.1,
-      holds: (seen) => isEqual(seen.messagesOf('secondary-1'), FOUR.slice(0, 2)),
+      holds: (seen) => isEqual(seen.messagesOf('secondary-1'), MESSAGES.slice(0, 2)),
     },
     {
       acts: [],

@@ -49,18 +49,18 @@ export class Journal {
       clauses.add(clause);
       isNotable ||= !isRoutinePart(part);
     }
-    if (this.isStale(node, event)) clauses.add('discards it, because its epoch is over');
-    if (this.hasDiscarded(node)) clauses.add('discards the duplicate');
+    if (this.isBatchOfPastEpoch(node, event)) clauses.add('discards it, because its epoch is over');
+    if (this.checkForNewDuplicate(node)) clauses.add('discards the duplicate');
     this.note(`${capitalLabel(node)} ${list([...clauses]) || 'updates its state'}.`, !isNotable);
   }
 
-  private isStale(node: string, event: Event): boolean {
+  private isBatchOfPastEpoch(node: string, event: Event): boolean {
     if (event.type !== 'delivery' || event.message.type !== 'entries') return false;
     return event.message.epoch < (this.world.secondaryOf(node)?.machine.epoch ?? 0);
   }
 
   /** Whether the node has discarded a duplicate since the previous call for that node. */
-  private hasDiscarded(node: string): boolean {
+  private checkForNewDuplicate(node: string): boolean {
     const secondary = this.world.secondaryOf(node)?.machine;
     if (secondary === undefined) return false;
     const before = this.duplicates.get(secondary) ?? 0;

@@ -106,7 +106,8 @@ function NodeBox({ node, at }: NodeBoxProps) {
   const { duplicates = 0 } = node;
   const { word, tone } = appearanceOf(node);
   const leadership = leadershipOf(node);
-  const isInMasterColumn = at[0] < 50;
+  const [leftPercent] = at;
+  const isInMasterColumn = leftPercent < 50;
   return (
     <div class={`flow-box flow-node ${isInMasterColumn ? 'flow-master' : ''}`} style={placed(at)} title={node.id}>
       <span>

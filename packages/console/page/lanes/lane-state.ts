@@ -26,7 +26,7 @@ export class LaneState {
   constructor(private readonly state: ConsoleState) {
     this.stage = new Stage({
       isSmooth: () => !lessMotion.matches,
-      entryOf: (node, seq) => (this.isReadable ? (this.known(node, seq) ?? null) : null),
+      entryOf: (node, seq) => (this.isSlowEnoughToRead ? (this.known(node, seq) ?? null) : null),
     });
     this.cache = new EntryCache(state.source, () => {
       this.fetchCount.value += 1;
@@ -56,8 +56,10 @@ export class LaneState {
     return isHeard(node) || this.state.source.kind === 'lab' ? this.cache.get(node, seq) : undefined;
   }
 
-  private get isReadable(): boolean {
-    return (throughput(this.state.samples.peek().slice(-3)).at(-1) ?? 0) <= READ_PER_SECOND_MAX;
+  private get isSlowEnoughToRead(): boolean {
+    const latestSamples = this.state.samples.peek().slice(-3);
+    const perSecond = throughput(latestSamples).at(-1) ?? 0;
+    return perSecond <= READ_PER_SECOND_MAX;
   }
 }
 

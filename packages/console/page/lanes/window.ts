@@ -22,11 +22,11 @@ export const SCALE_MAX = 96;
 /** The usual width of a cell, which is large enough to tap with a finger. */
 const SCALE_USUAL = 24;
 /**
- * The width of a cell with room for a short message. A log of up to `READABLE_LAST_MAX` entries scrolls
+ * The width of a cell with room for a short message. A log of up to `SHORT_LOG_MAX` entries scrolls
  * rather than shrinking its cells to `SCALE_USUAL`.
  */
 const SCALE_READABLE = 48;
-const READABLE_LAST_MAX = 100;
+const SHORT_LOG_MAX = 100;
 /** While the window follows a growing log, it spans the entries of at least this many seconds. */
 const FOLLOWED_S = 5;
 /** Entries are widened again only if the new width would also suit the append rate times this factor. */
@@ -89,9 +89,12 @@ export function reveal(window: Window, seq: number, extent: Extent): Window {
  * @param perSecond the current append rate, in entries per second
  */
 export function followedScale(scale: number, perSecond: number, { width, last }: Extent): number {
-  const usualCount = Math.min(last, width / (last <= READABLE_LAST_MAX ? SCALE_READABLE : SCALE_USUAL));
-  const scaleAt = (rateFactor: number) =>
-    stepBelow(width / Math.max(1, usualCount, Math.min(last, perSecond * FOLLOWED_S * rateFactor)));
+  const idleScale = last <= SHORT_LOG_MAX ? SCALE_READABLE : SCALE_USUAL;
+  const idleCount = Math.min(last, width / idleScale);
+  const scaleAt = (rateFactor: number): number => {
+    const recentCount = Math.min(last, perSecond * FOLLOWED_S * rateFactor);
+    return stepBelow(width / Math.max(1, idleCount, recentCount));
+  };
   // Entries become narrower at once, but wider only with a margin.
   return scaleAt(1) < scale ? scaleAt(1) : Math.max(scale, scaleAt(HYSTERESIS));
 }
@@ -101,8 +104,11 @@ export function followedScale(scale: number, perSecond: number, { width, last }:
  * which give sharp cells.
  */
 function stepBelow(scale: number): number {
-  const halved = SCALE_MAX * 2 ** Math.min(0, Math.floor(Math.log2(scale / SCALE_MAX) + 1e-9));
-  return halved < SCALE_MAX && halved * 1.5 <= scale ? halved * 1.5 : halved;
+  // The main steps halve `SCALE_MAX` repeatedly. The 1e-9 keeps a rounding error from costing a whole step.
+  const exponent = Math.min(0, Math.floor(Math.log2(scale / SCALE_MAX) + 1e-9));
+  const mainStep = SCALE_MAX * 2 ** exponent;
+  const middleStep = mainStep * 1.5;
+  return mainStep < SCALE_MAX && middleStep <= scale ? middleStep : mainStep;
 }
 
 /**

@@ -18,30 +18,31 @@ interface ListingProps {
 export function Listing({ view, node, address }: ListingProps) {
   const state = useConsole();
   const { stream, q: text } = address;
+  const hasSearchText = text !== undefined;
   const selection = selectionOf(address);
   const filter = filterOf(selection);
-  const selected = JSON.stringify(selection);
+  const selectionKey = JSON.stringify(selection);
   const from = Math.min(address.from ?? node.applied, node.applied);
-  const isFollowing = address.from === undefined && text === undefined;
-  // Each new search gets a new `subject` array. Cancel stores the current array in `cancelled`, so a
-  // cancellation applies to that search only.
-  const subject = useMemo(() => [selected, text, address.from], [selected, text, address.from]);
-  const [cancelled, setCancelled] = useState<unknown>();
-  const isCancelled = cancelled === subject;
+  const isFollowing = address.from === undefined && !hasSearchText;
+  // Each new search gets a new array. The Cancel button remembers the current array, so a cancellation
+  // applies to that search only.
+  const search = useMemo(() => [selectionKey, text, address.from], [selectionKey, text, address.from]);
+  const [cancelledSearch, setCancelledSearch] = useState<unknown>();
+  const isCancelled = cancelledSearch === search;
   const { value: page, refusal } = useRead<Scan>({
     node,
-    // `useRead` discards its result when the subject changes. Pause only sets `address.from`, which is
-    // therefore left out except in a search. Pausing thus keeps the rows and the scroll position.
-    subject: text === undefined ? [selected] : subject,
+    // `useRead` discards its result when the subject changes. The Pause button sets `address.from`, and must
+    // keep the rows and the scroll position. So `address.from` is part of the subject only in a search.
+    subject: hasSearchText ? search : [selectionKey],
     start: address.from,
-    revision: text === undefined ? `${node.first} ${from}` : 0,
+    revision: hasSearchText ? 0 : `${node.first} ${from}`,
     isCancelled,
     run: (reader, report) => scan(reader, { from, stream, text, filter }, report),
   });
   const rows = page?.rows.filter(({ seq }) => seq >= node.first && seq <= node.applied) ?? [];
   const older = page?.older;
   const top = rows[0]?.seq ?? from;
-  const isSearching = text !== undefined && page?.progress !== 1 && !isCancelled && refusal === undefined;
+  const isSearching = hasSearchText && page?.progress !== 1 && !isCancelled && refusal === undefined;
   const followStatus = isFollowing ? 'Following the log' : 'Paused';
   const showNewer = (): Promise<boolean> =>
     state.act(async (source) => {
@@ -57,16 +58,16 @@ export function Listing({ view, node, address }: ListingProps) {
         </button>
         <p class="quiet" role="status">
           {isCancelled && 'Cancelled. '}
-          {text !== undefined ? searchStatus(page) : followStatus}
+          {hasSearchText ? searchStatus(page) : followStatus}
         </p>
         {isSearching && <progress aria-label="Search progress" value={page?.progress ?? 0} />}
-        {text === undefined && (
+        {!hasSearchText && (
           <button type="button" disabled={from >= node.applied} onClick={() => void showNewer()}>
             Newer
           </button>
         )}
         {isSearching || (isCancelled && page === undefined) ? (
-          <button type="button" onClick={() => setCancelled(isCancelled ? undefined : subject)}>
+          <button type="button" onClick={() => setCancelledSearch(isCancelled ? undefined : search)}>
             {isCancelled ? 'Search again' : 'Cancel'}
           </button>
         ) : (
@@ -75,7 +76,7 @@ export function Listing({ view, node, address }: ListingProps) {
             disabled={typeof older === 'string' || refusal !== undefined}
             onClick={() => typeof older === 'number' && go({ ...selection, q: text, from: older })}
           >
-            {text === undefined ? 'Older' : 'Search older'}
+            {hasSearchText ? 'Search older' : 'Older'}
           </button>
         )}
       </div>

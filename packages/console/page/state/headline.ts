@@ -14,7 +14,7 @@ interface Headline {
 /**
  * The words that follow a node's name in the reason. Null means that the headline does not mention the state.
  */
-const PREDICATES: Readonly<Record<NodeState, string | null>> = {
+const STATE_PHRASES: Readonly<Record<NodeState, string | null>> = {
   ok: null,
   Healthy: null,
   standby: null,
@@ -48,15 +48,15 @@ export function headline({ closed, nodes, master, quorum }: ClusterView): Headli
     return { tone: 'bad', text: 'No appends accepted', reason: why };
   }
   if (master === null) return { tone: 'busy', text: 'No master', reason: 'No node leads the log at the moment.' };
-  const troubled = nodes.filter(({ state }) => PREDICATES[state] !== null);
+  const troubled = nodes.filter(({ state }) => STATE_PHRASES[state] !== null);
   const [first] = troubled;
   if (first === undefined) {
     const up = nodes.filter(({ state }) => state !== 'removed').length;
     return { tone: 'good', text: 'Accepts appends', reason: up === 1 ? 'One node.' : `All ${count(up)} nodes are up.` };
   }
-  const wrong = list(
-    troubled.map(({ id, state }, at) => `${at === 0 ? capitalLabel(id) : nodeLabel(id)} ${PREDICATES[state]}`),
+  const troubles = list(
+    troubled.map(({ id, state }, at) => `${at === 0 ? capitalLabel(id) : nodeLabel(id)} ${STATE_PHRASES[state]}`),
   );
   const effect = ABSENT.includes(first.state) ? ' Appends that need every node wait.' : '';
-  return { tone: 'warning', text: 'Accepts appends, degraded', reason: `${wrong}.${effect}` };
+  return { tone: 'warning', text: 'Accepts appends, degraded', reason: `${troubles}.${effect}` };
 }
