@@ -57,7 +57,8 @@ async function load(): Promise<Document> {
       return notice(`${token === null ? 'This node needs a token' : 'The token was refused'}: click **Authorize**.`);
     if (!response.ok) return notice(`\`openapi.json\` returned ${response.status}. Reload the page to retry.`);
     const served = (await response.json()) as Document;
-    // The document may name another origin, such as PUBLIC_URL, which the page may not call.
+    // The document can name a server at another origin, such as PUBLIC_URL. The page is not allowed to call
+    // other origins, so this node replaces that server.
     const loaded = { ...served, servers: [{ url: baseUrl.slice(0, -1) }] };
     paths = loaded.paths;
     return loaded;

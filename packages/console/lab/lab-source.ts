@@ -37,6 +37,7 @@ export class LabSource implements ClusterSource {
   private readonly pending = new Map<number, Pending>();
   /** The functions that resolve the waiting calls of `append`, by entry id. */
   private readonly appends = new Map<string, (outcome: AppendOutcome) => void>();
+  /** The reason why the worker could not start, or null if `fail` has not been called. */
   private failure: Refusal | null = null;
   private lastCallNumber = 0;
 

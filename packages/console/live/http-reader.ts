@@ -131,9 +131,9 @@ export class HttpReader implements LogReader {
   }
 
   /**
-   * Handles a refused read. A node answers 410 if a page would reach a stream's trimmed versions, so a
-   * descending read is repeated with a limit that ends at the first retained version. Any other refusal is
-   * thrown.
+   * Handles a refused read. A node answers 410 if a page would reach a stream's trimmed versions. A
+   * descending read of several entries is then repeated with a smaller limit, so that it ends at the first
+   * retained version. Any other refusal is thrown.
    */
   private async *retainedPart(query: ReadQuery, refused: Response): AsyncIterable<Entry> {
     const answer = answerOf(refused, await refused.text());

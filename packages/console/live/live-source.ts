@@ -25,7 +25,10 @@ import { LiveOperator } from './operator';
 import { StateLink } from './state-link';
 import type { StateUpdate } from './state-stream';
 
-/** The view is rebuilt at this interval, so that the ages in it grow even while no event arrives. */
+/**
+ * The view holds ages, such as the time since a node was last heard from. It is rebuilt at this interval, so
+ * that the ages grow even while no event arrives.
+ */
 const AGING_MS = 1_000;
 
 type Listener = Parameters<ClusterSource['subscribe']>[0];
@@ -107,6 +110,7 @@ export class LiveSource implements ClusterSource {
   }
 
   async entries(node: string, from: number, limit: number): Promise<readonly Entry[]> {
+    // A node that holds another log serves its entries only if the request names that log.
     const foreignLog = this.view?.nodes.find(({ id }) => id === node)?.foreignLog ?? null;
     const log = foreignLog === null ? '' : `&log=${encodeURIComponent(foreignLog)}`;
     const path = `/messages?from=${from}&limit=${limit}${log}`;

@@ -61,8 +61,9 @@ export interface StreamsPage {
 }
 
 export interface StreamsCursor {
-  /** The committed seq that all pages of the listing describe. `holds` is its resume token. */
+  /** The committed seq that all pages of the listing describe. */
   readonly at: number;
+  /** The resume token of the seq `at`. */
   readonly holds: string;
   /** The seq from which the scan continues backwards. */
   readonly from: number;

@@ -89,6 +89,7 @@ export class Appends {
       return refuse(append.to === undefined ? 'No master is up.' : `${capitalLabel(append.to)} is not the master.`);
     const open: OpenAppend = { append, process, beganAt, request: null };
     this.open.add(open);
+    // `enter` runs the function at once, or after the thaw if the process is frozen.
     process.enter(() => this.submit(open));
     const { timeoutMs } = append;
     if (timeoutMs !== null) this.world.timeline.after(timeoutMs, () => this.giveUp(open, 'timeout'));

@@ -22,7 +22,10 @@ export interface NodeContext {
   faultsOf(node: string): Faults | null;
   /** Whether the user may act on the nodes. */
   readonly canAct: boolean;
-  /** A rule is removed, so the nodes may not notice that their logs differ. */
+  /**
+   * Whether the lab has removed a rule of the protocol (rules.ts). The nodes may then fail to notice that
+   * their logs differ, so the view compares the logs itself.
+   */
   readonly isUnguarded: boolean;
 }
 
@@ -166,6 +169,7 @@ function stoppedView(id: string, world: World): RoleFields {
     state: 'stopped',
     epoch: hardState.epoch,
     applied: durableRecords.at(-1)?.seq ?? 0,
+    // The hard state holds the commit as a record's index, counted from 1. The view shows that record's seq.
     commit: durableRecords[hardState.commit - 1]?.seq ?? 0,
   };
 }

@@ -27,7 +27,10 @@ interface Rule {
    * the rule.
    */
   readonly removal: string;
-  /** Returns the factories that replace those of `real`. */
+  /**
+   * Given the factories of the real cores, returns a replacement for the master's factory, the secondary's,
+   * or both.
+   */
   readonly cores?: (real: Cores) => Partial<Cores>;
   /** Replaces methods in all cores. Returns the functions that restore them. */
   readonly plant?: () => readonly (() => void)[];
@@ -96,7 +99,8 @@ function movedToEnd(batch: EntriesMessage, { lastIndex, lastSeq, lastEpoch, last
 }
 
 /**
- * Disables the checksum comparison, with which a secondary that differs from the master stops replicating.
+ * Disables the checksum comparison. Normally a secondary stops replicating if its checksum differs from the
+ * master's.
  */
 function withoutChecksum(): () => void {
   return replace(Replication.prototype, 'compare', { value: () => undefined });
@@ -117,6 +121,7 @@ function withoutTruncationGuard(): () => void {
   const { truncateFor } = ReplicaLog.prototype;
   return replace(ReplicaLog.prototype, 'truncateFor', {
     value(...args: Parameters<ReplicaLog['truncateFor']>) {
+      // `truncateFor` refuses to truncate below the log's field `committed`, so that field is reset first.
       return truncateFor.apply(Object.assign(this, { committed: 0 }), args);
     },
   });

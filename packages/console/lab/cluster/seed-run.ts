@@ -34,6 +34,7 @@ export class SeedRun implements Stage {
 
   get nodes(): readonly string[] {
     const { masters, secondaries, wild } = this.simulation.profile;
+    // The guests are nodes that the masters' settings do not name. They become members by joining.
     return [...new Set([...masters, ...secondaries, ...(wild?.guests ?? [])])];
   }
 

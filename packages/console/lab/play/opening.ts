@@ -1,6 +1,7 @@
 /**
- * Builds the stage that an address names: a cluster that will replay a link's acts or play a scene, or a run
- * of `npm run sim`.
+ * Builds the simulation that a link to the lab describes. The *address* is the parsed link (address.ts), and
+ * the *stage* is the simulation to be played. A stage is a cluster that replays the link's acts, a cluster
+ * that plays a scene, or a run of `npm run sim`.
  */
 import type { AppendOutcome } from '#console/model/source';
 import type { Course } from '#simulator/playback';
@@ -50,6 +51,10 @@ export function openStage(address: Address, onOutcome: (id: string, outcome: App
   }
 }
 
+/**
+ * Performs each act at its recorded time. Each `yield` waits until that simulated time. The last one waits
+ * forever, because time would stand still once the generator ends.
+ */
 function* replay(cluster: LabCluster, acts: readonly TimedAct[]): Course {
   for (const { atMs, act } of acts) {
     yield atMs;

@@ -14,8 +14,8 @@ const NODES = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5'];
 const SLOW_DISK_MS = 20_000;
 
 /**
- * The options of a step around an election. The votes among five nodes would take 20 s in slow motion, and
- * only their result matters here.
+ * The options of the steps during and between the elections. They skip slow motion, in which the votes among
+ * five nodes would take 20 s. Only the result of an election matters here.
  */
 const ELECTION = { skipsSlowMotion: true } as const;
 
@@ -77,6 +77,7 @@ export const FIGURE_8: Scene = {
       acts: [
         ...cut('node-1', 'node-2'),
         ...purgeQueues('node-3', 'node-4', 'node-5'),
+        // These nodes lose every batch, until the next step resets the rate to 0. They still vote.
         ...lose(1, 'node-4', 'node-5'),
         ...join('node-3', 'node-4', 'node-5'),
       ],

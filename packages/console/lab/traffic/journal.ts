@@ -17,7 +17,10 @@ export interface JournalLine {
   readonly id: number;
   readonly atMs: number;
   readonly text: string;
-  /** Whether the line is only about heartbeats or bookkeeping. The next line replaces such a line. */
+  /**
+   * Whether the line tells nothing beyond heartbeats, announces or the saving of the hard state. The next
+   * line replaces such a line.
+   */
   readonly isRoutine: boolean;
 }
 

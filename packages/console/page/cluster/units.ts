@@ -22,6 +22,7 @@ function age(ms: number): string {
   return `${count(ms / unitMs)} ${unit}`;
 }
 
+/** Formats the retention limits. `retention` is undefined if they are unknown, and null if there are none. */
 export function retentionText(retention: ClusterView['retention']): string {
   if (retention === undefined) return '–';
   const { entries = null, bytes: size = null, ageMs = null } = retention ?? {};

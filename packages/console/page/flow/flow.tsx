@@ -85,7 +85,7 @@ function Wires({ layout, disconnected }: { readonly layout: FlowLayout; readonly
           />
         )),
       )}
-      {/* The wire from the exchange to each queue is drawn as working, even if the queue's node is down. */}
+      {/* The wire from the exchange to a queue works even if the node is down. `slice` omits the node's point. */}
       {layout.others.map(({ id }) => (
         <polyline
           key={id}

@@ -1,4 +1,7 @@
-/** Handles the pointer, the wheel and the keys on the lanes, which scroll, zoom and select cells. */
+/**
+ * Handles the pointer, the wheel and the keys, with which the user scrolls and zooms the lanes and selects a
+ * cell. A *lane* shows one node's log as a row of *cells*, one for each seq.
+ */
 import type { ConsoleState } from '../state/console-state';
 import type { Stage } from './stage';
 

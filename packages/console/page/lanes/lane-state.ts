@@ -1,4 +1,7 @@
-/** Holds the state that the components of the lanes' panel share: the `Stage` and the cache of entries. */
+/**
+ * Holds the state that the components of the panel "Entries" share: the `Stage`, which controls the canvas,
+ * and a cache of entries. The canvas shows each node's log as a *lane*, a row with one cell for each seq.
+ */
 import { type ReadonlySignal, signal } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
 import type { Entry } from '#console/model/source';
@@ -57,6 +60,7 @@ export class LaneState {
   }
 
   private get isSlowEnoughToRead(): boolean {
+    // The latest rate is averaged over two intervals, so three samples suffice.
     const latestSamples = this.state.samples.peek().slice(-3);
     const perSecond = throughput(latestSamples).at(-1) ?? 0;
     return perSecond <= READ_PER_SECOND_MAX;

@@ -1,6 +1,7 @@
 /**
- * Maps seqs to positions on the lanes' common axis, and computes which part of the log is visible (the
- * *window*). Seq s covers the axis from s to s + 1. All functions are pure.
+ * Computes which part of the log is visible (the *window*), and maps seqs to pixels. Each node's log is drawn
+ * as a *lane*, a row with one cell for each seq, and all lanes share one axis. Seq s covers the axis from s
+ * to s + 1. All functions are pure.
  */
 import type { SeqRange } from '#console/model/view';
 
@@ -22,14 +23,14 @@ export const SCALE_MAX = 96;
 /** The usual width of a cell, which is large enough to tap with a finger. */
 const SCALE_USUAL = 24;
 /**
- * The width of a cell with room for a short message. A log of up to `SHORT_LOG_MAX` entries scrolls
- * rather than shrinking its cells to `SCALE_USUAL`.
+ * The width of a cell with room for a short message. A log of up to `SHORT_LOG_MAX` entries uses this width
+ * in place of `SCALE_USUAL`, even if the lanes must then scroll.
  */
 const SCALE_READABLE = 48;
 const SHORT_LOG_MAX = 100;
 /** While the window follows a growing log, it spans the entries of at least this many seconds. */
 const FOLLOWED_S = 5;
-/** Entries are widened again only if the new width would also suit the append rate times this factor. */
+/** Entries are widened again only to a width that would still suit an append rate this many times as high. */
 const HYSTERESIS = 1.3;
 
 export function xOf(window: Window, seq: number): number {

@@ -36,6 +36,7 @@ const ABSENT: readonly NodeState[] = ['Suspected', 'Unhealthy', 'unreachable', '
 
 export function headline({ closed, nodes, master, quorum }: ClusterView): Headline {
   if (closed !== null) {
+    // The log refuses appends, and `closed` says why.
     const { reason, missing, detail } = closed;
     // The quorum also fails if enough nodes are up, but too few of them have a vote.
     const lacksVoters = quorum?.ok === false && quorum.alive >= quorum.required;

@@ -70,8 +70,9 @@ export function AppendForm({ view, nodes }: FormProps) {
 }
 
 /**
- * Shows the choice of write concern, which follows the master's default until the user chooses. If that
- * default is unknown (null), the value is empty and the request has no `w`.
+ * Shows the choice of write concern, which follows the master's default until the user chooses. A view
+ * without `defaultW` means `all`. Null means that the default is unknown: the value is then empty, and the
+ * request has no `w`.
  */
 function WriteConcernField({ view: { defaultW = 'all' }, nodes }: FormProps) {
   const { chosenW } = useConsole();
