@@ -25,9 +25,9 @@ export class LiveOperator implements Operator {
       throw error;
     });
     if (answer !== null && !answer.isOk && answer.status < 500) throw new Refusal(detailOf(answer));
-    // The node that serves the page proxies the request to the master. If a transfer makes that node the
-    // master, the node drops the request, so a successful transfer may get no response. The cluster's state
-    // therefore decides whether a transfer is done.
+    // If a secondary serves the page, it proxies the request to the master. A transfer to that secondary
+    // makes it drop the request, so a successful transfer may get no response. The cluster's state therefore
+    // decides whether a transfer is done.
     const isDone = change.kind === 'transfer' ? await this.untilMasterIs(change.node) : answer?.isOk;
     if (isDone) return;
     if (answer?.isOk)
