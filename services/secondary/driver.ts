@@ -154,7 +154,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
 
   protected override tick(): void {
     const { machine, broker, injector, catchUp, lag } = this.parts;
-    this.dispatch({ type: 'tick', random: Math.random(), inHand: injector.inHand });
+    this.dispatch({ type: 'tick', random: Math.random(), heldBackBatches: injector.heldBackBatches });
     if (machine.view.status === 'ok') broker.forgetWithdrawals();
     catchUp.tick(performance.now());
     lag?.tick(performance.now());

@@ -84,7 +84,7 @@ export class SecondaryProcess extends SimProcess {
     this.dispatch({
       type: 'tick',
       random: this.world.random.next(),
-      inHand: this.heldBatches + (this.injector?.inHand ?? 0),
+      heldBackBatches: this.heldBatches + (this.injector?.heldBackBatches ?? 0),
     });
   }
 

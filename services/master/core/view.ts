@@ -179,7 +179,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
    * Whether this node is a standby with a fixed role, in a log whose nodes are all promotable. Such a standby
    * never leads, because leading would add it to the configuration permanently.
    */
-  get isUseless(): boolean {
+  get isStandbyForever(): boolean {
     return this.otherLeader?.isAllPromotable === true && this.state.settings.promotable !== true;
   }
 

@@ -158,7 +158,7 @@ function unsurvivableLosses({ committedVoters: voters, members, nodes: names }: 
 }
 
 function warningsOf(
-  { identity, outline, isUseless: isStandbyForever, members }: MasterView,
+  { identity, outline, isStandbyForever, members }: MasterView,
   settings: MasterSettings,
 ): readonly string[] {
   const warnings = settings.quorumAppend ? [] : [WITHOUT_QUORUM];

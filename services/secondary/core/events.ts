@@ -59,8 +59,8 @@ export type SecondaryEvent =
   | Dropped
   /** A snapshot has arrived intact. `outline` describes the records that it replaces. */
   | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }
-  /** Time has passed. `inHand` is the number of batches that fault injection is holding back. */
-  | { readonly type: 'tick'; readonly random: number; readonly inHand: number }
+  /** Time has passed. `heldBackBatches` is the number of batches that fault injection is holding back. */
+  | { readonly type: 'tick'; readonly random: number; readonly heldBackBatches: number }
   /** An operator injects or ends a fault: a paused node takes no batches, but still sends heartbeats. */
   | { readonly type: 'pause'; readonly paused: boolean }
   /** The node is shutting down gracefully. */

@@ -23,7 +23,7 @@ export class Replication {
    * The number of batches that fault injection was holding back at the last tick. While there are any, the
    * node does not fetch just because the master's head is ahead.
    */
-  inHand = 0;
+  heldBackBatches = 0;
   /** The node has caught up, but has not logged `node.ready` yet. */
   private isReadyDue = false;
 
@@ -147,7 +147,7 @@ export class Replication {
     const { session, master, ballot, integrity, placement, log, gap, counters } = this.parts;
     const { matchesMaster, isRemoved } = this.view;
     const isFollowing = session.connected && !session.lockedOut && master.isKnown && ballot.isDurable && !isRemoved;
-    const isBehind = master.headIndex > log.outline.lastIndex && this.inHand === 0;
+    const isBehind = master.headIndex > log.outline.lastIndex && this.heldBackBatches === 0;
     const isIncomplete = !matchesMaster || !placement.buffer.isEmpty || isBehind;
     const hasGap = isFollowing && !session.paused && integrity.agrees && isIncomplete;
     const opened = gap.observe(now, { hasGap, urgent: !matchesMaster });

@@ -43,12 +43,12 @@ export class Reporter {
   ) {}
 
   /** The capabilities that a vote reports. Joins and heartbeats report these and more (`allAbilities`). */
-  get ability(): Pick<MessageOf<'vote'>, 'canLead' | 'knowsStreams'> {
+  get voteAbilities(): Pick<MessageOf<'vote'>, 'canLead' | 'knowsStreams'> {
     return this.parts.promotable && this.hasSpace ? { canLead: true, knowsStreams: true } : { knowsStreams: true };
   }
 
   private get allAbilities(): Pick<MessageOf<'heartbeat'>, 'canLead' | 'knowsStreams' | 'knowsTrims' | 'storeKind'> {
-    return { ...(this.parts.inMemory ? { storeKind: 'memory' } : { knowsTrims: true }), ...this.ability };
+    return { ...(this.parts.inMemory ? { storeKind: 'memory' } : { knowsTrims: true }), ...this.voteAbilities };
   }
 
   /** Makes a heartbeat due at the next tick, because the master should learn of a change soon. */
@@ -75,7 +75,7 @@ export class Reporter {
    * master's answer makes this node look for the queue again. Without the limit, the two would spin while the
    * broker refuses to declare the queue.
    */
-  isMissingDue(now: number): boolean {
+  tryReportMissingQueue(now: number): boolean {
     if (now < this.nextMissingAt) return false;
     this.nextMissingAt = now + this.intervalMs;
     return true;

@@ -114,7 +114,7 @@ export class SecondaryMachine {
         return undefined;
       case 'entriesMissing':
         session.recordMissing();
-        return reporter.isMissingDue(now) ? this.join(now, out) : undefined;
+        return reporter.tryReportMissingQueue(now) ? this.join(now, out) : undefined;
       case 'wire':
         return this.control(now, event, out);
       case 'delivery':
@@ -137,7 +137,7 @@ export class SecondaryMachine {
       case 'snapshotTaken':
         return this.installSnapshot(event.outline, out);
       case 'tick':
-        return this.tick(now, event.inHand, out);
+        return this.tick(now, event.heldBackBatches, out);
       case 'pause':
         return this.pause(event.paused, out);
       case 'shutdown':
@@ -155,12 +155,12 @@ export class SecondaryMachine {
 
   private tick(now: number, heldBackBatches: number, out: SecondaryEffect[]): void {
     const { session, integrity, ballot, reporter, master, timer, log } = this.parts;
-    this.replication.inHand = heldBackBatches;
+    this.replication.heldBackBatches = heldBackBatches;
     master.expireAddress(now);
     if (session.connected) integrity.tick(now, out);
     // A failover may be near, so the commit index is saved early. Otherwise the vote could have to wait for
     // that write.
-    if (reporter.ability.canLead && timer.isMasterLate(now)) ballot.saveCommit(out);
+    if (reporter.voteAbilities.canLead && timer.isMasterLate(now)) ballot.saveCommit(out);
     if (now >= this.nextCommitSaveAt) {
       this.nextCommitSaveAt = now + SAVE_COMMIT_MS;
       ballot.saveCommit(out);
@@ -234,7 +234,7 @@ export class SecondaryMachine {
     const { preVote, timer, ballot, integrity, reporter, log, self } = this.parts;
     if (to === null || node === self.node || !integrity.agrees) return;
     const isOwnLogAhead = end !== undefined && !isAtLeastAsUpToDate(endOf(end), log.outline.last);
-    const mayLead = reporter.ability.canLead === true && eligibilityOf(this.parts)?.isVoter === true;
+    const mayLead = reporter.voteAbilities.canLead === true && eligibilityOf(this.parts)?.isVoter === true;
     const granted = timer.isMasterLost(now) && preVote.grants(now, node, isOwnLogAhead && mayLead);
     out.push({ do: 'send', to, message: { type: 'prevoted', ...ballot.sender, ...self, round, granted } });
   }
@@ -329,7 +329,7 @@ export class SecondaryMachine {
   private vote({ message, replyTo }: VoteRequest, out: SecondaryEffect[]): void {
     const { session, integrity, ballot, reporter } = this.parts;
     if (replyTo === null || !session.connected || !integrity.agrees) return;
-    ballot.sendVote(message, replyTo, out, reporter.ability);
+    ballot.sendVote(message, replyTo, out, reporter.voteAbilities);
   }
 
   /**

@@ -78,7 +78,7 @@ export class FaultInjector {
   }
 
   /** The number of batches that are being held back or delayed. */
-  get inHand(): number {
+  get heldBackBatches(): number {
     return this.held.length + this.delayed.size;
   }
 

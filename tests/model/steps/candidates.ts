@@ -103,7 +103,7 @@ export class Candidates {
       answered,
       someoneHoldsALog: this.heard(state, heard).holders(0, identity).length > 0,
       hasListened: true,
-      hasSettled: true,
+      hadTimeForAnswers: true,
       isForced: false,
       needsVotes: true,
     });

@@ -68,7 +68,7 @@ export interface BootstrapFacts {
    * Connected nodes have had time to answer the vote request. Without this wait, the first blank answers
    * could decide before a node with a log has answered.
    */
-  readonly hasSettled: boolean;
+  readonly hadTimeForAnswers: boolean;
   /** An operator has ordered a new log with `rlog force --new`. */
   readonly isForced: boolean;
   /** False with QUORUM_APPEND=false, where one node is enough. */
@@ -80,7 +80,7 @@ export function mayBootstrap(facts: BootstrapFacts): boolean {
   if (!hasNoLog || someoneHoldsALog) return false;
   if (isForced || mode === 'new') return hasListened;
   // If the settings name no secondary, there is no answer to wait for.
-  if (mode === 'never' || (secondaries.length > 0 && !facts.hasSettled)) return false;
+  if (mode === 'never' || (secondaries.length > 0 && !facts.hadTimeForAnswers)) return false;
   if (freshBroker) return blankSecondaries(facts).length >= blanksNeeded(facts);
   const blank = blankSecondaries(facts);
   return inMemory && blank.length === secondaries.length && blank.every((node) => facts.answered.get(node)?.inMemory);

@@ -61,7 +61,7 @@ interface CampaignOptions extends Timers {
 /** The bootstrap facts that the caller supplies with each call. The campaign adds the others itself. */
 export type BootstrapSituation = Omit<
   BootstrapFacts,
-  'answered' | 'secondaries' | 'needsVotes' | 'hasNoLog' | 'hasSettled'
+  'answered' | 'secondaries' | 'needsVotes' | 'hasNoLog' | 'hadTimeForAnswers'
 >;
 
 /**
@@ -132,7 +132,7 @@ export class Campaign {
    * Whether this campaign is decided by the vote of a sole voter, and not by a force or QUORUM_APPEND=false.
    * It can be won before any other node has reported its log, so phases/candidate.ts makes further checks.
    */
-  get needsNobody(): boolean {
+  get isDecidedBySoleVoter(): boolean {
     const { members } = this.log.outline.newestConfiguration();
     return members?.voters.length === 1 && !this.isForced && this.options.needsVotes;
   }
@@ -321,8 +321,9 @@ export class Campaign {
     // A node that belongs to a log without holding it must not bootstrap one. Neither must a node that has
     // fetched only the first records of a log.
     const hasNoLog = !this.hasConfiguration && (this.epochId.log === null || this.isTornBootstrap);
-    const hasSettled = now >= this.ownVoteDurableAt + BOOTSTRAP_ANSWER_INTERVALS * this.options.heartbeatIntervalMs;
-    return { ...bootstrap, hasNoLog, secondaries, needsVotes, answered: this.election.answered, hasSettled };
+    const hadTimeForAnswers =
+      now >= this.ownVoteDurableAt + BOOTSTRAP_ANSWER_INTERVALS * this.options.heartbeatIntervalMs;
+    return { ...bootstrap, hasNoLog, secondaries, needsVotes, answered: this.election.answered, hadTimeForAnswers };
   }
 
   /** Does the work of `waitingFor` for a node that does not hold the log that it would lead. */

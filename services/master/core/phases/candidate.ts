@@ -154,7 +154,7 @@ export class Candidate implements Phase {
   private get isUnansweredSoleVoter(): boolean {
     const { members } = this.raft.state.membership;
     const answered = members.filter((node) => this.campaign.hasHeard(node)).length;
-    return this.campaign.needsNobody && answered < majority(nodeCount(members.length)) - 1;
+    return this.campaign.isDecidedBySoleVoter && answered < majority(nodeCount(members.length)) - 1;
   }
 
   /**
@@ -190,7 +190,7 @@ export class Candidate implements Phase {
       raft.becomeStandby(step, campaign.source);
       return raft.revokeForce(step);
     }
-    if (campaign.needsNobody && state.isBehind(step.now)) return this.renewStore(step);
+    if (campaign.isDecidedBySoleVoter && state.isBehind(step.now)) return this.renewStore(step);
     if (this.mustAwaitMembers(step.now)) return;
     if (this.mustConfirmLock && !isLockConfirmed) step.out.push({ do: 'confirmLock' });
     else raft.becomeLeader(campaign.epochId, step);

@@ -193,14 +193,14 @@ export class Ballot {
 
   /**
    * Answers a vote request, or a repetition of it, with a grant or a refusal.
-   * @param ability this node's capabilities, from which the next master learns whether it could be a
+   * @param voteAbilities this node's capabilities, from which the next master learns whether it could be a
    * successor
    */
   sendVote(
     message: MessageOf<'claim'>,
     to: string,
     out: SecondaryEffect[],
-    ability: Pick<MessageOf<'vote'>, 'canLead' | 'knowsStreams'> = {},
+    voteAbilities: Pick<MessageOf<'vote'>, 'canLead' | 'knowsStreams'> = {},
   ): void {
     const granted = this.grants(message);
     const { self, log, inMemory } = this.parts;
@@ -209,7 +209,7 @@ export class Ballot {
     const voters = [...(outline.newestConfiguration().members?.voters ?? [])];
     const storeKind = inMemory ? 'memory' : 'disk';
     const { epoch: claimed } = message;
-    const vote = { granted, claimed, ...end, storeKind, voters, ...log.trimFields, ...ability } as const;
+    const vote = { granted, claimed, ...end, storeKind, voters, ...log.trimFields, ...voteAbilities } as const;
     out.push({ do: 'send', to, message: { type: 'vote', ...this.sender, ...self, ...vote } });
     const event = granted ? 'vote.granted' : 'vote.refused';
     const key = `${voterKey(message)} ${claimed}`;

@@ -141,9 +141,9 @@ describe('a master that lost the lock while clients wait', () => {
     const ofPromotableNodes = { ...heard, message: { ...heard.message, equal: true } as typeof heard.message };
     const said = () => lone.effects.filter((effect) => effect.do === 'trace' && effect.event === 'standby.useless');
     lone.tell(heard);
-    expect([lone.machine.view.isUseless, said().length]).toEqual([false, 0]);
+    expect([lone.machine.view.isStandbyForever, said().length]).toEqual([false, 0]);
     lone.tell(ofPromotableNodes, ofPromotableNodes);
-    expect([lone.machine.view.isUseless, said().length]).toEqual([true, 1]);
+    expect([lone.machine.view.isStandbyForever, said().length]).toEqual([true, 1]);
   });
 
   test.each([

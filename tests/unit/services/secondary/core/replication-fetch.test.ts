@@ -117,7 +117,7 @@ describe('a node without some records', () => {
     [
       'the driver holds batches back',
       (node) => {
-        node.replication.inHand = 1;
+        node.replication.heldBackBatches = 1;
       },
     ],
     ['it has the head that was announced', ({ parts }) => parts.master.record(0, announce(LENGTH))],

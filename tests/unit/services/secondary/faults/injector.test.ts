@@ -40,7 +40,7 @@ test('without faults a batch passes at once, and no number is drawn', () => {
   });
   take('a', 'b');
   expect(handed).toEqual(['a', 'b']);
-  expect(injector.inHand).toBe(0);
+  expect(injector.heldBackBatches).toBe(0);
 });
 
 test('a dropped batch is lost and never handed over', () => {
@@ -53,12 +53,12 @@ test('a dropped batch is lost and never handed over', () => {
 test('a delayed batch is handed over when its time has come, and counts as in hand until then', () => {
   const { take, handed, injector } = injectorOf({ delayMs: 500 });
   take('a', 'b');
-  expect(injector.inHand).toBe(2);
+  expect(injector.heldBackBatches).toBe(2);
   jest.advanceTimersByTime(499);
   expect(handed).toEqual([]);
   jest.advanceTimersByTime(1);
   expect(handed).toEqual(['a', 'b']);
-  expect(injector.inHand).toBe(0);
+  expect(injector.heldBackBatches).toBe(0);
 });
 
 test('a batch without entries adds no delay, and does not overtake a delayed batch', () => {
@@ -73,7 +73,7 @@ test('a batch without entries adds no delay, and does not overtake a delayed bat
   expect(handed.splice(0)).toEqual(['a', 'control-2', 'control-3']);
   jest.advanceTimersByTime(300);
   expect(handed).toEqual(['b', 'control-4']);
-  expect([injector.inHand, jest.getTimerCount()]).toEqual([0, 0]);
+  expect([injector.heldBackBatches, jest.getTimerCount()]).toEqual([0, 0]);
 });
 
 test('a duplicated batch comes twice', () => {
@@ -107,10 +107,10 @@ test('a batch that is held back is overtaken by as many as were drawn', () => {
 test('a batch that nothing overtakes is handed over all the same', () => {
   const { take, handed, injector } = injectorOf({ reorderRate: 1 });
   take('a');
-  expect(injector.inHand).toBe(1);
+  expect(injector.heldBackBatches).toBe(1);
   jest.advanceTimersByTime(100);
   expect(handed).toEqual(['a']);
-  expect(injector.inHand).toBe(0);
+  expect(injector.heldBackBatches).toBe(0);
 });
 
 test.each([
@@ -119,9 +119,9 @@ test.each([
 ])('what is %s when the channel goes is forgotten: the broker brings it again', (_, faults) => {
   const { take, handed, injector } = injectorOf(faults);
   take('a');
-  expect(injector.inHand).toBe(1);
+  expect(injector.heldBackBatches).toBe(1);
   injector.clear();
-  expect(injector.inHand).toBe(0);
+  expect(injector.heldBackBatches).toBe(0);
   jest.runAllTimers();
   expect(handed).toEqual([]);
 });
@@ -142,7 +142,7 @@ test.each([1, 2, 3, 4, 5])('with every fault at once each batch is lost or comes
     jest.advanceTimersByTime(random.below(10));
   }
   jest.runAllTimers();
-  expect(injector.inHand).toBe(0);
+  expect(injector.heldBackBatches).toBe(0);
   const timesOf = new Map<string, number>();
   for (const name of handed) timesOf.set(name.replace('!', ''), (timesOf.get(name.replace('!', '')) ?? 0) + 1);
   expect([...new Set([...timesOf.keys(), ...lost])].sort()).toEqual([...names].sort());

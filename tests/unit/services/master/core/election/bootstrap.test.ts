@@ -23,7 +23,7 @@ const ALONE: BootstrapFacts = {
   hasNoLog: true,
   inMemory: false,
   freshBroker: true,
-  hasSettled: true,
+  hadTimeForAnswers: true,
   secondaries: ['s1', 's2'],
   answered: new Map(),
   someoneHoldsALog: false,
@@ -157,7 +157,7 @@ const facts: fc.Arbitrary<BootstrapFacts> = fc.record({
   answered: fc.dictionary(fc.constantFrom('s1', 's2', 's3', 's4'), answer).map((all) => new Map(Object.entries(all))),
   someoneHoldsALog: fc.boolean(),
   hasListened: fc.boolean(),
-  hasSettled: fc.boolean(),
+  hadTimeForAnswers: fc.boolean(),
   isForced: fc.boolean(),
   needsVotes: fc.boolean(),
 });
@@ -169,10 +169,10 @@ test('without an operator, votes needed and a disk, a log is bootstrapped exactl
   });
   fc.assert(
     fc.property(drawn, (given) => {
-      const { freshBroker, secondaries, answered, mode, hasNoLog, someoneHoldsALog, hasSettled } = given;
+      const { freshBroker, secondaries, answered, mode, hasNoLog, someoneHoldsALog, hadTimeForAnswers } = given;
       const blank = 1 + secondaries.filter((node) => answered.get(node)?.holdsLog === false).length;
       const isKnownNowhere = freshBroker && hasNoLog && !someoneHoldsALog && mode === 'auto';
-      const isHeard = hasSettled || secondaries.length === 0;
+      const isHeard = hadTimeForAnswers || secondaries.length === 0;
       expect(mayBootstrap(given)).toBe(isKnownNowhere && isHeard && blank * 2 > secondaries.length + 1);
     }),
     { numRuns: 500 },

@@ -213,7 +213,7 @@ test.each<[what: string, expected: boolean, given: Given]>([
   ['the only voter, without a need of votes', false, { records: logOf([SELF]), needsVotes: false }],
   ['blank', false, { records: [], log: null }],
 ])('is its own vote enough for a candidate that is %s: %s', (_, expected, given) => {
-  expect(new Candidate(given).campaign.needsNobody).toBe(expected);
+  expect(new Candidate(given).campaign.isDecidedBySoleVoter).toBe(expected);
 });
 
 describe('what is missing, in words', () => {
