@@ -33,7 +33,7 @@ import { firstIndexOf } from './disk/format/segment';
 import { NOTHING_SYNCED, readSynced, type SyncedUpTo } from './disk/format/sync-marker';
 import { readCheckpoint } from './disk/indexes/checkpoint';
 import { readMarks } from './disk/indexes/runs/damage-marks';
-import { idsUpTo } from './disk/indexes/runs/runs';
+import { lastIndexInRuns } from './disk/indexes/runs/runs';
 import { toleratingBadSectors } from './disk/io/bad-sectors';
 import type { FileSystem } from './disk/io/file-system';
 import { runningHolderOf } from './disk/io/lock/lock-holder';
@@ -304,7 +304,7 @@ class Inspector {
   private async checkIndex(folder: string, baseIndex: number, storeId: string | null): Promise<void> {
     const { fileSystem, directory } = this.location;
     const known =
-      (await idsUpTo({ fileSystem, directory: join(directory, folder) }, storeId).catch(nullIfMissing)) ?? 0;
+      (await lastIndexInRuns({ fileSystem, directory: join(directory, folder) }, storeId).catch(nullIfMissing)) ?? 0;
     for (const { from, block } of await readMarks({ fileSystem, directory: join(directory, folder) }))
       if (from <= baseIndex)
         this.damage({ file: folder, what: `block ${block} of the run from record ${from} is damaged` });

@@ -77,7 +77,7 @@ interface LogStoreOptions {
   /** Overrides `CHECKPOINT_BYTES`, for tests. */
   readonly checkpointBytes?: number;
   /** Overrides `SCRUB_AFTER_MS`, for tests. */
-  readonly verifyAfterMs?: number;
+  readonly scrubAfterMs?: number;
 }
 
 /** The findings of an open, as fields of one log line. */
@@ -239,9 +239,9 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
       now: Date.now(),
     });
     const { store, segments, tornBytes, unreadBytes } = opened;
-    const { scrubBytesPerSecond = 0, scrubIntervalMs, verifyAfterMs, onVerified, onDamage } = options;
+    const { scrubBytesPerSecond = 0, scrubIntervalMs, scrubAfterMs, onVerified, onDamage } = options;
     if (scrubBytesPerSecond > 0)
-      void keepScrubbing(store, scrubBytesPerSecond, { scrubIntervalMs, verifyAfterMs, onVerified, onDamage });
+      void keepScrubbing(store, scrubBytesPerSecond, { scrubIntervalMs, scrubAfterMs, onVerified, onDamage });
     const { takenFrom: lockTakenFrom } = lock;
     const records = store.opened.lastIndex;
     return { store, report: { records, segments, tornBytes, unreadBytes, lockTakenFrom, replaced } };
@@ -258,12 +258,12 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
  * keep the closed store in memory.
  */
 type ScrubOptions = {
-  readonly [Name in 'scrubIntervalMs' | 'verifyAfterMs' | 'onVerified' | 'onDamage']: LogStoreOptions[Name];
+  readonly [Name in 'scrubIntervalMs' | 'scrubAfterMs' | 'onVerified' | 'onDamage']: LogStoreOptions[Name];
 };
 
 /** Scrubs the store again and again, until it is closed or a pass meets a fatal fault. Never rejects. */
 async function keepScrubbing(store: DiskLogStore, bytesPerSecond: number, options: ScrubOptions): Promise<void> {
-  await idle(options.verifyAfterMs ?? SCRUB_AFTER_MS, store.closed);
+  await idle(options.scrubAfterMs ?? SCRUB_AFTER_MS, store.closed);
   for (;;) {
     const start = performance.now();
     const isFirst = store.scrubbedAt === null;

@@ -47,7 +47,7 @@ interface StateAtPoint {
 
 /**
  * Returns the deviations of a restore. Call it only after every record of the backups has passed through
- * `point.sort`.
+ * `point.route`.
  *
  * @throws RestoreRefused if the backups have none of the entries that the log had at the point
  */

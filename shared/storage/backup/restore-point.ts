@@ -89,8 +89,8 @@ export class RestorePoint {
   }
 
   /** Passes the record to `sink` if it precedes the point, after any control records that were held back. */
-  sort(frame: Frame, backup: BackupFile, sink: RecordSink): void {
-    if (frame.kind === FrameKind.control) return this.sortControl(frame, backup, sink);
+  route(frame: Frame, backup: BackupFile, sink: RecordSink): void {
+    if (frame.kind === FrameKind.control) return this.routeControl(frame, backup, sink);
     this.hasPassedPoint ||= this.isLater(frame);
     if (this.hasPassedPoint) return;
     this.release(sink);
@@ -98,7 +98,7 @@ export class RestorePoint {
     sink.takeEntry(frame);
   }
 
-  private sortControl({ index, bytes }: Frame, backup: BackupFile, sink: RecordSink): void {
+  private routeControl({ index, bytes }: Frame, backup: BackupFile, sink: RecordSink): void {
     const { until } = this;
     const record = decodeRecord(index, Buffer.from(bytes));
     const { control, seq } = record;

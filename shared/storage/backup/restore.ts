@@ -243,7 +243,7 @@ async function fill(
       await scanBackup(
         nodeFileSystem,
         backup,
-        (frame) => point.sort(frame, backup, filling),
+        (frame) => point.route(frame, backup, filling),
         async () => {
           await filling.flush();
           onProgress(store.opened.lastSeq);

@@ -172,7 +172,7 @@ export class DiskLogStore implements LogStore {
       flushableIndex,
       makeCheckpoint: () => this.appending.makeCheckpoint(),
       changeSmallFiles: (fails, change) => changes.changeSmallFiles(fails, change),
-      inTurn: changes.inTurn,
+      runBetweenGroups: changes.runBetweenGroups,
       invalidateReads,
     });
     const { snapshots, dropping } = this;

@@ -161,7 +161,7 @@ export class Segment {
    * Returns the position after this record if it is a read point or the end of the segment, and null
    * otherwise.
    */
-  knownPositionBehind(index: number): ScanPosition | null {
+  knownPositionAfter(index: number): ScanPosition | null {
     if (index === this.lastIndex) return this.endPosition;
     const position = this.positionBefore(index + 1);
     return position.index === index ? position : null;
@@ -187,7 +187,7 @@ export class Segment {
   }
 
   /** Sets the minimum distance between read points, and thins out the existing points if it has grown. */
-  space(spacing: number): void {
+  setSpacing(spacing: number): void {
     if (spacing > this.spacing) this.points.thin(spacing);
     this.spacing = spacing;
   }
@@ -235,7 +235,7 @@ export class Segment {
    * Returns the offset of the first read point after the frame of `index`, or the end of the segment if there
    * is none.
    */
-  offsetBehind(index: number): number {
+  offsetAfter(index: number): number {
     return this.spanOf(index).end;
   }
 

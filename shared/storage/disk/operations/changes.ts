@@ -2,7 +2,7 @@
  * Admits and orders the changes to an open store, and decides which of their faults stop the store.
  *
  * There are two queues. Changes of small files, such as the hard state, go through `changeSmallFiles`.
- * Changes of segments go through the writer, between two groups (`inTurn`).
+ * Changes of segments go through the writer, between two groups (`runBetweenGroups`).
  */
 import { closedFault, fatalFault, isDamage, isOutOfSpace, isTransient, storageFault } from '#storage/storage-fault';
 import type { StoreFiles } from '../format/files';
@@ -95,9 +95,9 @@ export class StoreChanges {
    * Runs a change of segments between two groups of the writer. If an unreadable sector is in the way, the
    * change is repeated on a copy of the segment.
    */
-  readonly inTurn = async (work: () => Promise<void>): Promise<void> => {
+  readonly runBetweenGroups = async (work: () => Promise<void>): Promise<void> => {
     this.checkWritable();
-    return this.parts.writer.inTurn(() => aroundUnreadable(this.parts, work));
+    return this.parts.writer.runBetweenGroups(() => aroundUnreadable(this.parts, work));
   };
 
   /** Stops the store after a failure of background work, and calls `onDamage` if the cause is damage. */

@@ -35,7 +35,7 @@ interface DroppingParts extends StoreParts {
   /** Runs a change of small files after the earlier changes. `fails` begins the error message. */
   readonly changeSmallFiles: (fails: string, change: () => Promise<void>) => Promise<void>;
   /** Runs a change of segments between two groups of the writer. */
-  readonly inTurn: (work: () => Promise<void>) => Promise<void>;
+  readonly runBetweenGroups: (work: () => Promise<void>) => Promise<void>;
   /** Makes the reads under way start again, because records were moved or dropped. */
   readonly invalidateReads: () => void;
 }
@@ -148,7 +148,7 @@ export class Dropping {
    * `checkpoints.watch` removes the checkpoint, so that the next open reads the whole log.
    */
   async split(index: number): Promise<void> {
-    const { log, holes, checkpoints, inTurn, splitBytes = PIECE_BYTES } = this.parts;
+    const { log, holes, checkpoints, runBetweenGroups, splitBytes = PIECE_BYTES } = this.parts;
     if (log.baseUpTo(index).index >= index) return;
     const segment = log.segmentOf(index);
     // This check precedes the verification, so that each retry of a blocked drop does not read the segment
@@ -160,7 +160,7 @@ export class Dropping {
     while (log.baseUpTo(index).index < index) {
       const bytesMax = bytes;
       try {
-        await checkpoints.watch(() => inTurn(() => this.movePiece(segment, index, bytesMax)));
+        await checkpoints.watch(() => runBetweenGroups(() => this.movePiece(segment, index, bytesMax)));
       } catch (error) {
         if (!isOutOfSpace(error) || bytes <= SPACING_BYTES_MAX) throw error;
         bytes /= 2;
@@ -174,7 +174,7 @@ export class Dropping {
     await this.checkMovable(segment, index);
     const near = segment.positionNearEnd(bytesMax);
     const point = this.holeAround(segment, near.index)?.before ?? near;
-    const at = point.index > index ? point : await holes.positionBehind(index);
+    const at = point.index > index ? point : await holes.positionAfter(index);
     const moving = holes.inSegment(segment, at.index);
     await log.split({ segment, at, holes: moving }, () => holes.move(moving, at.offset - SEGMENT_HEADER_BYTES));
   }

@@ -52,13 +52,13 @@ export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace },
     },
     async truncateAfter(index) {
       // The truncation scans the segment to find the end of the record at `index`. That scan cannot cross
-      // damage, so `verify` first turns any damage into holes. If `verify` fails, `positionBehind` is called
+      // damage, so `verify` first turns any damage into holes. If `verify` fails, `positionAfter` is called
       // for its side effect: it adds a read point after the preceding hole, where the scan can begin. Other
       // faults are ignored here, because the truncation reports them itself.
       if (index > log.base.index && index < log.lastIndex)
         await holes
           .verify(log.segmentOf(index), index, fullSpeed)
-          .catch(() => holes.positionBehind(index))
+          .catch(() => holes.positionAfter(index))
           .catch(() => undefined);
       // A checkpoint that covers the truncated records goes first, then their postings, and the records last.
       // So no old posting can ever point to a new record at the same index. A crash in between leaves the

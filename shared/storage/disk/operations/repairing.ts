@@ -44,7 +44,7 @@ export class Repairing {
       recordAt: async (to) => (await parts.read(to, { ...ONE_RECORD, to }).catch(() => []))[0],
       patch: this.patchSegment,
       abandon: (lost) => parts.renew(lost).then(() => Promise.reject(damagedFault(lost.damage))),
-      rollAfter: (index) => changes.inTurn(() => parts.log.rollAfter(index)),
+      rollAfter: (index) => changes.runBetweenGroups(() => parts.log.rollAfter(index)),
     });
     const fail = (error: unknown): void => changes.failInBackground('a derived file could not be written', error);
     const damagedIndex = (): number => holes.open.at(-1)?.after.index ?? 0;
@@ -118,10 +118,13 @@ export class Repairing {
       return !changes.isClosing;
     };
     const { safeguards, repairHeaders } = this;
-    const { changeSmallFilesIfSpace: changeSmallFiles, inTurn } = changes;
+    const { changeSmallFilesIfSpace: changeSmallFiles, runBetweenGroups } = changes;
     this.repair();
     try {
-      return await new Scrub({ ...this.parts, safeguards, changeSmallFiles, inTurn, repairHeaders }, pace).run();
+      return await new Scrub(
+        { ...this.parts, safeguards, changeSmallFiles, runBetweenGroups, repairHeaders },
+        pace,
+      ).run();
     } catch (cause) {
       if (!changes.isClosing && changes.failure === null) throw storageFault('the store could not be scrubbed', cause);
       return null;
@@ -137,16 +140,16 @@ export class Repairing {
     // overwritten only as a whole. So a patch of the first records includes the header.
     if (offset === SEGMENT_HEADER_BYTES)
       return this.patchSegment(segment, 0, Buffer.concat([segment.headerFor(this.parts.files.storeId), bytes]));
-    // On `Unreadable`, `inTurn` would copy the whole segment. A header alone is not worth that, so its patch
+    // On `Unreadable`, `runBetweenGroups` would copy the whole segment. A header alone is not worth that, so its patch
     // is postponed while the sector is unreadable.
     const isHeader = offset + bytes.length === SEGMENT_HEADER_BYTES;
     const postponeIfHeader = onUnreadable((error) => Promise.reject(isHeader ? repairingFault(error.message) : error));
-    await this.changes.inTurn(async () => {
+    await this.changes.runBetweenGroups(async () => {
       if (await log.isGone(segment)) return;
       const patch = { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end };
       const isKept = await space.spend(() => patchSegment(location, patch)).catch(postponeIfHeader);
       if (isKept) return;
-      // The disk has not kept the write. `Unreadable` makes `inTurn` repeat the patch on a copy of the
+      // The disk has not kept the write. `Unreadable` makes `runBetweenGroups` repeat the patch on a copy of the
       // segment, which lies on other sectors. That is tried only once, because each copy takes the space of a
       // segment.
       if (setAside.originalsOf(segment.name).length === 0) throw new Unreadable(segment.name);

@@ -107,7 +107,7 @@ export class StoreReads {
     const { log, holes, checkOpen } = this.parts;
     return this.retrying(null, async () => {
       checkOpen();
-      return (index === log.base.index ? log.base : await holes.positionBehind(index)).running;
+      return (index === log.base.index ? log.base : await holes.positionAfter(index)).running;
     });
   }
 

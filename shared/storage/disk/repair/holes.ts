@@ -179,12 +179,12 @@ export class Holes {
    * Returns the position after the durable record at `index`. Rejects with `repairing` if the record is in a
    * hole, unless it is the hole's last record.
    */
-  async positionBehind(index: number): Promise<ScanPosition> {
+  async positionAfter(index: number): Promise<ScanPosition> {
     const hole = this.at(index);
     // Both branches add the read points that the scan needs. `intactAround` also throws inside a hole.
     if (hole?.after.index === index) hole.segment.addPoint(hole.after);
     else this.intactAround(index);
-    return this.parts.log.positionBehind(index);
+    return this.parts.log.positionAfter(index);
   }
 
   /**
@@ -239,7 +239,7 @@ export class Holes {
   ): Promise<boolean> {
     for (let rereads = 0; ; rereads += 1) {
       try {
-        const start = index < segment.firstIndex ? segment.positionBefore(index) : await this.positionBehind(index);
+        const start = index < segment.firstIndex ? segment.positionBefore(index) : await this.positionAfter(index);
         const { generation } = segment;
         segment.addPoint(start);
         for (const part of this.intactParts(segment, start))

@@ -56,7 +56,7 @@ interface ScrubParts extends StoreParts {
   /** Runs a change of small files after the earlier changes. `what` begins the error message. */
   readonly changeSmallFiles: (what: string, change: () => Promise<void>) => Promise<void>;
   /** Runs a change of segments between two groups of the writer. */
-  readonly inTurn: (work: () => Promise<void>) => Promise<void>;
+  readonly runBetweenGroups: (work: () => Promise<void>) => Promise<void>;
   readonly repairHeaders: (segments: readonly Segment[]) => Promise<void>;
 }
 
@@ -87,7 +87,7 @@ export class Scrub {
       this.smallFiles().catch((cause) => Promise.reject(storageFault('the small files could not be verified', cause))),
     );
     // Rewriting the synced marker costs less than checking it.
-    await this.parts.inTurn(async () => log.advanceMarker());
+    await this.parts.runBetweenGroups(async () => log.advanceMarker());
     // A store without segments has no other read from which `detectingPageCache` could determine the source.
     if (log.all.length === 0) await this.withFileByName(MANIFEST, (file) => readRange(file, 0, 1));
     const jobs = log.all.map((segment) => () => checkpoints.watch(() => this.segment(segment)));
@@ -152,7 +152,7 @@ export class Scrub {
    * file reads intact. Resolves with false if there is no such copy.
    */
   private async restore(segment: Segment): Promise<boolean> {
-    const { location, log, holes, dropping, inTurn } = this.parts;
+    const { location, log, holes, dropping, runBetweenGroups } = this.parts;
     let isRestored = true;
     const restore = async (): Promise<void> => {
       if (await log.isGone(segment)) return;
@@ -164,7 +164,7 @@ export class Scrub {
       await log.rewrite(segment, { temporary: TEMPORARY_SEGMENT });
       this.parts.report('store.repaired', { what: join(location.directory, segment.name) });
     };
-    await dropping.exclusively(() => inTurn(restore));
+    await dropping.exclusively(() => runBetweenGroups(restore));
     return isRestored;
   }
 

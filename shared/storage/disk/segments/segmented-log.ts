@@ -96,7 +96,7 @@ export class SegmentedLog {
     this.verifierView = {
       has: (segment) => segments.includes(segment),
       pathOf: (segment) => files.pathOf(segment),
-      changeEnds: () => this.changing.catch(() => undefined),
+      waitForChangeToEnd: () => this.changing.catch(() => undefined),
     };
     const reader = new SegmentReader(files);
     this.files = files;
@@ -165,7 +165,7 @@ export class SegmentedLog {
     const what = `the log could not be truncated after record ${index}`;
     const kept = this.segments.filter(({ firstIndex }) => firstIndex <= index + 1).at(-1) as Segment;
     const position =
-      index < kept.firstIndex ? kept.positionBefore(index) : await this.reader.positionBehind(kept, index);
+      index < kept.firstIndex ? kept.positionBefore(index) : await this.reader.positionAfter(kept, index);
     // The folder and the file are opened before any change, so that a lack of descriptors cannot stop the
     // truncation halfway.
     await withFile(openDirectory(this.options.fileSystem, this.options.directory, what), async (folder) => {
@@ -223,8 +223,8 @@ export class SegmentedLog {
   }
 
   /** Returns the position after a durable record. Rejects with a `StorageError` or a `TrimmedError`. */
-  async positionBehind(index: number): Promise<ScanPosition> {
-    return this.reader.positionBehind(this.segmentOf(index), index);
+  async positionAfter(index: number): Promise<ScanPosition> {
+    return this.reader.positionAfter(this.segmentOf(index), index);
   }
 
   /** A description of the durable log for a checkpoint, or null while there is no segment. */
@@ -270,7 +270,7 @@ export class SegmentedLog {
 
   /** Waits for any truncation or rewrite, and then returns whether the segment has left the log. */
   async isGone(segment: Segment): Promise<boolean> {
-    await this.verifierView.changeEnds();
+    await this.verifierView.waitForChangeToEnd();
     return !this.segments.includes(segment);
   }
 
@@ -299,7 +299,7 @@ export class SegmentedLog {
     // The lease keeps a descriptor open, so that reads can use it while no file has the segment's name.
     const lease = this.files.lease(segment);
     this.changing = this.withOwnFile(segment, (own) => rewriteFile(this.options, own, rewrite))
-      .then(() => this.files.reopen(segment))
+      .then(() => this.files.evictFileOf(segment))
       .finally(() => this.files.release(lease));
     await this.changing;
     if (segment === this.segments.at(-1)) await this.closeActive();
@@ -436,7 +436,7 @@ export class SegmentedLog {
   /** Adjusts the distance between read points to the size of the log, which limits their memory. */
   private spacePoints(): void {
     const spacing = spacingFor(this.bytes);
-    for (const segment of this.segments) segment.space(spacing);
+    for (const segment of this.segments) segment.setSpacing(spacing);
   }
 
   /** Creates the segment's file and writes its header. If the disk is full, it removes the file again. */

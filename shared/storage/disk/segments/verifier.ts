@@ -32,7 +32,7 @@ export interface VerifiedLog {
   /** Calls `read` with the segment's open file. Rejects with a `StorageError`. */
   withSegment<T>(segment: Segment, read: (file: OpenFile) => Promise<T>): Promise<T>;
   /** Resolves when the current truncation or rewrite, if any, has ended. */
-  changeEnds(): Promise<void>;
+  waitForChangeToEnd(): Promise<void>;
 }
 
 /**
@@ -72,7 +72,7 @@ export async function verifyFrames(
   }
   if (!shouldContinue) return false;
   if (end?.stop === 'end' && end.index === to.index && end.running === to.running) return true;
-  await log.changeEnds();
+  await log.waitForChangeToEnd();
   if (segment.generation !== generation || !log.has(segment)) return true;
   throw end === null ? error : new DamagedFrame(log.pathOf(segment), end);
 }

@@ -116,7 +116,7 @@ export class GroupWriter {
    * Runs `work` between two groups. If it rejects with anything but a transient `StorageError`, the writer
    * stops.
    */
-  inTurn(work: () => Promise<void>): Promise<void> {
+  runBetweenGroups(work: () => Promise<void>): Promise<void> {
     return this.enqueue((waiter) => ({ work, ...waiter }));
   }
 

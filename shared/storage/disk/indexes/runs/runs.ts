@@ -63,7 +63,7 @@ export async function openRuns(
  * stream index as well as for the id index. Changes no file. Rejects with the system error of a file
  * operation.
  */
-export async function idsUpTo(location: StoreLocation, storeId: string | null): Promise<number> {
+export async function lastIndexInRuns(location: StoreLocation, storeId: string | null): Promise<number> {
   const { runs } = await openRuns(location, storeId);
   for (const run of runs) await run.close();
   return runs.at(-1)?.visibleTo ?? 0;

@@ -94,11 +94,11 @@ export class OpenSegments {
   /** Closes the file of a segment that is about to be removed, at once or after the reads under way. */
   async forget(segment: Segment): Promise<void> {
     this.removed.add(segment);
-    await this.reopen(segment);
+    await this.evictFileOf(segment);
   }
 
   /** Evicts the segment's file, so that the next read opens the file that then has the segment's name. */
-  async reopen(segment: Segment): Promise<void> {
+  async evictFileOf(segment: Segment): Promise<void> {
     const lease = this.kept.get(segment);
     if (lease !== undefined) await this.evict(lease);
   }

@@ -102,8 +102,8 @@ export class SegmentReader {
   }
 
   /** Returns the position after the record `index`, which must be in the segment. */
-  async positionBehind(segment: Segment, index: number): Promise<ScanPosition> {
-    const known = segment.knownPositionBehind(index);
+  async positionAfter(segment: Segment, index: number): Promise<ScanPosition> {
+    const known = segment.knownPositionAfter(index);
     if (known !== null) return known;
     const range = { from: index, last: index, maxBytes: 0 };
     const { position, buffer } = await this.readFrames(segment, range);
@@ -147,8 +147,8 @@ export class SegmentReader {
     if (segment.isFar(from)) await this.approach(segment, from);
     if (last - from < SHORT_RECORDS && segment.isFar(last)) await this.approach(segment, last);
     const position = segment.positionBefore(from);
-    const bytesThroughLast = segment.offsetBehind(last) - position.offset;
-    const bytesThroughFrom = segment.offsetBehind(from) - position.offset;
+    const bytesThroughLast = segment.offsetAfter(last) - position.offset;
+    const bytesThroughFrom = segment.offsetAfter(from) - position.offset;
     const chunk = Math.min(READ_CHUNK_BYTES, maxBytes);
     // The read should end at a read point within the chunk. But if the open has skipped the segment
     // (`unread`), there may be no such point. The read then ends inside a frame, and the next read searches

@@ -156,7 +156,7 @@ test('a long log has its read points further apart', () => {
     segment.noteFrame({ index: 2 ** 40 + at, offset: 40 + 512 * at, runningBefore: at, size: 512 });
   segment.endAt(positionAt(100));
   expect(segment.positionBefore(2 ** 40 + 47)).toEqual(positionAt(44));
-  segment.space(16_384);
+  segment.setSpacing(16_384);
   expect(segment.spanOf(2 ** 40 + 47)).toEqual({
     position: positionAt(32),
     end: 40 + 512 * 64,

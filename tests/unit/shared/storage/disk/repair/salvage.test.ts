@@ -187,7 +187,7 @@ describe('a log that a checkpoint covers', () => {
       logId: null,
       segmentBytes: 2_000,
       checkpointBytes: 1_000,
-      verifyAfterMs: 0,
+      scrubAfterMs: 0,
       scrubBytesPerSecond: Number.MAX_SAFE_INTEGER,
       ...more,
     });

@@ -5,14 +5,14 @@ import { type VerifiedLog, verifyFrames } from '#storage/disk/segments/verifier'
 /** A file that has been truncated to its header. */
 const CUT_FILE = { read: async () => 0 } as Partial<OpenFile> as OpenFile;
 
-function verified(changeEnds: (segment: Segment) => void): Promise<boolean> {
+function verified(waitForChangeToEnd: (segment: Segment) => void): Promise<boolean> {
   const segment = new Segment({ firstIndex: 1, running: 0 });
   segment.endAt({ index: 3, offset: 500, running: 9 });
   const log: VerifiedLog = {
     has: () => true,
     pathOf: () => 'file',
     withSegment: (_, read) => read(CUT_FILE),
-    changeEnds: async () => changeEnds(segment),
+    waitForChangeToEnd: async () => waitForChangeToEnd(segment),
   };
   return verifyFrames(
     log,
