@@ -94,7 +94,7 @@ function statusOf(
 ): Status {
   const { machine, view, driver, broker, requests, appends, queues, retention, outdated } = parts;
   const members = () => memberHealth(view, queues, performance.now());
-  const exposure = () => exposureNow(view, members(), store, parts.entryTime).catch(nullIfUnreadable);
+  const exposure = () => exposureNow(view, members(), store, parts.timestampNow).catch(nullIfUnreadable);
   const reporter = new MasterReporter({
     view,
     store,

@@ -154,7 +154,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
    */
   receive(message: WireMessage, replyTo: string | null, mayBeOvertaken = false): void {
     if (message.type === 'ack') this.persistence.recordAck(message.node, performance.now());
-    if (!this.takeBesideCore(message, replyTo)) this.dispatch({ type: 'wire', message, replyTo, mayBeOvertaken });
+    if (!this.handleOutsideCore(message, replyTo)) this.dispatch({ type: 'wire', message, replyTo, mayBeOvertaken });
   }
 
   protected override get sender(): Sender {

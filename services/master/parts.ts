@@ -94,20 +94,20 @@ function createCore(context: Context, late: Late) {
   // RETENTION_AGE the later one is used, because a timestamp that is too early would make the entry expire
   // early.
   const tie = (settings.retention?.ageMs ?? null) === null ? 'earlier' : 'later';
-  const entryTime = () => clocks.stamp({ own: Date.now(), now: performance.now() }, view.members, tie);
+  const timestampNow = () => clocks.stamp({ own: Date.now(), now: performance.now() }, view.members, tie);
   const tracing = MasterTracing.create(view, logger, topologyOf(settings.logName).entriesExchange);
   const lines = settings.logsReplication ? new MasterLines(view, new ReplicationLog(logger)) : null;
-  return { machine, view, history, lookups, reader, leases, dispatch, clocks, entryTime, tracing, lines };
+  return { machine, view, history, lookups, reader, leases, dispatch, clocks, timestampNow, tracing, lines };
 }
 
-function createRequests({ view, lookups, dispatch, tracing, entryTime }: Core, { settings }: Context, late: Late) {
+function createRequests({ view, lookups, dispatch, tracing, timestampNow }: Core, { settings }: Context, late: Late) {
   const meter = new AppendMeter(settings.defaultWriteConcern);
   const pending = new PendingRequests(dispatch);
   const requests = new AppendRequests({
     next: () => pending.next(),
     tracing,
     lookups,
-    entryTime,
+    timestampNow,
     meter,
     dispatch,
     isConfirming: (request) => view.leadership?.reads.has(request) === true,

@@ -187,7 +187,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
    * Handles a message that belongs to a snapshot transfer or a repair. Returns false if the message is for
    * the core instead.
    */
-  protected takeBesideCore(message: WireMessage, replyTo: string | null): boolean {
+  protected handleOutsideCore(message: WireMessage, replyTo: string | null): boolean {
     if (message.type !== 'copy' && message.type !== 'copied') return this.repairer.receive(message, replyTo);
     this.run(this.snapshots.receive(() => performance.now(), message, replyTo));
     return true;

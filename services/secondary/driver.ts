@@ -66,7 +66,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
    * apply to it.
    */
   receiveControl(message: WireMessage, replyTo: string | null): void {
-    if (this.takeBesideCore(message, replyTo)) return undefined;
+    if (this.handleOutsideCore(message, replyTo)) return undefined;
     const passToMachine = (fail: boolean) => this.dispatch({ type: 'wire', message, replyTo, fail });
     if (message.type !== 'entries') return passToMachine(false);
     this.batches.observe(entriesIn(message.records));

@@ -9,20 +9,20 @@ import type { MasterView } from '../core/view';
 
 /**
  * Rejects with a `StorageError` if the oldest uncommitted entry cannot be read.
- * @param entryTime returns the current time by the clock that stamps new entries
+ * @param timestampNow returns the current time by the clock that stamps new entries
  */
 export async function exposureNow(
   view: Pick<MasterView, 'head' | 'commit' | 'voters' | 'outline'>,
   members: readonly { readonly acked: number | null }[],
   store: Pick<LogStore, 'read'>,
-  entryTime: () => number,
+  timestampNow: () => number,
 ): Promise<Exposure> {
   const { head, commit, voters } = view;
   const oldestIndex = commit < head ? view.outline.indexOf(commit + 1) : null;
   const records =
     oldestIndex === null ? [] : await store.read(oldestIndex, { to: oldestIndex, maxBytes: 1, maxRecords: 1 });
   const appendedAt = records.map(({ bytes }) => Date.parse(entryOf(bytes).ts));
-  const oldestMs = Math.max(0, ...appendedAt.map((at) => entryTime() - at));
+  const oldestMs = Math.max(0, ...appendedAt.map((at) => timestampNow() - at));
   return exposure({
     head,
     commit,

@@ -10,7 +10,7 @@ export interface AppendEventsOptions {
   readonly next: () => number;
   readonly dispatch: (event: MasterEvent) => void;
   /** Returns the timestamp for a new entry, in milliseconds since 1970. */
-  readonly entryTime: () => number;
+  readonly timestampNow: () => number;
 }
 
 export class AppendEvents {
@@ -57,7 +57,7 @@ export class AppendEvents {
    */
   private timestamp(): string {
     const ms = Date.now();
-    if (ms !== this.stamp.ms) this.stamp = { ms, text: new Date(this.options.entryTime()).toISOString() };
+    if (ms !== this.stamp.ms) this.stamp = { ms, text: new Date(this.options.timestampNow()).toISOString() };
     return this.stamp.text;
   }
 }

@@ -29,9 +29,9 @@ export interface ExpiryParts {
 
 interface Verdict {
   /** The seq of the first entry to keep. */
-  readonly young: number;
+  readonly keptSeq: number;
   readonly warnings: readonly string[];
-  /** True if the entry `young` is kept only because it is damaged, so that its age is unknown. */
+  /** True if the entry `keptSeq` is kept only because it is damaged, so that its age is unknown. */
   readonly isDamaged?: boolean;
 }
 
@@ -66,7 +66,7 @@ export class Expiry {
     this.sample();
     clocks.record(node, Date.now(), now);
     const time = clocks.time(voters, now);
-    if (time === null) return { young: view.first, warnings: [unknownTime(clocks.stepMs)] };
+    if (time === null) return { keptSeq: view.first, warnings: [unknownTime(clocks.stepMs)] };
     const skewed = clocks
       .skewed(voters, node)
       .map(({ peer, aheadMs }) => `${skewOf(peer, aheadMs)} that of ${node}, which can delay RETENTION_AGE`);
@@ -77,7 +77,7 @@ export class Expiry {
   private async search(ends: readonly number[], time: number): Promise<Verdict> {
     const { first, commit: to, outline, epoch } = this.parts.view;
     const from = Math.max(first, this.commits.expired + 1);
-    if (from > to) return { young: from, warnings: [] };
+    if (from > to) return { keptSeq: from, warnings: [] };
     const oldBefore = time - this.ageMs;
     const isFuture = (ts: string) => Date.parse(ts) > time + SKEW_MS_MAX;
     const { restoredAt } = outline;
@@ -85,7 +85,7 @@ export class Expiry {
     // No entry counts as older than the last restore from a backup.
     if (restoredAt !== null && !hasAgedCommits && Date.parse(restoredAt) >= oldBefore) {
       const warnings = isFuture(restoredAt) ? [delayedBy(`the restore is dated ${restoredAt}, in the future`)] : [];
-      return { young: from, warnings };
+      return { keptSeq: from, warnings };
     }
     const isOld = (entry: Entry) => entry.epoch < epoch.epoch && Date.parse(entry.ts) < oldBefore;
     const keptSeq = await this.aged.endOf({ from, to }, isOld);
@@ -96,14 +96,14 @@ export class Expiry {
       // The entry is damaged, so its timestamp is unknown. An entry of the current epoch ages without its
       // timestamp, so only an entry of an earlier epoch is reported as damaged.
       const isDamaged = outline.epochAt(outline.indexOf(keptSeq) ?? outline.lastIndex) !== epoch.epoch;
-      return { young: keptSeq, warnings: [], isDamaged };
+      return { keptSeq, warnings: [], isDamaged };
     }
-    if (kept === null || kept.epoch === epoch.epoch || isOld(kept)) return { young: keptSeq, warnings: [] };
+    if (kept === null || kept.epoch === epoch.epoch || isOld(kept)) return { keptSeq, warnings: [] };
     const dated = `entry ${keptSeq} is dated ${kept.ts}`;
-    if (isFuture(kept.ts)) return { young: keptSeq, warnings: [delayedBy(`${dated}, in the future`)] };
+    if (isFuture(kept.ts)) return { keptSeq, warnings: [delayedBy(`${dated}, in the future`)] };
     const isBlocking = await this.precedesExpired(kept, ends, isOld);
     return {
-      young: keptSeq,
+      keptSeq,
       warnings: isBlocking ? [delayedBy(`${dated}, later than expired entries that follow it`)] : [],
     };
   }

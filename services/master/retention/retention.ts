@@ -206,7 +206,7 @@ export class Retention {
     const { view, trace } = this.parts;
     if (this.expiry === null) return view.first;
     const {
-      young: firstByAge,
+      keptSeq: firstByAge,
       warnings,
       isDamaged = false,
     } = await this.expiry.judge(this.candidates.map(({ next }) => next - 1));

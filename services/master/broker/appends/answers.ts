@@ -19,7 +19,7 @@ import { isFalseUuid, isIdProperty } from '../id-properties';
 import type { QueuePublisher } from '../queue-publisher';
 import { isShortString } from '../short-string';
 import { ENTRY_HEADERS } from './entry-headers';
-import { type AppendMessage, askedOf, isQueueOf } from './message';
+import { type AppendMessage, appendHeadersOf, isQueueOf } from './message';
 
 /** A rejected copy keeps at most this many of the original's headers. */
 const COPIED_HEADERS_MAX = 16;
@@ -89,7 +89,7 @@ function shortenedValue(name: string, text: string): string {
 
 /** Copies the headers of the append that fit into `bytesMax` bytes. */
 function copiedHeaders(headers: unknown, bytesMax: number): Readonly<Record<string, string>> {
-  const appendHeaders = Object.entries(askedOf(headers)).filter(([name]) => isShortString(name));
+  const appendHeaders = Object.entries(appendHeadersOf(headers)).filter(([name]) => isShortString(name));
   const copied: Record<string, string> = {};
   let left = bytesMax;
   for (const [name, value] of appendHeaders.slice(0, COPIED_HEADERS_MAX)) {

@@ -90,7 +90,7 @@ export function isQueueOf(logName: string, queue: string): boolean {
  * Returns the headers that belong to the append, including misspelled ones. All values are converted to text,
  * because AMQP has a dozen number types and some clients send numbers as text.
  */
-export function askedOf(headers: unknown): Query {
+export function appendHeadersOf(headers: unknown): Query {
   return textsOf(headers, (name) => hasPrefix(name) || resemblesParameter(name));
 }
 

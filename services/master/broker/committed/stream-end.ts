@@ -53,7 +53,7 @@ export class StreamEnd {
    * Waits for the first message. Returns false if none arrives before `withinMs` pass, the channel ends or
    * the signal aborts.
    */
-  async hasShown(withinMs: number, signal: AbortSignal): Promise<boolean> {
+  async waitForFirstMessage(withinMs: number, signal: AbortSignal): Promise<boolean> {
     await Promise.race([this.firstDelivery, this.channel.ended, pause(withinMs, signal)]);
     return this.delivered > 0;
   }

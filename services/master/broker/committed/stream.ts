@@ -171,10 +171,10 @@ export class CommittedStream implements SessionWork {
     const { signal } = run.session;
     const end = await StreamEnd.open(run.session, this.queue, fail);
     try {
-      const seemsEmpty = !(await end.hasShown(EMPTY_AFTER_MS, signal));
+      const seemsEmpty = !(await end.waitForFirstMessage(EMPTY_AFTER_MS, signal));
       // The stream may only be slow. Once an entry has been published, the consumer must receive something.
       const hasPublished = seemsEmpty && (await this.publishFirst(run));
-      if (hasPublished && !(await end.hasShown(SHOWN_WITHIN_MS, signal)))
+      if (hasPublished && !(await end.waitForFirstMessage(SHOWN_WITHIN_MS, signal)))
         throw new AmqpError('the end of the stream cannot be read', { code: 'timeout', blastRadius: 'channel' });
       await end.readAll();
       for (;;) {
