@@ -1,6 +1,6 @@
 /** Chooses the HTTP address that a node announces to the other nodes, which redirect clients to it. */
 import type { Logger } from 'pino';
-import { isOnLoopback } from '#http/known-host';
+import { isLoopbackHostHeader } from '#http/known-host';
 import { logEvent } from '#process/logger';
 import type { NodeSettings } from '#process/node-settings';
 
@@ -17,7 +17,7 @@ export function announcedUrl(
   logger: Logger,
 ): string {
   if (publicUrl !== null) return publicUrl;
-  if (isOnLoopback(new URL(url).host) && !isOnLoopback(host))
+  if (isLoopbackHostHeader(new URL(url).host) && !isLoopbackHostHeader(host))
     logEvent(logger, 'warn', 'settings.no-public-url', { url });
   return url;
 }

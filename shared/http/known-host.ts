@@ -27,7 +27,7 @@ export function isLoopback(host: string): boolean {
  * Returns whether the value of a `Host` header names loopback. Unlike `isLoopback`, this function accepts a
  * port and brackets, as in `[::1]:8080`.
  */
-export function isOnLoopback(host: string): boolean {
+export function isLoopbackHostHeader(host: string): boolean {
   return isLoopback(nameIn(host));
 }
 

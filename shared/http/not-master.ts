@@ -1,6 +1,6 @@
 /** Redirects (307) a request that only the master can serve to the same path at the master. */
 import type { Context } from 'koa';
-import { isOnLoopback } from './known-host';
+import { isLoopbackHostHeader } from './known-host';
 import { PROBLEM_KINDS, type Problem } from './problem';
 
 /**
@@ -25,5 +25,5 @@ export function onlyAtMaster(master: string, { url, req }: Pick<Context, 'url' |
  */
 export function isOutOfReach(master: string, { req }: Pick<Context, 'req'>): boolean {
   const { host } = req.headers;
-  return host !== undefined && !isOnLoopback(host) && isOnLoopback(new URL(master).host);
+  return host !== undefined && !isLoopbackHostHeader(host) && isLoopbackHostHeader(new URL(master).host);
 }

@@ -35,7 +35,7 @@ export function queryIn({ querystring }: Pick<Context, 'querystring'>): Query {
 export const singleParameter = z.string({ error: 'must be given once' });
 
 /** The schema of a boolean parameter. It ignores case, because Python and .NET write `True`. */
-export const isTrue = singleParameter
+export const booleanParameter = singleParameter
   .toLowerCase()
   .pipe(z.enum(['true', 'false'], { error: 'must be true or false' }))
   .transform((text) => text === 'true')

@@ -1,7 +1,7 @@
 /** Lists the requests that only the master serves. Another node redirects or forwards them. */
 import Router from '@koa/router';
 import type { Context } from 'koa';
-import { isTrue, queryIn } from '#http/query';
+import { booleanParameter, queryIn } from '#http/query';
 
 /** The master's routes, by method. */
 export const MASTER_ROUTES = {
@@ -22,7 +22,7 @@ export function masterRouteOf(ctx: Context): string | null {
   const read = ifLinearizable(ctx);
   if (read === null) return always(ctx);
   const { linearizable } = queryIn(ctx);
-  return linearizable !== undefined && isTrue.safeParse(linearizable).data === true ? read : null;
+  return linearizable !== undefined && booleanParameter.safeParse(linearizable).data === true ? read : null;
 }
 
 /**

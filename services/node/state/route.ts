@@ -10,7 +10,7 @@ import { setCommonHeaders } from '#http/app';
 import { overloaded } from '#http/concurrency-limit';
 import { onClose } from '#http/on-close';
 import { invalidRequest, sendProblem } from '#http/problem';
-import { isTrue, parseQuery, readsQuery } from '#http/query';
+import { booleanParameter, parseQuery, readsQuery } from '#http/query';
 import { EVENT_STREAM } from '#http/reading/tail';
 import { type Audience, type FeedParts, StateFeed } from './feed';
 
@@ -21,7 +21,7 @@ import { type Audience, type FeedParts, StateFeed } from './feed';
 const STREAMS_MAX = 100;
 
 export const STATE_QUERY = z.strictObject({
-  others: isTrue.optional().describe('As events: `false` for this node alone.'),
+  others: booleanParameter.optional().describe('As events: `false` for this node alone.'),
 });
 
 /** Adds the route. `stopping` aborts when this node stops, or changes its role. */

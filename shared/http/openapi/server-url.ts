@@ -1,7 +1,7 @@
 /** Chooses the absolute base URL that the OpenAPI document names. */
 import { isIPv6 } from 'node:net';
 import type { Context } from 'koa';
-import { isOnLoopback } from '../known-host';
+import { isLoopbackHostHeader } from '../known-host';
 
 const HOST = /^(?:[\w.-]+|\[[0-9a-f:.]+\])(?::[0-9]{1,5})?$/i;
 
@@ -14,7 +14,7 @@ const HOST = /^(?:[\w.-]+|\[[0-9a-f:.]+\])(?::[0-9]{1,5})?$/i;
 export function serverUrl({ req, protocol }: Pick<Context, 'req' | 'protocol'>, publicUrl: string | null): string {
   if (publicUrl !== null) return publicUrl.replace(/\/+$/, '');
   const { host = '' } = req.headers;
-  if (HOST.test(host) && isOnLoopback(host)) return `${protocol}://${host}`;
+  if (HOST.test(host) && isLoopbackHostHeader(host)) return `${protocol}://${host}`;
   const { localAddress = 'localhost', localPort } = req.socket;
   // This removes the prefix of an IPv4-mapped address, and the zone of an IPv6 address.
   const address = localAddress.replace(/^::ffff:(?=.*\.)|%.*$/g, '');

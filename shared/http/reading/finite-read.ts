@@ -25,7 +25,7 @@ import { pageOf, trimmed, trimmedStream } from './page';
 import type { ReadingQuery } from './query';
 import type { EntryScan } from './scan';
 import { staleNode } from './staleness';
-import { checkedStart, pastBookkeeping, type ReadRequest, withStart } from './start';
+import { checkedStart, pastBookkeeping, type ReadRequest, withVersionStart } from './start';
 import { type EntryFormat, entriesBody } from './stream';
 
 /**
@@ -125,7 +125,7 @@ interface View {
  */
 export function viewOf(request: ReadRequest, position: ReaderPosition, reader: LogReader): View {
   const window = windowOf(position, request.query);
-  const started = withStart(request.query, position, reader);
+  const started = withVersionStart(request.query, position, reader);
   const streamPage = checkedStart({ ...request, query: started }, position, reader);
   const query = pastBookkeeping(started, position);
   const streamHead = query.stream === null ? null : reader.streams.headAt(query.stream, window.end);

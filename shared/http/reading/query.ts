@@ -11,7 +11,7 @@ import { IDENTITY_LENGTH_MAX } from '#protocol/identity';
 import { type Position, parsePosition } from '#protocol/position';
 import { STREAM_NAME, streamNameFault } from '#protocol/stream';
 import type { RequestFault } from '../problem';
-import { idField, isTrue, parseQuery, singleParameter, wholeNumber } from '../query';
+import { booleanParameter, idField, parseQuery, singleParameter, wholeNumber } from '../query';
 import { FILTER_FIELDS, type FilterName, prefixesField, REPEATABLE } from './filters/table';
 
 const logField = singleParameter.refine((text) => text !== '' && text.length <= IDENTITY_LENGTH_MAX, {
@@ -68,11 +68,11 @@ export const READING_QUERY = z.strictObject({
   /** Null means the whole log. */
   stream: streamField.nullable().default(null).describe('Only the entries of this stream.'),
   ...FILTER_FIELDS,
-  partial: isTrue
+  partial: booleanParameter
     .default(false)
     .describe('With a filter: answer after a bounded scan, even below `limit`. `Link` continues it.'),
   order: z.enum(['asc', 'desc'], { error: 'must be asc or desc' }).default('asc').describe('`desc`: newest first.'),
-  committed: isTrue.default(false).describe('Only entries that are known to be committed.'),
+  committed: booleanParameter.default(false).describe('Only entries that are known to be committed.'),
   /** 0 means that the read does not wait. */
   minSeq: wholeNumber(0).default(0).describe('Wait until this seq is visible: read your own writes at any node.'),
   holds: positionsField
@@ -80,7 +80,7 @@ export const READING_QUERY = z.strictObject({
     .describe('Answer only from a log that holds this entry: `SEQ:EPOCH:ID` of a receipt, or a resume token.'),
   /** Null means the node's `MAX_WAIT_MS`, which also caps any other value. */
   timeoutMs: wholeNumber(0).nullable().default(null).describe('Timeout of that wait in milliseconds.'),
-  linearizable: isTrue
+  linearizable: booleanParameter
     .default(false)
     .describe('At the master: every entry that was acknowledged before the request, and only committed ones.'),
   /** Null means the log of this node's master, so a foreign node refuses the read. */
@@ -102,7 +102,7 @@ export const STREAM_QUERY = READING_QUERY.pick({
 
 /** The query of `GET /consumers`. */
 export const CONSUMERS_QUERY = STREAM_QUERY.extend({
-  committed: isTrue
+  committed: booleanParameter
     .refine((value) => value, 'must be true: a list describes a commit')
     .default(true)
     .describe('Always true: a list describes a commit.'),
@@ -160,7 +160,7 @@ export const STREAM_PAGES_QUERY = STREAM_QUERY.extend({
   stream: startsField.describe(
     `\`NAME\`, or \`NAME,VERSION\` to begin at that version. Repeatable, up to ${STARTS_MAX} times.`,
   ),
-  committed: isTrue
+  committed: booleanParameter
     .refine((value) => value, 'must be true: the streams are read at one commit')
     .default(true)
     .describe('Always true: the streams are read at one commit.'),

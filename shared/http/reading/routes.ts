@@ -40,7 +40,7 @@ import {
   STREAM_QUERY,
 } from './query';
 import { staleNode } from './staleness';
-import { checkedStart, type ReadRequest, withStart, withTimeStart } from './start';
+import { checkedStart, type ReadRequest, withTimeStart, withVersionStart } from './start';
 import { type EntryFormat, JSON_ARRAY, JSON_LINES } from './stream';
 import { sendStreamPages } from './stream-pages';
 import { EntryTails, EVENT_STREAM, foreignLog } from './tail';
@@ -249,7 +249,7 @@ function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean
   if (!request.isStillHeld()) return false;
   const position = positionFor(ctx, request.query, reader);
   const resume = resumePoint(ctx);
-  const query = resume === null ? withStart(request.query, position, reader) : request.query;
+  const query = resume === null ? withVersionStart(request.query, position, reader) : request.query;
   const from = query.from ?? (query.stream === null ? position.first : 1);
   if (resume === null) checkedStart({ ...request, query }, position, reader);
   // A client that has no resume token gets one in `Rlog-Position`. If it reconnects before its first event,

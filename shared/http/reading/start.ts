@@ -45,7 +45,7 @@ export async function withTimeStart(request: ReadRequest, isTail: boolean, reade
 }
 
 /** Resolves the query's `fromVersion`, if it has one, to a `from` (see `StreamLookup.startOf`). */
-export function withStart(query: ReadingQuery, position: ReaderPosition, reader: LogReader): ReadingQuery {
+export function withVersionStart(query: ReadingQuery, position: ReaderPosition, reader: LogReader): ReadingQuery {
   const { stream, fromVersion } = query;
   if (stream === null || fromVersion === null) return query;
   return { ...query, from: reader.streams.startOf(stream, fromVersion, windowOf(position, query)) };

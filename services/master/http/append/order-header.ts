@@ -12,7 +12,7 @@
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import type { RequestFault } from '#http/problem';
-import { isTrue, wholeNumber } from '#http/query';
+import { booleanParameter, wholeNumber } from '#http/query';
 import { requestFaults } from '#http/request-faults';
 import type { RequestOrder } from '#master/core/append';
 
@@ -23,7 +23,7 @@ const ORDER = z.strictObject({
   producer: z.string({ error: NAME_RULE }).regex(/^[\w-]{1,64}$/, NAME_RULE),
   request: count,
   after: count.optional(),
-  failStop: isTrue.optional(),
+  failStop: booleanParameter.optional(),
   seq: count.optional(),
   epoch: count.optional(),
 });

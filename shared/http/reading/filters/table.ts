@@ -4,7 +4,7 @@
  * is not applied.
  */
 import { z } from 'zod';
-import { isTrue } from '#http/query';
+import { booleanParameter } from '#http/query';
 import { isBookkeeping } from '#protocol/bookkeeping';
 import { idFault } from '#protocol/entry';
 import { scanHeader } from '#protocol/line/scanner';
@@ -106,8 +106,9 @@ const ROWS = {
         ? null
         : (line, bytes) => headers.every(({ name, values }) => values.includes(headerOf(line, bytes, name) as string)),
   ),
-  positions: row(isTrue.default(true).describe('`false`: omit the positions and fences of consumers.'), (isShown) =>
-    isShown ? null : ({ fields }) => !isBookkeeping(fields),
+  positions: row(
+    booleanParameter.default(true).describe('`false`: omit the positions and fences of consumers.'),
+    (isShown) => (isShown ? null : ({ fields }) => !isBookkeeping(fields)),
   ),
 };
 
