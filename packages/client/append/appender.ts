@@ -37,7 +37,7 @@ import { isMasterPrompt, SLOW_LINK_FACTOR } from '../transport/evidence';
 import { nextTurn } from '../transport/next-turn';
 import type { Nodes } from '../transport/nodes';
 import { PROMPT_RESPONSE_MS_MAX } from '../transport/prober';
-import { isNodeSpecific } from '../transport/retries';
+import { mayDifferOnRetry } from '../transport/retries';
 import { AppendRequest, type OrderHeaders } from './append-request';
 import { entryFault, membersFault } from './arguments';
 import { type BulkLine, isCheck, lacksChecks, withUpgradeAdvice } from './check-lines';
@@ -407,7 +407,7 @@ export class Appender {
         append.isSuspect = true;
         return;
       }
-      if (isNodeSpecific(outcome)) failures.push(outcome);
+      if (mayDifferOnRetry(outcome)) failures.push(outcome);
       // An `out-of-order` is normally due to an earlier request or line, so it does not count against this
       // call's retry budget. It counts only for the first line of a request without a predecessor.
       const hasNothingAhead = after === undefined && append === request.first && !append.hasAdvanced;

@@ -15,7 +15,7 @@ import { RefusedError, RlogError, SilenceError } from '../errors';
 import { Attempt } from '../transport/attempt';
 import type { CallOptions } from '../transport/call';
 import { nextTurn } from '../transport/next-turn';
-import { isNodeSpecific, TIMER_MS_MAX } from '../transport/retries';
+import { mayDifferOnRetry, TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
 import type { ResponseHeaders } from '../transport/transport';
 import type { Iteration } from './abandon';
@@ -205,7 +205,7 @@ export class GatheredReads {
     } catch (error) {
       if (error instanceof RefusedError && NO_ROUTE.includes(error.status) && error.kind !== 'not-permitted')
         this.noRouteUntil = performance.now() + SHARING_PAUSE_MS;
-      else if (callers.size > 0 && error instanceof RlogError && isNodeSpecific(error)) nodes.recordFailure(attempt);
+      else if (callers.size > 0 && error instanceof RlogError && mayDifferOnRetry(error)) nodes.recordFailure(attempt);
       if (error instanceof SilenceError) for (const { tell } of callers.keys()) tell(error);
       tellAll(shared, null);
     } finally {

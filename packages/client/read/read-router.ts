@@ -99,7 +99,7 @@ export class ReadRouter {
   async leave(baseUrl: string, stale: string, { signal, withinMs = PROBE_MS_MAX, served }: Leaving): Promise<boolean> {
     const { clock, cluster, liveness } = this.nodes;
     const since = clock.now();
-    const search = currentNode(cluster, { baseUrl, stale, served }, since);
+    const search = searchForCurrentNode(cluster, { baseUrl, stale, served }, since);
     const hasFailed = (url: string): boolean =>
       cluster.stateOf(url, 'positions', since - FAILED_PROBE_EXPIRY_MS) === null;
     const unheard = (): string[] =>
@@ -157,7 +157,7 @@ interface Stale {
 }
 
 /** Returns the search for a node to read from in place of a stale one. */
-export function currentNode(cluster: Cluster, { baseUrl, stale, served }: Stale, since: number): Search {
+export function searchForCurrentNode(cluster: Cluster, { baseUrl, stale, served }: Stale, since: number): Search {
   // Nodes are ranked by their commit. Of two nodes with the same commit, a node that also holds uncommitted
   // entries ranks higher, because the master may have committed them without announcing that.
   const heldBy = ({ head, commit }: NodeState): number => (head > commit ? commit + 0.5 : commit);

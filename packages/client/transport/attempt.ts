@@ -14,7 +14,7 @@ export class Attempt extends AbortController {
   /**
    * The time at which the latest request was sent, or began to wait for the next chunk of its response body.
    */
-  heardAt = 0;
+  waitingSince = 0;
   /**
    * The node has refused the request because of its load. New connections would add to that load, so the
    * client keeps its open connections.

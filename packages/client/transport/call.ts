@@ -15,7 +15,7 @@ import {
 import type { Attempt } from './attempt';
 import { type Clock, startTimer } from './clock';
 import { type Contact, contactOf } from './outages';
-import { isNodeSpecific, isRetriable, type Retries, TIMER_MS_MAX } from './retries';
+import { isRetriable, mayDifferOnRetry, type Retries, TIMER_MS_MAX } from './retries';
 import { whenAborted } from './shared-aborts';
 
 /** The options that limit how long a call may take. */
@@ -80,7 +80,7 @@ export class Call {
   /** An attempt of this call may have stored the entry. */
   private mayBeStored = false;
   /**
-   * The last refusal that is worth a retry (`isNodeSpecific`), and the number of attempts that have failed
+   * The last refusal that is worth a retry (`mayDifferOnRetry`), and the number of attempts that have failed
    * since. `causeOf` may report this refusal instead of a later error.
    */
   private refusal: { readonly error: RefusedError; failuresSince: number } | null = null;
@@ -146,7 +146,7 @@ export class Call {
     this.isInFlight = false;
     if (error !== null) this.contact?.recordFailure(error);
     this.mayBeStored ||= error === null || mayHaveStored(error);
-    if (error instanceof RefusedError && isNodeSpecific(error)) this.refusal = { error, failuresSince: 0 };
+    if (error instanceof RefusedError && mayDifferOnRetry(error)) this.refusal = { error, failuresSince: 0 };
     else if (this.refusal !== null) this.refusal.failuresSince += 1;
   }
 
@@ -170,7 +170,7 @@ export class Call {
     if (this.kind.effect === 'once' && this.mayBeStored) return null;
     // A node may have a shorter time limit than the caller, so its timeout does not end an idempotent call.
     const timedOutEarly = error instanceof TimeoutError && this.kind.effect === 'idempotent';
-    const pauseMs = isNodeSpecific(error) || timedOutEarly ? this.retries.afterFailure(error) : null;
+    const pauseMs = mayDifferOnRetry(error) || timedOutEarly ? this.retries.afterFailure(error) : null;
     // An immediate retry is made however little time remains, except after a node's timeout.
     if (pauseMs === null || (pauseMs === 0 && !timedOutEarly)) return pauseMs;
     return this.hasTimeAfter(pauseMs) ? pauseMs : null;
@@ -235,10 +235,10 @@ export class Call {
    * Adds to a timeout's message the address at which the request waits, and for how long it has been silent.
    */
   private withWaitDetails(timeout: TimeoutError): TimeoutError {
-    const { route = [], heardAt = 0 } = this.attempt?.current ?? {};
+    const { route = [], waitingSince = 0 } = this.attempt?.current ?? {};
     const address = route.at(-1);
     if (!this.isInFlight || address === undefined) return timeout;
-    const seconds = Math.round((this.retries.clock.now() - heardAt) / 100) / 10;
+    const seconds = Math.round((this.retries.clock.now() - waitingSince) / 100) / 10;
     return copyOf(timeout, `${timeout.message}; the request has waited at ${address} for ${seconds} s`);
   }
 

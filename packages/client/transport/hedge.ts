@@ -9,7 +9,7 @@ import { RefusedError, type RlogError, TimeoutError } from '../errors';
 import type { Attempt } from './attempt';
 import type { Clock, Timer } from './clock';
 import { type RequestSpec, waitRankOf } from './request-spec';
-import { isNodeSpecific } from './retries';
+import { mayDifferOnRetry } from './retries';
 import type { Waiting } from './waiting';
 
 /** The grace periods for which a copy's final answer is held back, so that the original can still win. */
@@ -45,7 +45,7 @@ export interface CopyAnswer<Result> {
  */
 export function refusedCopy(error: unknown): CopyAnswer<never> | null {
   const isFinal =
-    error instanceof TimeoutError || (error instanceof RefusedError && error.status < 500 && !isNodeSpecific(error));
+    error instanceof TimeoutError || (error instanceof RefusedError && error.status < 500 && !mayDifferOnRetry(error));
   return isFinal ? { graceMs: GRACE_MS.long, take: () => Promise.reject(error) } : null;
 }
 
@@ -111,7 +111,7 @@ export class Hedge<Result> implements Waiting {
   }
 
   get since(): number {
-    return this.original.heardAt;
+    return this.original.waitingSince;
   }
 
   get attempt(): Waiting['attempt'] {

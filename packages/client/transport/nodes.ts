@@ -61,7 +61,7 @@ import type { Contact } from './outages';
 import { type Connection, PROMPT_RESPONSE_MS_MAX, Prober } from './prober';
 import { Reply, type Watch } from './reply';
 import { effectOf, mayWait, queryOf, type RequestSpec, withTimeout } from './request-spec';
-import { isNodeSpecific, pause, Retries, type TokenFacts } from './retries';
+import { mayDifferOnRetry, pause, Retries, type TokenFacts } from './retries';
 import { reauthorizing, type TokenSource, tokenFrom } from './token';
 import type { ResponseHeaders, Transport, TransportRequest, TransportResponse } from './transport';
 import { UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
@@ -268,7 +268,7 @@ export class Nodes {
           // once.
           outdatedNodes += Number(isOutdatedNode(error));
           const triesNext = isOutdatedNode(error) && !spec.isForMaster && outdatedNodes < this.options.urls.length;
-          if (isNodeSpecific(error) || triesNext) this.recordFailure(attempt);
+          if (mayDifferOnRetry(error) || triesNext) this.recordFailure(attempt);
           const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
           const toleratedSilenceMs = UNRESPONSIVE_AFTER_MS * 2 ** moves;
@@ -376,7 +376,7 @@ export class Nodes {
     if (spec.isForMaster && response.headers.has('Rlog-Stale')) this.recordFailure(attempt);
     const watch: Watch = (end) => {
       const since = this.clock.now();
-      attempt.heardAt = since;
+      attempt.waitingSince = since;
       // Only a response with entries can be resumed, and `Rlog-First` marks it. Release 0.3.0 does not send
       // that header. Its tails must not be resumed anyway, because they are silent whenever they are idle.
       const remedy = effectOf(spec) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
@@ -414,7 +414,7 @@ export class Nodes {
     attempt.route = [];
     for (let hops = 0; hops <= REDIRECTS_MAX; hops += 1) {
       attempt.route.push(baseUrl);
-      attempt.heardAt = this.clock.now();
+      attempt.waitingSince = this.clock.now();
       let response = await this.fetchFrom(baseUrl, spec, 'manual', attempt);
       let next = baseUrlOf(response.headers.get('Location'), spec.path);
       // A browser hides the target of a redirect. The request is sent again for the browser to follow, which

@@ -8,7 +8,7 @@
  */
 import { MovedError, RefusedError, type RlogError, UnreachableError } from '../errors';
 import type { Clock, Timer } from './clock';
-import { isNodeSpecific } from './retries';
+import { mayDifferOnRetry } from './retries';
 
 /**
  * A silence of this long counts as an outage, because a frozen node causes no error until the retry budget is
@@ -98,7 +98,7 @@ export class Contact {
    */
   recordFailure(error: RlogError): void {
     if (error instanceof MovedError) this.expectAnswer();
-    else this.record(error instanceof RefusedError && !isNodeSpecific(error) ? undefined : error);
+    else this.record(error instanceof RefusedError && !mayDifferOnRetry(error) ? undefined : error);
   }
 
   end(hasSucceeded: boolean): void {

@@ -81,7 +81,7 @@ export function isRetriable(error: RlogError): boolean {
  * Whether another attempt may get a different answer: the error is retriable, or it is a denial. During a
  * rotation, the nodes disagree about the token.
  */
-export function isNodeSpecific(error: RlogError): boolean {
+export function mayDifferOnRetry(error: RlogError): boolean {
   return isRetriable(error) || isDenial(error);
 }
 

@@ -1,6 +1,6 @@
 /** The client's table of nodes, after random histories of responses, redirects, failures and probes. */
 import fc from 'fast-check';
-import { currentNode } from '#client/read/read-router';
+import { searchForCurrentNode } from '#client/read/read-router';
 import { Cluster } from '#client/transport/cluster';
 
 const URLS = ['a', 'b', 'c'];
@@ -81,7 +81,7 @@ test('a lagging node is left only for a listed one whose last word is recent and
     const current = URLS.filter(
       (node) => node !== baseUrl && lastOf(node)?.does === 'record' && lastOf(node).state?.stale === null,
     );
-    const picked = cluster.pick(currentNode(cluster, { baseUrl, stale: 'lagging' }, since), now);
+    const picked = cluster.pick(searchForCurrentNode(cluster, { baseUrl, stale: 'lagging' }, since), now);
     expect(current.length === 0 ? [null] : current).toContain(picked);
   }));
 
