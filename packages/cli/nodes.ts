@@ -106,7 +106,7 @@ function portOf(url: string): string | null {
 }
 
 /** Returns the exit code for the case that no node has reported its health, or null if some node has. */
-export function exitCodeWithout(nodes: readonly SeenNode[]): number | null {
+export function exitCodeIfNoneAnswers(nodes: readonly SeenNode[]): number | null {
   if (nodes.some(({ health }) => health !== null)) return null;
   return nodes.some(({ denial }) => denial !== undefined) ? EXIT.refused : EXIT.unreachable;
 }

@@ -23,7 +23,7 @@ type Confirm<Result> = (retryMs: number) => Promise<Result>;
  * it prints a warning and resolves with null.
  * @throws RlogError if the confirmation fails otherwise
  */
-export async function confirmed<Result>(
+export async function confirmedOrStale<Result>(
   confirm: Confirm<Result>,
   allowStale: boolean,
   context: Context,

@@ -20,7 +20,7 @@ import { isSink, writeThrough } from '../files/sink';
 import type { SeenNode } from '../nodes';
 import { WrongUse } from '../outcome';
 import { sizeOf } from '../output';
-import { confirmed, holdersOfLog, warnOfUncommitted } from './freshness';
+import { confirmedOrStale, holdersOfLog, warnOfUncommitted } from './freshness';
 import { type Unfinished, writeNewFile } from './new-file';
 import { committedHeader, type Download, download } from './remote';
 import { spoolTo, withSeekable } from './spool';
@@ -68,7 +68,7 @@ export async function takeBackup(wanted: Wanted, context: Context): Promise<Back
   const earlier = since === null ? null : await earlierBackupAt(since, context);
   const take = async (unfinished: Unfinished): ReturnType<typeof takeBackup> => {
     // The result is null if no master with a quorum answers and `allowStale` is set.
-    const required = await confirmed(
+    const required = await confirmedOrStale(
       (retryMs) => committedHeader(context, retryMs, sinceOf(earlier)),
       allowStale,
       context,

@@ -12,7 +12,7 @@ import { type Examined, examineNodes } from '../doctor/examine';
 import type { Finding } from '../doctor/finding';
 import { examineGrants } from '../doctor/grants';
 import { judge } from '../doctor/judge';
-import { exitCodeWithout, secondariesOf } from '../nodes';
+import { exitCodeIfNoneAnswers, secondariesOf } from '../nodes';
 import { EXIT, WrongUse } from '../outcome';
 
 export const DOCTOR = defineCommand(
@@ -42,7 +42,7 @@ Examples:
       ['check', 'result', ''],
       findings.map(({ check, result, says }) => [check, result, says]),
     );
-    const noHealthCode = exitCodeWithout(nodes);
+    const noHealthCode = exitCodeIfNoneAnswers(nodes);
     if (noHealthCode !== null) return noHealthCode;
     return findings.some(({ result }) => result === 'fault') ? EXIT.refused : EXIT.done;
   },

@@ -6,7 +6,7 @@ import type { Entry } from '#client/answers';
 import type { ReadOptions } from '#client/read/read';
 import { defineProgram, flag, selector } from '#process/cli/program';
 import { explained } from '../backup/explained';
-import { ALLOW_STALE, confirmed, holdersOfLog, warnOfUncommitted } from '../backup/freshness';
+import { ALLOW_STALE, confirmedOrStale, holdersOfLog, warnOfUncommitted } from '../backup/freshness';
 import { writeNewFile } from '../backup/new-file';
 import { CONFIRM_MS, CONFIRMING_READ } from '../backup/remote';
 import { type Context, defineCommand, given, numberField } from '../command';
@@ -68,7 +68,7 @@ async function entriesFrom(
     connect(urls, retryMs).call('GET', CONFIRMING_READ, undefined, {
       timeoutMs: retryMs + CONFIRM_MS,
     });
-  const isStale = (await confirmed(probe, allowStale, context)) === null;
+  const isStale = (await confirmedOrStale(probe, allowStale, context)) === null;
   if (!isStale) return connect(urls, bulkRetryMs).read({ ...selection, linearizable: true });
   const [survivor] = await holdersOfLog(context, isStale);
   warnOfUncommitted(survivor, survivor.commit, context);

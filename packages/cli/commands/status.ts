@@ -7,7 +7,7 @@ import { pause } from '#client/transport/retries';
 import { defineProgram, flag } from '#process/cli/program';
 import { type Context, defineCommand } from '../command';
 import { outdatedWarnings, upgradeHint } from '../log-format';
-import { exitCodeWithout, findNodes, type KnownSecondary, type SeenNode, secondariesOf } from '../nodes';
+import { exitCodeIfNoneAnswers, findNodes, type KnownSecondary, type SeenNode, secondariesOf } from '../nodes';
 import { EXIT } from '../outcome';
 
 const WATCH_MS = 1_000;
@@ -35,7 +35,7 @@ Example:
       if (values['--watch'] && host.isTerminal && !output.isJson) await host.write(CLEAR);
       await show(nodes, context);
       if (!values['--watch']) {
-        const noHealthCode = exitCodeWithout(nodes);
+        const noHealthCode = exitCodeIfNoneAnswers(nodes);
         return noHealthCode ?? EXIT.done;
       }
       await pause(WATCH_MS, host.signal);

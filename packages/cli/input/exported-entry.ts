@@ -5,7 +5,7 @@ import { streamNameFault } from '#protocol/stream';
 import type { InputEntry } from '../produce';
 import { kindOf, quoted } from './json-members';
 import { InputError, type Line, type Remedy } from './lines';
-import { duplicateIn, type Fields, isOrdinal, looseStampIn, unknownIn } from './lost-members';
+import { duplicateIn, type Fields, isOrdinal, partialStampIn, unknownIn } from './lost-members';
 import { likelyOptions } from './raw-event';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
@@ -94,8 +94,8 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   // consumers, and the consumer's stream would become an ordinary stream.
   const newPosition = stream === undefined || position === undefined ? undefined : 0;
   const entry = { line, id, stream, type, headers, position: newPosition, message, expectedVersion };
-  // `looseStampIn` names `seq`, `epoch` and `ts` if only some of them are present.
-  const dropped = unknown.concat(looseStampIn(fields));
+  // `partialStampIn` names `seq`, `epoch` and `ts` if only some of them are present.
+  const dropped = unknown.concat(partialStampIn(fields));
   return { entry: entry satisfies EveryField<InputEntry>, seq: isOrdinal(seq) ? seq : undefined, part, dropped };
 }
 

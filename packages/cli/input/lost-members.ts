@@ -58,7 +58,7 @@ export function unknownIn(fields: Fields): string[] {
  * If the object has only a part of the stamp, returns the names of that part, and otherwise an empty list. A
  * partial stamp comes from a filtered export or from another system.
  */
-export function looseStampIn(fields: Fields): string[] {
+export function partialStampIn(fields: Fields): string[] {
   if (fields.seq !== undefined && fields.epoch !== undefined && fields.ts !== undefined) return [];
   return STAMP.filter((name) => fields[name] !== undefined);
 }

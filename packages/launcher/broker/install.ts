@@ -14,7 +14,7 @@ import { runCommand } from './command';
 import { CURRENT, createCache } from './download/cache';
 import { findSources, type Source, type Unpacked } from './download/sources';
 import { messageOf } from './launch-error';
-import { DELETE, type OwnBroker, type StartOptions } from './own-broker';
+import { type OwnBroker, RM_OPTIONS, type StartOptions } from './own-broker';
 import { cleanEnvironment, findServer, tryPrivateNode } from './private-node';
 
 type InstallOptions = Pick<StartOptions, 'env' | 'log' | 'signal'>;
@@ -83,7 +83,7 @@ async function awaitLock(cache: string, { log, signal }: InstallOptions): Promis
 async function downloadFromAny(sources: Source[], cache: string, options: InstallOptions): Promise<string | undefined> {
   const { log, signal } = options;
   const env = { ...cleanEnvironment(options.env), HOME: options.env.HOME ?? cache };
-  for (const name of readdirSync(cache)) if (!name.startsWith('lock')) rmSync(join(cache, name), DELETE);
+  for (const name of readdirSync(cache)) if (!name.startsWith('lock')) rmSync(join(cache, name), RM_OPTIONS);
   const failures: string[] = [];
   for (const { name, unpack } of sources) {
     log(`downloading RabbitMQ with ${name} into ${cache} (once; delete that folder to remove it)`);
@@ -98,7 +98,7 @@ async function downloadFromAny(sources: Source[], cache: string, options: Instal
       symlinkSync(commands, join(cache, CURRENT));
       return undefined;
     } catch (error) {
-      rmSync(folder, DELETE);
+      rmSync(folder, RM_OPTIONS);
       signal?.throwIfAborted();
       failures.push(`${name} failed: ${messageOf(error)}`);
     }

@@ -90,9 +90,9 @@ const TAIL_LINES = 15;
  * The options for deleting a folder. They retry, because files of a server that was just killed can still
  * appear during the deletion.
  */
-export const DELETE = { recursive: true, force: true, maxRetries: 5, retryDelay: 100 } as const;
+export const RM_OPTIONS = { recursive: true, force: true, maxRetries: 5, retryDelay: 100 } as const;
 /** A script for `node -e` that deletes a folder. Windows has no `rm`. */
-const REMOVE_FOLDER = `fs.rmSync(process.argv[1], ${JSON.stringify(DELETE)})`;
+const REMOVE_FOLDER = `fs.rmSync(process.argv[1], ${JSON.stringify(RM_OPTIONS)})`;
 
 export class OwnBroker {
   /** The broker's URL with the fixed login that the manual gives to users (logins.ts). */
@@ -222,7 +222,7 @@ export class OwnBroker {
     await this.end('SIGTERM');
     if (this.options.dataDir !== undefined) return;
     await this.wipe();
-    await rm(this.setup.dataDir, DELETE);
+    await rm(this.setup.dataDir, RM_OPTIONS);
   }
 
   /**
