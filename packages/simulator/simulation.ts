@@ -182,7 +182,7 @@ export class Simulation {
     };
     const cores = withBuffers(options.cores ?? REAL_CORES, bufferBytesMax);
     this.world = new World({ ...worldOptions, cores }, { ...this.profile.faults }, random);
-    this.world.trace.isFull = options.isTraced ?? false;
+    this.world.trace.keepsEveryStep = options.isTraced ?? false;
     const readiness = new ReadinessChecker(this.world);
     this.checker = new LogChecker(
       this.ledger,

@@ -23,7 +23,7 @@ export class RunTrace {
   /** The number of steps, not counting ticks that had no effect. */
   busySteps = 0;
   /** If true, every step but an idle tick is kept, with the node's state after it. This is slow. */
-  isFull = false;
+  keepsEveryStep = false;
   private readonly kept: Step[] = [];
   private readonly codes = new Map<string, number>();
 
@@ -44,8 +44,8 @@ export class RunTrace {
     this.mix(shown.commit);
     if (event.type === 'tick' && effects.length === 0) return;
     this.busySteps += 1;
-    const kept = { at, node, event, effects, state: this.isFull ? `${shown}` : null };
-    if (this.isFull || this.kept.length < STEPS_KEPT) this.kept.push(kept);
+    const kept = { at, node, event, effects, state: this.keepsEveryStep ? `${shown}` : null };
+    if (this.keepsEveryStep || this.kept.length < STEPS_KEPT) this.kept.push(kept);
     else this.kept[this.steps % STEPS_KEPT] = kept;
   }
 
@@ -56,7 +56,7 @@ export class RunTrace {
     this.mix(at);
     this.mix(this.codeOf(what.split(' ')[0] ?? ''));
     const kept = { at, node: '---', event: { type: what }, effects: [], state: null };
-    if (this.isFull || this.kept.length < STEPS_KEPT) this.kept.push(kept);
+    if (this.keepsEveryStep || this.kept.length < STEPS_KEPT) this.kept.push(kept);
     // The slot `steps % STEPS_KEPT` may hold the latest step, so the note takes a slot a little further on.
     else this.kept[(this.steps + 7) % STEPS_KEPT] = kept;
   }

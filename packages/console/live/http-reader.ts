@@ -57,7 +57,7 @@ export class HttpReader implements LogReader {
   async stream(name: string): Promise<StreamInfo> {
     const path = `/streams/${encodeURIComponent(name)}?committed=true`;
     try {
-      return (await this.requests.get({ node: this.node, path, signal: this.deadline() })) as StreamInfo;
+      return (await this.requests.askOrThrow({ node: this.node, path, signal: this.deadline() })) as StreamInfo;
     } catch (error) {
       throw this.refusalOf(error);
     }

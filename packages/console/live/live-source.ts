@@ -139,11 +139,11 @@ export class LiveSource implements ClusterSource {
   async whatIf(lost: readonly string[]): Promise<WhatIf> {
     if (lost.length === 0) return whatIfNothingIsLost(this.view);
     const path = `/members/what-if?lose=${lost.map(encodeURIComponent).join(',')}`;
-    return (await this.requests.get({ node: this.master, path })) as WhatIf;
+    return (await this.requests.askOrThrow({ node: this.master, path })) as WhatIf;
   }
 
   async setFaults(node: string, change: Partial<Faults>): Promise<void> {
-    await this.requests.get({ node, path: '/faults', method: 'PUT', body: change });
+    await this.requests.askOrThrow({ node, path: '/faults', method: 'PUT', body: change });
   }
 
   async stop(node: string): Promise<void> {
@@ -161,7 +161,7 @@ export class LiveSource implements ClusterSource {
   /** Sends the action to the node that serves the page, which passes it to its launcher. */
   private async askLauncher(node: string, action: NodeAction): Promise<void> {
     const path = `/nodes/${encodeURIComponent(node)}/${action}`;
-    await this.requests.get({ node: null, path, method: 'POST', body: {} });
+    await this.requests.askOrThrow({ node: null, path, method: 'POST', body: {} });
   }
 
   private get master(): string {

@@ -77,7 +77,7 @@ export class NodeRequests {
    * Sends a request of any method, and resolves with the parsed body. Any error status rejects with a
    * `Refusal`.
    */
-  async get(spec: RequestSpec): Promise<unknown> {
+  async askOrThrow(spec: RequestSpec): Promise<unknown> {
     const answer = await this.ask(spec);
     if (!answer.isOk) throw new Refusal(detailOf(answer));
     return answer.body;

@@ -38,7 +38,7 @@ export class GuaranteeLedger {
   }
 
   /** Whether every disk still remembers its votes and acks, which many rules assume. A rollback ends this. */
-  get remembers(): boolean {
+  get hasNoRollback(): boolean {
     return this.status !== 'set back';
   }
 

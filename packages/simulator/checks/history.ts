@@ -16,7 +16,7 @@
  * - V2: An entry with an expected version gets the next version.
  *
  * Once a run has given up its guarantee (guarantee-ledger.ts), only S7, expectedSeq, U1 and V2 are checked.
- * After a disk was rolled back, `ledger.remembers` is false and one check remains: a reign acknowledges at
+ * After a disk was rolled back, `ledger.hasNoRollback` is false and one check remains: a reign acknowledges at
  * most one append per expected seq.
  */
 import type { Entry, NewEntry } from '#protocol/entry';
@@ -83,7 +83,7 @@ export class History {
   recordRefused(operation: Operation): void {
     this.refused += 1;
     operation.refusals += 1;
-    if (!this.ledger.remembers) return;
+    if (!this.ledger.hasNoRollback) return;
     for (const text of operation.texts) if (this.appeared.has(text)) this.checkOrigin(text, operation);
   }
 
@@ -104,7 +104,7 @@ export class History {
 
   /** Checks an entry that has appeared in some node's log against the append that it came from. */
   recordEntry({ message, seq, part, stream, version }: Entry, format: LogFormat): void {
-    if (!this.ledger.remembers) return;
+    if (!this.ledger.hasNoRollback) return;
     const operation = this.operations.get(message);
     if (operation === undefined) throw new Violation('S7', `nobody has asked to append ${message.slice(0, 80)}`);
     this.appeared.add(message);

@@ -25,7 +25,7 @@
  * - bounds: The bytes in flight and the reorder buffers stay within their limits.
  *
  * guarantee-ledger.ts says which rules remain when a run has lost its guarantee. Many rules are skipped once
- * `ledger.remembers` is false, which means that a disk was rolled back and has forgotten its votes and acks.
+ * `ledger.hasNoRollback` is false, which means that a disk was rolled back and has forgotten its votes and acks.
  */
 import type { AppendAnswer, MasterEffect, MasterEvent, TrimLog } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
@@ -178,7 +178,7 @@ export class LogChecker implements Watcher {
     const tracked = this.trackedOf(disk);
     const { outline, holder } = tracked;
     const prevReign = outline.lastReign;
-    if (record.control?.control === 'members' && this.ledger.remembers) this.checkRemoved(disk, record, outline);
+    if (record.control?.control === 'members' && this.ledger.hasNoRollback) this.checkRemoved(disk, record, outline);
     if (record.control?.control === 'trim' && record.control.first > record.seq + 1)
       throw new Violation('S2', `${disk.node} has a trim to ${record.control.first} behind seq ${record.seq}`);
     if (record.control?.control === 'trim')
@@ -194,13 +194,13 @@ export class LogChecker implements Watcher {
     if (known === undefined) {
       this.learn(reign, { record, prevReign, holders: [holder] });
       const format = outline.formatAt(record.index);
-      if (this.ledger.remembers) checkNewRecord(disk, record, format);
+      if (this.ledger.hasNoRollback) checkNewRecord(disk, record, format);
       this.events.appeared(record, format);
       return;
     }
     known.holders.push(holder);
     if (known.prevReign === prevReign && isSame(known.record, record)) return;
-    if (this.ledger.remembers)
+    if (this.ledger.hasNoRollback)
       throw new Violation(
         'S1',
         `${disk.node} has ${lineOf(record)} at ${positionOf(record)}, another has ${lineOf(known.record)}`,
@@ -225,7 +225,7 @@ export class LogChecker implements Watcher {
       if (!isInsideUnit(record)) this.wholeTruncations += 1;
       if (ids.get(record.id) === record) ids.delete(record.id);
     }
-    if (!this.ledger.remembers) return;
+    if (!this.ledger.hasNoRollback) return;
     if (record.index <= savedCommit)
       throw new Violation('S6', `${disk.node} truncates ${positionOf(record)}, and had saved that it is committed`);
     const identity = this.processes.get(disk)?.shown.identity ?? null;
@@ -243,9 +243,9 @@ export class LogChecker implements Watcher {
     const durable = process.shown.durableIndex;
     if (durable > disk.durableRecords.length)
       throw new Violation('S2', `${node} shows ${durable} records and has ${disk.durableRecords.length}`);
-    this.committed.check(process, this.ledger.remembers);
+    this.committed.check(process, this.ledger.hasNoRollback);
     this.checkFirstSeq(process);
-    if (this.ledger.remembers) {
+    if (this.ledger.hasNoRollback) {
       checkBoundary(process, 'head', process.head);
       checkBoundary(process, 'commit', process.shown.commit);
     }
@@ -365,7 +365,7 @@ export class LogChecker implements Watcher {
   private checkId(disk: DiskModel, record: LogRecord, { ids, outline }: TrackedDisk): void {
     if (record.id === null) return;
     const there = ids.get(record.id);
-    if (there !== undefined && this.ledger.remembers && there.seq >= outline.idsFromAt(record.index))
+    if (there !== undefined && this.ledger.hasNoRollback && there.seq >= outline.idsFromAt(record.index))
       throw new Violation(
         'S5',
         `${disk.node} has id ${record.id} at ${positionOf(there)} and at ${positionOf(record)}`,
@@ -378,7 +378,7 @@ export class LogChecker implements Watcher {
     // Only a leader is checked, because a candidate fetches at most one batch.
     if (machine.view.phaseName === 'leader' && machine.view.inFlightBytes > this.bounds.inFlightBytes)
       throw new Violation('bounds', `${node} has ${machine.view.inFlightBytes} bytes in flight`);
-    if (!this.ledger.remembers) return;
+    if (!this.ledger.hasNoRollback) return;
     for (const effect of effects) {
       if (effect.do === 'broadcast' && effect.message.type === 'announce') this.checkReign(effect.message);
       else if (effect.do === 'publish') this.checkReign(effect.header);
@@ -411,7 +411,7 @@ export class LogChecker implements Watcher {
    * belongs.
    */
   private checkEpochStart(epoch: number, reign: string, log: Identity | null): void {
-    if (this.ledger.isForced || !this.ledger.remembers) return;
+    if (this.ledger.isForced || !this.ledger.hasNoRollback) return;
     const key = `${log} ${epoch}`;
     const known = this.reignOf.get(key);
     if (known === undefined) this.reignOf.set(key, reign);

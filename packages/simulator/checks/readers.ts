@@ -94,7 +94,7 @@ export class Readers {
   /** Calls `read` at random intervals with a random node, until the readers stop or a disk is rolled back. */
   private keepReading(read: (process: SimProcess) => void): void {
     this.world.timeline.after(1 + this.random.below(2 * THINK_MS), () => {
-      if (this.isOver || !this.ledger.remembers) return;
+      if (this.isOver || !this.ledger.hasNoRollback) return;
       const process = this.world.processes.get(this.random.pick(this.nodes));
       if (process !== undefined) {
         this.reads += 1;

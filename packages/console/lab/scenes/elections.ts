@@ -1,7 +1,7 @@
 /**
  * Defines the scenes about who may lead: a lost majority, a failover, and two nodes that both claim to lead.
  */
-import { append, beginning, isEqual, isSettled, isWell, lose, queued, RECOVERY, shows } from './parts';
+import { append, beginning, holdsExactly, isEqual, isSettled, isWell, queued, RECOVERY, setDropRate } from './parts';
 import type { Scene } from './scene';
 
 const SECONDARIES = ['secondary-1', 'secondary-2'];
@@ -44,7 +44,7 @@ export const QUORUM: Scene = {
           'Msg2 with w=1 is acknowledged, although only the master has stored it. Copies wait in both queues, but a queue is not a replica.',
         holds: (seen) =>
           seen.isAcknowledged('Msg2') &&
-          shows(seen, ['Msg1'], ...SECONDARIES) &&
+          holdsExactly(seen, ['Msg1'], ...SECONDARIES) &&
           SECONDARIES.every((node) => queued(seen, node) === 1),
       },
     },
@@ -53,11 +53,11 @@ export const QUORUM: Scene = {
       ...RECOVERY,
       caption:
         'The master loses its disk, and all nodes restart in a higher epoch. With the quorum back, appends are accepted again. Msg2 was refused, so its client knows that it must retry. Before the master noticed the outage, only w=2 or more was safe.',
-      holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1']) && !seen.isAcknowledged('Msg2'),
+      holds: (seen) => isWell(seen.view) && holdsExactly(seen, ['Msg1']) && !seen.isAcknowledged('Msg2'),
       without: {
         caption:
           'The master loses its disk, and all nodes restart in a higher epoch. The queues deliver Msg2, but the secondaries discard it, because its epoch is over. An acknowledged entry is lost, as every append of the outage would be.',
-        holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1']) && seen.isAcknowledged('Msg2'),
+        holds: (seen) => isWell(seen.view) && holdsExactly(seen, ['Msg1']) && seen.isAcknowledged('Msg2'),
       },
     },
   ],
@@ -109,14 +109,14 @@ export const SPLIT_BRAIN: Scene = {
       holds: (seen) => seen.isAcknowledged('Msg1'),
     },
     {
-      // `lose` sets the probability with which these nodes lose each batch. The next step resets it to 0.
-      acts: [...lose(1, 'node-2', 'node-3'), append('Late', 'majority')],
+      // `setDropRate` sets the probability with which these nodes lose each batch. The next step resets it to 0.
+      acts: [...setDropRate(1, 'node-2', 'node-3'), append('Late', 'majority')],
       caption: 'The master appends Late, which is lost on its way to the others. Its client waits.',
       forMs: 100,
       holds: (seen) => seen.outcomeOf('Late') === null && isEqual(seen.messagesOf('node-1'), ['Msg1', 'Late']),
     },
     {
-      acts: [{ do: 'freeze', node: 'node-1' }, ...lose(0, 'node-2', 'node-3')],
+      acts: [{ do: 'freeze', node: 'node-1' }, ...setDropRate(0, 'node-2', 'node-3')],
       caption:
         'The master freezes. After a second of silence the others elect node-2 for epoch 2. node-1 knows nothing of this, so two nodes now believe that they lead.',
       holds: (seen) =>
@@ -137,7 +137,7 @@ export const SPLIT_BRAIN: Scene = {
         seen.outcomeOf('Late')?.status === 'unknown' &&
         seen.node('node-1').role === 'secondary' &&
         seen.node('node-1').epoch === 2 &&
-        shows(seen, ['Msg1', 'Late'], 'node-1'),
+        holdsExactly(seen, ['Msg1', 'Late'], 'node-1'),
     },
     {
       acts: [],

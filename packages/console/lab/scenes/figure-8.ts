@@ -6,7 +6,7 @@
  * and S2, and node-3 is its S5. The captions do not assume that the reader knows the paper.
  */
 import type { Act } from '../cluster/acts';
-import { acksOf, append, beginning, isEqual, isQuiet, isWell, lose, RECOVERY, shows } from './parts';
+import { acksOf, append, beginning, holdsExactly, isEqual, isQuiet, isWell, RECOVERY, setDropRate } from './parts';
 import type { Scene, Seen } from './scene';
 
 const NODES = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5'];
@@ -78,7 +78,7 @@ export const FIGURE_8: Scene = {
         ...cut('node-1', 'node-2'),
         ...purgeQueues('node-3', 'node-4', 'node-5'),
         // These nodes lose every batch, until the next step resets the rate to 0. They still vote.
-        ...lose(1, 'node-4', 'node-5'),
+        ...setDropRate(1, 'node-4', 'node-5'),
         ...join('node-3', 'node-4', 'node-5'),
       ],
       caption:
@@ -94,7 +94,7 @@ export const FIGURE_8: Scene = {
       acts: [
         ...cut('node-3'),
         slow(SLOW_DISK_MS, 'node-1'),
-        ...lose(0, 'node-4', 'node-5'),
+        ...setDropRate(0, 'node-4', 'node-5'),
         ...pause(true, 'node-2', 'node-4', 'node-5'),
         ...join('node-1', 'node-2'),
       ],
@@ -159,11 +159,11 @@ export const FIGURE_8: Scene = {
       ...RECOVERY,
       caption:
         'All nodes are back and have one log. Old is gone, but its client was never told that it was safe. This story is figure 8 of the Raft paper.',
-      holds: (seen) => isWell(seen.view) && shows(seen, ['New']) && !seen.isAcknowledged('Old'),
+      holds: (seen) => isWell(seen.view) && holdsExactly(seen, ['New']) && !seen.isAcknowledged('Old'),
       without: {
         caption:
           'All nodes are back and have one log. An acknowledged entry is lost, although no disk failed: Old is in no log, and New has its seq.',
-        holds: (seen) => isWell(seen.view) && shows(seen, ['New']) && seen.isAcknowledged('Old'),
+        holds: (seen) => isWell(seen.view) && holdsExactly(seen, ['New']) && seen.isAcknowledged('Old'),
       },
     },
   ],

@@ -2,7 +2,7 @@
  * Defines the scenes in which a secondary misses entries: its queue is lost, a batch is lost, or its disk is
  * wiped.
  */
-import { append, beginning, isEqual, isSettled, isWell, queued, shows } from './parts';
+import { append, beginning, holdsExactly, isEqual, isSettled, isWell, queued } from './parts';
 import type { Scene } from './scene';
 
 const THREE_NODES = { seed: 2, nodes: 3, leaders: 'master' } as const;
@@ -75,7 +75,7 @@ export const GAP: Scene = {
       without: {
         caption: 'Msg4 arrives, and secondary-1 appends it at once (purple). Its readers see a gap: Msg1, Msg2, Msg4.',
         holds: (seen) =>
-          shows(seen, ['Msg1', 'Msg2', 'Msg4'], 'secondary-1') && seen.node('secondary-1').differsAt === 3,
+          holdsExactly(seen, ['Msg1', 'Msg2', 'Msg4'], 'secondary-1') && seen.node('secondary-1').differsAt === 3,
       },
     },
     {
@@ -86,7 +86,8 @@ export const GAP: Scene = {
       without: {
         caption: 'The gap stays. secondary-1 never gets Msg3, and has Msg4 at the seq where the other nodes have Msg3.',
         holds: (seen) =>
-          shows(seen, ['Msg1', 'Msg2', 'Msg4'], 'secondary-1') && shows(seen, MESSAGES, 'master', 'secondary-2'),
+          holdsExactly(seen, ['Msg1', 'Msg2', 'Msg4'], 'secondary-1') &&
+          holdsExactly(seen, MESSAGES, 'master', 'secondary-2'),
       },
     },
   ],

@@ -36,7 +36,7 @@ export function acksOf({ view }: Seen, id: string): readonly string[] | null {
 }
 
 /** Whether each of these nodes holds exactly these messages. If no node is named, all nodes are checked. */
-export function shows(seen: Seen, messages: readonly string[], ...nodes: string[]): boolean {
+export function holdsExactly(seen: Seen, messages: readonly string[], ...nodes: string[]): boolean {
   const ids = nodes.length > 0 ? nodes : seen.view.nodes.map(({ id }) => id);
   return ids.every((id) => isEqual(seen.messagesOf(id), messages));
 }
@@ -66,6 +66,6 @@ export function isEqual(a: readonly string[] | null, b: readonly string[]): bool
  * Makes these nodes lose each batch with the probability `dropRate`. They still vote. A rate of 0 ends the
  * fault.
  */
-export function lose(dropRate: number, ...nodes: string[]): Act[] {
+export function setDropRate(dropRate: number, ...nodes: string[]): Act[] {
   return nodes.map((node) => ({ do: 'faults', node, change: { dropRate } }));
 }

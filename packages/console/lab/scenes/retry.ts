@@ -1,5 +1,5 @@
 /** Defines the scene about retries: the broker redelivers a batch, and then a client repeats its append. */
-import { append, beginning, queued, shows } from './parts';
+import { append, beginning, holdsExactly, queued } from './parts';
 import type { Scene } from './scene';
 
 export const RETRY: Scene = {
@@ -15,30 +15,30 @@ export const RETRY: Scene = {
       forMs: 20,
       pace: 0.02,
       holds: (seen) =>
-        seen.isAcknowledged('Msg1') && shows(seen, ['Msg1'], 'secondary-1') && queued(seen, 'secondary-1') === 1,
+        seen.isAcknowledged('Msg1') && holdsExactly(seen, ['Msg1'], 'secondary-1') && queued(seen, 'secondary-1') === 1,
     },
     {
       acts: [{ do: 'faults', node: 'secondary-1', change: { failRate: 0 } }],
       caption: 'The broker delivers the batch again. secondary-1 discards the duplicate, and lists Msg1 once.',
       pace: 0.1,
       holds: (seen) =>
-        queued(seen, 'secondary-1') === 0 && seen.node('secondary-1').duplicates === 1 && shows(seen, ['Msg1']),
+        queued(seen, 'secondary-1') === 0 && seen.node('secondary-1').duplicates === 1 && holdsExactly(seen, ['Msg1']),
       without: {
         caption: 'The broker delivers the batch again, and secondary-1 appends a duplicate: it lists Msg1 twice.',
-        holds: (seen) => queued(seen, 'secondary-1') === 0 && shows(seen, ['Msg1', 'Msg1'], 'secondary-1'),
+        holds: (seen) => queued(seen, 'secondary-1') === 0 && holdsExactly(seen, ['Msg1', 'Msg1'], 'secondary-1'),
       },
     },
     {
       acts: [append('Msg1', 2)],
       caption: 'The client retries Msg1 with the same id. The master answers with seq 1, and appends nothing.',
       forMs: 200,
-      holds: (seen) => seen.isAcknowledged('Msg1') && seen.outcomeOf('Msg1')?.seq === 1 && shows(seen, ['Msg1']),
+      holds: (seen) => seen.isAcknowledged('Msg1') && seen.outcomeOf('Msg1')?.seq === 1 && holdsExactly(seen, ['Msg1']),
       without: {
         caption:
           'The client retries Msg1 with the same id, and the master appends a duplicate too. One message is now listed twice on two nodes, and three times on secondary-1.',
         holds: (seen) =>
-          shows(seen, ['Msg1', 'Msg1'], 'master', 'secondary-2') &&
-          shows(seen, ['Msg1', 'Msg1', 'Msg1'], 'secondary-1'),
+          holdsExactly(seen, ['Msg1', 'Msg1'], 'master', 'secondary-2') &&
+          holdsExactly(seen, ['Msg1', 'Msg1', 'Msg1'], 'secondary-1'),
       },
     },
   ],

@@ -4,7 +4,7 @@
  * docs/tutorial.md solves.
  */
 import type { Act } from '../cluster/acts';
-import { acksOf, append, beginning, isEqual, isSettled, isWell, lose, RECOVERY, shows } from './parts';
+import { acksOf, append, beginning, holdsExactly, isEqual, isSettled, isWell, RECOVERY, setDropRate } from './parts';
 import type { Scene, Seen } from './scene';
 
 const THREE_NODES = { seed: 1, nodes: 3, leaders: 'master' } as const;
@@ -66,7 +66,7 @@ export const CONCERNS: Scene = {
       caption:
         'The secondaries are delayed by 1 s and 4 s. With w=1, the client is answered as soon as the master has Msg1, so the logs differ for a while.',
       pace: SLOW,
-      holds: (seen) => isAcknowledgedBy(seen, 'Msg1', ['master']) && shows(seen, [], ...SECONDARIES),
+      holds: (seen) => isAcknowledgedBy(seen, 'Msg1', ['master']) && holdsExactly(seen, [], ...SECONDARIES),
     },
     {
       acts: [append('Msg2', 2)],
@@ -80,15 +80,15 @@ export const CONCERNS: Scene = {
     {
       acts: [append('Msg3', 3)],
       caption: 'With w=3, the client waits four seconds, until all nodes have Msg3. The logs are equal again.',
-      holds: (seen) => isAcknowledgedBy(seen, 'Msg3', ALL) && shows(seen, ['Msg1', 'Msg2', 'Msg3']),
+      holds: (seen) => isAcknowledgedBy(seen, 'Msg3', ALL) && holdsExactly(seen, ['Msg1', 'Msg2', 'Msg3']),
       without: {
         caption: 'w=3 is answered at once too. Nothing fails, so the secondaries catch up and nobody notices.',
         holds: (seen) =>
-          isAcknowledgedBy(seen, 'Msg3', ['master']) && shows(seen, ['Msg1', 'Msg2', 'Msg3']) && isSettled(seen),
+          isAcknowledgedBy(seen, 'Msg3', ['master']) && holdsExactly(seen, ['Msg1', 'Msg2', 'Msg3']) && isSettled(seen),
       },
     },
     {
-      acts: [...lose(1, ...SECONDARIES), append('Msg4', 2)],
+      acts: [...setDropRate(1, ...SECONDARIES), append('Msg4', 2)],
       caption: 'Msg4 with w=2 is lost on its way to both secondaries. Only the master has it, so its client waits.',
       forMs: 1_000,
       holds: (seen) => seen.outcomeOf('Msg4') === null && isEqual(acksOf(seen, 'Msg4'), ['master']),
@@ -102,11 +102,13 @@ export const CONCERNS: Scene = {
       ...RECOVERY,
       caption:
         'The master loses its disk, fetches the log and starts a higher epoch. Every acknowledged entry survives. Msg4 is gone, but was never acknowledged.',
-      holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1', 'Msg2', 'Msg3']) && !seen.isAcknowledged('Msg4'),
+      holds: (seen) =>
+        isWell(seen.view) && holdsExactly(seen, ['Msg1', 'Msg2', 'Msg3']) && !seen.isAcknowledged('Msg4'),
       without: {
         caption:
           'The master loses its disk, fetches the log and starts a higher epoch. An acknowledged entry is lost: Msg4 is in no log.',
-        holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1', 'Msg2', 'Msg3']) && seen.isAcknowledged('Msg4'),
+        holds: (seen) =>
+          isWell(seen.view) && holdsExactly(seen, ['Msg1', 'Msg2', 'Msg3']) && seen.isAcknowledged('Msg4'),
       },
     },
   ],
@@ -146,7 +148,8 @@ export const SELF_CHECK: Scene = {
     {
       acts: [{ do: 'start', node: 'secondary-2' }],
       caption: 'secondary-2 is back. It catches up in order, and Msg3 is answered.',
-      holds: (seen) => seen.isAcknowledged('Msg3') && shows(seen, ['Msg1', 'Msg2', 'Msg3', 'Msg4']) && isSettled(seen),
+      holds: (seen) =>
+        seen.isAcknowledged('Msg3') && holdsExactly(seen, ['Msg1', 'Msg2', 'Msg3', 'Msg4']) && isSettled(seen),
     },
   ],
 };

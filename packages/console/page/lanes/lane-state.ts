@@ -7,7 +7,7 @@ import { useMemo } from 'preact/hooks';
 import type { Entry } from '#console/model/source';
 import type { ClusterView, NodeView } from '#console/model/view';
 import { type ConsoleState, useConsole } from '../state/console-state';
-import { isHeard } from '../state/node-states';
+import { isShownActive } from '../state/node-states';
 import { throughput } from '../state/samples';
 import { EntryCache } from './entry-cache';
 import { Stage } from './stage';
@@ -56,7 +56,7 @@ export class LaneState {
    */
   known(node: NodeView, seq: number): Entry | undefined {
     // The lab can read the disk of any node, even a stopped one.
-    return isHeard(node) || this.state.source.kind === 'lab' ? this.cache.get(node, seq) : undefined;
+    return isShownActive(node) || this.state.source.kind === 'lab' ? this.cache.get(node, seq) : undefined;
   }
 
   private get isSlowEnoughToRead(): boolean {

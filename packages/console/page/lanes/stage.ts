@@ -17,7 +17,7 @@ import { signal } from '@preact/signals';
 import type { Entry } from '#console/model/source';
 import type { ClusterView, NodeView, SeqRange } from '#console/model/view';
 import type { Cell } from '../state/console-state';
-import { isHeard } from '../state/node-states';
+import { isShownActive } from '../state/node-states';
 import { Motion } from './motion';
 import { AXIS_HEIGHT, type Palette, paint, ROW_HEIGHT, type Row } from './paint';
 import {
@@ -303,6 +303,6 @@ function rowOf(node: NodeView, shown: ReadonlyMap<string, number>): Row {
     ...node,
     applied: at('applied', node.applied),
     commit: at('commit', node.commit),
-    isSilent: !isHeard(node),
+    isSilent: !isShownActive(node),
   };
 }

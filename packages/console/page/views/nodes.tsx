@@ -4,7 +4,7 @@ import { count, dayAndTime, duration, rate } from '../format';
 import { NodeName } from '../parts/node-name';
 import { StateMark } from '../parts/state-mark';
 import { useConsole } from '../state/console-state';
-import { appearanceOf, inOrder, isHeard, lagOf, positionsOf } from '../state/node-states';
+import { appearanceOf, inOrder, isShownActive, lagOf, positionsOf } from '../state/node-states';
 import { rateOf } from '../state/samples';
 
 export function Nodes({ view }: { readonly view: ClusterView }) {
@@ -28,7 +28,7 @@ function NodeCard({ node, view }: { readonly node: NodeView; readonly view: Clus
   const figures: readonly (readonly [name: string, value: string])[] = [
     [node.role === 'master' ? 'Head' : 'Applied', count(applied)],
     ['Lag', count(lagOf(node, view))],
-    ['Entries/s', isHeard(node) && perSecond !== null ? rate(perSecond) : '–'],
+    ['Entries/s', isShownActive(node) && perSecond !== null ? rate(perSecond) : '–'],
     ['Commit', count(commit)],
     ['Epoch', count(epoch)],
     [
@@ -37,7 +37,7 @@ function NodeCard({ node, view }: { readonly node: NodeView; readonly view: Clus
     ],
   ];
   return (
-    <article class={`node tone-${tone}${isHeard(node) ? '' : ' node-silent'}`} aria-label={node.id}>
+    <article class={`node tone-${tone}${isShownActive(node) ? '' : ' node-silent'}`} aria-label={node.id}>
       <header class="node-head">
         <StateMark tone={tone} />
         <h3>

@@ -1,7 +1,7 @@
 import { clusterView } from '#console/live/cluster-view';
 import { withEvent } from '#console/live/known-state';
 import type { NodeState } from '#console/model/view';
-import { isHeard, positionsOf } from '#console/page/state/node-states';
+import { isShownActive, positionsOf } from '#console/page/state/node-states';
 import { knownState, masterReport, memberReport, RECEIVED_MS, secondaryReport } from './reports';
 
 const LIVE = { receivedMs: RECEIVED_MS, isLost: false };
@@ -62,7 +62,7 @@ test('of a node that a new master has never heard, what it said itself counts', 
 });
 
 test('an Unhealthy member is shown as silent only if the master has never heard it', () => {
-  expect([null, 5_000].map((lastSeenMs) => isHeard({ state: 'Unhealthy', lastSeenMs }))).toEqual([false, true]);
+  expect([null, 5_000].map((lastSeenMs) => isShownActive({ state: 'Unhealthy', lastSeenMs }))).toEqual([false, true]);
 });
 
 test('of two that lead, the one of the later epoch does', () => {
