@@ -100,8 +100,9 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     lines: settings.logsReplication ? new SecondaryLines(view, new ReplicationLog(logger)) : null,
   });
 
-  // A lagging node fails `/readyz`, unless the injector has a delay set or still holds batches (`heldBackBatches`).
-  // The tutorial's exercise injects a delay to show the lag, and an orchestrator must leave that node alone.
+  // A lagging node fails `/readyz`, unless the injector has a delay set or still holds batches
+  // (`heldBackBatches`). The tutorial's exercise injects a delay to show the lag, and an orchestrator must
+  // leave that node alone.
   const reportsLagging = () => lag.isLagging && injector.settings.delayMs === 0 && injector.heldBackBatches === 0;
   const health = () => {
     const { shortage, losses } = context.store;

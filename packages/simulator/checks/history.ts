@@ -16,8 +16,8 @@
  * - V2: An entry with an expected version gets the next version.
  *
  * Once a run has given up its guarantee (guarantee-ledger.ts), only S7, expectedSeq, U1 and V2 are checked.
- * After a disk was rolled back, `ledger.hasNoRollback` is false and one check remains: a reign acknowledges at
- * most one append per expected seq.
+ * After a disk was rolled back, `ledger.hasNoRollback` is false and one check remains: a reign acknowledges
+ * at most one append per expected seq.
  */
 import type { Entry, NewEntry } from '#protocol/entry';
 import type { LogFormat } from '#protocol/record';

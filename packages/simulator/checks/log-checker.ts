@@ -25,7 +25,8 @@
  * - bounds: The bytes in flight and the reorder buffers stay within their limits.
  *
  * guarantee-ledger.ts says which rules remain when a run has lost its guarantee. Many rules are skipped once
- * `ledger.hasNoRollback` is false, which means that a disk was rolled back and has forgotten its votes and acks.
+ * `ledger.hasNoRollback` is false, which means that a disk was rolled back and has forgotten its votes and
+ * acks.
  */
 import type { AppendAnswer, MasterEffect, MasterEvent, TrimLog } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';

@@ -75,7 +75,7 @@ export class Reporter {
    * master's answer makes this node look for the queue again. Without the limit, the two would spin while the
    * broker refuses to declare the queue.
    */
-  tryReportMissingQueue(now: number): boolean {
+  claimMissingQueueReport(now: number): boolean {
     if (now < this.nextMissingAt) return false;
     this.nextMissingAt = now + this.intervalMs;
     return true;

@@ -114,7 +114,7 @@ export class SecondaryMachine {
         return undefined;
       case 'entriesMissing':
         session.recordMissing();
-        return reporter.tryReportMissingQueue(now) ? this.join(now, out) : undefined;
+        return reporter.claimMissingQueueReport(now) ? this.join(now, out) : undefined;
       case 'wire':
         return this.control(now, event, out);
       case 'delivery':

@@ -109,7 +109,8 @@ export const SPLIT_BRAIN: Scene = {
       holds: (seen) => seen.isAcknowledged('Msg1'),
     },
     {
-      // `setDropRate` sets the probability with which these nodes lose each batch. The next step resets it to 0.
+      // `setDropRate` sets the probability with which these nodes lose each batch. The next step resets it to
+      // 0.
       acts: [...setDropRate(1, 'node-2', 'node-3'), append('Late', 'majority')],
       caption: 'The master appends Late, which is lost on its way to the others. Its client waits.',
       forMs: 100,

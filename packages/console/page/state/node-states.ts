@@ -46,8 +46,8 @@ export function leadershipOf({ role, state, isElected }: NodeView): 'master' | '
 /**
  * Returns false for a node that the page shows as silent, with a faded lane and a dashed card.
  *
- * An Unhealthy node counts as active if the master has ever heard from it. A result of true therefore does not
- * mean that the node's positions are up to date.
+ * An Unhealthy node counts as active if the master has ever heard from it. A result of true therefore does
+ * not mean that the node's positions are up to date.
  */
 export function isShownActive({ state, lastSeenMs }: Pick<NodeView, 'state' | 'lastSeenMs'>): boolean {
   if (state === 'Unhealthy') return lastSeenMs !== null;

@@ -140,8 +140,8 @@ export class Repairing {
     // overwritten only as a whole. So a patch of the first records includes the header.
     if (offset === SEGMENT_HEADER_BYTES)
       return this.patchSegment(segment, 0, Buffer.concat([segment.headerFor(this.parts.files.storeId), bytes]));
-    // On `Unreadable`, `runBetweenGroups` would copy the whole segment. A header alone is not worth that, so its patch
-    // is postponed while the sector is unreadable.
+    // On `Unreadable`, `runBetweenGroups` would copy the whole segment. A header alone is not worth that, so
+    // its patch is postponed while the sector is unreadable.
     const isHeader = offset + bytes.length === SEGMENT_HEADER_BYTES;
     const postponeIfHeader = onUnreadable((error) => Promise.reject(isHeader ? repairingFault(error.message) : error));
     await this.changes.runBetweenGroups(async () => {
@@ -149,9 +149,9 @@ export class Repairing {
       const patch = { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end };
       const isKept = await space.spend(() => patchSegment(location, patch)).catch(postponeIfHeader);
       if (isKept) return;
-      // The disk has not kept the write. `Unreadable` makes `runBetweenGroups` repeat the patch on a copy of the
-      // segment, which lies on other sectors. That is tried only once, because each copy takes the space of a
-      // segment.
+      // The disk has not kept the write. `Unreadable` makes `runBetweenGroups` repeat the patch on a copy of
+      // the segment, which lies on other sectors. That is tried only once, because each copy takes the space
+      // of a segment.
       if (setAside.originalsOf(segment.name).length === 0) throw new Unreadable(segment.name);
       throw repairingFault(`the disk does not keep the repair of ${segment.name}`);
     });
