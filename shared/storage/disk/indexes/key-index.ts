@@ -6,7 +6,7 @@
  * (memtable.ts). A full memtable is flushed to a *run*, which is an SSTable (runs/sorted-run.ts), and
  * `MERGE_RUNS` runs of one level are merged into one run of the next level. Each run covers a range of
  * records, and the ranges follow one another from record 1 to `completeTo`. Only the runs' Bloom filters and
- * fences (block directories) stay in memory: 1.3 to 2 bytes per posting. The largest filters are not kept,
+ * fences (block directories) stay in memory: 1.3 to 2 bytes per posting. The largest runs keep no filter,
  * so the total typically stays below about 130 MB.
  *
  * The log serves as the write-ahead log. The open removes a run that is damaged or from another store,

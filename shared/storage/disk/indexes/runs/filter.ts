@@ -23,7 +23,7 @@ const FIRST_PROBES = 3;
 
 /**
  * The maximum size of a filter, which keeps the sum of two bit positions within 31 bits, as `next` requires.
- * Lookups never use a filter this large (sorted-run.ts), so the limit costs them nothing.
+ * A run with enough postings to fill it keeps no filter in memory (sorted-run.ts).
  */
 const BYTES_MAX = 2 ** 27;
 

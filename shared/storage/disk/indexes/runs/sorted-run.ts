@@ -23,7 +23,7 @@ import type { StreamRange } from '#protocol/stream-index';
 import { type OpenFile, readRange } from '#storage/disk/io/file-system';
 import type { FileRange } from '#storage/disk/io/gathering/gatherer';
 import { damagedFault, lostFault } from '#storage/storage-fault';
-import { BloomFilter, filterBytesFor } from './filter';
+import { BloomFilter } from './filter';
 import type { KeyHash } from './hash';
 import { type Found, highAt, indexAt, lowAt, POSTING_BYTES, readFound } from './postings';
 
@@ -45,11 +45,14 @@ export const SALT_LENGTH = 16;
 const NAME = /^([0-9]{16})-([0-9]{16})\.ids$/;
 
 /**
- * The size of the largest filter that stays in memory. This limits the memory of all filters. Few runs have a
- * larger filter, and every lookup in such a run reads a block. The limit counts bytes rather than postings,
- * because a merge sizes the filter for its inputs, and may then leave out most of their postings.
+ * A run with more postings keeps no filter in memory, which limits the memory of all filters. There are few
+ * such runs, and every lookup in one reads a block.
+ *
+ * A merge sizes the filter for its inputs, and may then leave out most of their postings. The resulting run
+ * keeps its oversized filter. Without the filter, every lookup would read one of its few blocks, and damage
+ * to that block would fail the lookups of unrelated keys.
  */
-const KEPT_FILTER_BYTES_MAX = filterBytesFor(12_000_000);
+const FILTER_POSTINGS_MAX = 12_000_000;
 
 /** The number of blocks that `verify` reads at once. */
 const VERIFIED_BLOCKS = 64;
@@ -201,7 +204,7 @@ export class SortedRun {
   }
 
   private get keepsFilter(): boolean {
-    return this.trailer.filterBytes <= KEPT_FILTER_BYTES_MAX;
+    return this.trailer.count <= FILTER_POSTINGS_MAX;
   }
 
   get trailerOffset(): number {

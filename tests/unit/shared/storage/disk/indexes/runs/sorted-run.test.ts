@@ -13,16 +13,12 @@ async function* onePosting() {
 }
 
 // A merge sizes the filter for all its inputs, before it leaves out the postings of trimmed records.
-test.each([
-  { postingsMax: 1_000, isFilterInMemory: true },
-  { postingsMax: 12_000_001, isFilterInMemory: false },
-])('the size of its filter decides whether a run of one posting keeps it in memory: %j', async (row) => {
+test('a run of one posting rules out other keys without a read, however large its filter was planned', async () => {
   const fileSystem = CrashingFileSystem.empty();
   await fileSystem.makeDirectory('/ids');
-  const plan = { storeId: '0123456789abcdef', salt: SALT, from: 1, to: 7, level: 1, postingsMax: row.postingsMax };
+  const plan = { storeId: '0123456789abcdef', salt: SALT, from: 1, to: 7, level: 1, postingsMax: 12_000_001 };
   const run = await writeRun(fileSystem, '/ids', plan, onePosting());
-  // Without the filter, the run has to name a block even for a key that it lacks.
-  expect(run.blockOf(hashKey(SALT, 'absent'))).toBe(row.isFilterInMemory ? null : 0);
-  expect([run.find(hashKey(SALT, 'kept'), 7), run.find(hashKey(SALT, 'absent'), 7)]).toEqual([FOUND, null]);
+  expect(run.blockOf(hashKey(SALT, 'absent'))).toBeNull();
+  expect(run.find(hashKey(SALT, 'kept'), 7)).toEqual(FOUND);
   await run.close();
 });
