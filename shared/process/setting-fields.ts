@@ -179,8 +179,9 @@ export function nodeUrlsField(): Field<Readonly<Record<string, string>>> {
     const pairs = text.split(',').map((pair) => /^\s*([^=]*)=(.*)$/.exec(pair)?.slice(1) ?? ['', '']);
     const isPair = ([node = '', url = '']: readonly string[]) =>
       NAME_PATTERN.test(node) && isUrl(url, ['http:', 'https:']);
-    if (!pairs.every(isPair))
-      return wrong(text, 'must be URLs such as secondary-1=http://secondary-1:8001, comma-separated');
+    const bad = pairs.findIndex((pair) => !isPair(pair));
+    const must = 'must be URLs such as secondary-1=http://secondary-1:8001, comma-separated';
+    if (bad >= 0) return { fault: `${must}; number ${bad + 1} is not` };
     return { value: Object.fromEntries(pairs.map(([node = '', url = '']) => [node, url.trim().replace(/\/+$/, '')])) };
   }, {});
 }

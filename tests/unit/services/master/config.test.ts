@@ -308,6 +308,12 @@ describe('the settings of a master', () => {
     expect(readMasterSettings({ MAX_BODY_BYTES: '1000' }).messageBytesMax).toBe(1000);
   });
 
+  it('name the invalid item of PEER_URLS by its number, because another item may hold a password', () => {
+    const read = () => readMasterSettings({ PEER_URLS: 'a=http://user:secret@a:8001,b' });
+    expect(read).toThrow('comma-separated; number 2 is not');
+    expect(read).not.toThrow('secret');
+  });
+
   it('never show a password', () => {
     expect(faultsOf({ AMQP_URL: 'http://user:hunter2@x' }).join()).not.toContain('hunter2');
   });
