@@ -69,6 +69,7 @@ Example:
     const publishing = { inFlight, waitsForBinding, categorySeparator: values['--category-separator'] || '-' };
     const fault = streamNameFault(name);
     if (fault !== null) throw new WrongUse(`the name of a relay ${fault}`);
+    // A relay stores its position in the stream of its own name.
     if (input.stream === name) throw new WrongUse('the relay needs another name than the stream that it reads');
     if (!isShortString(exchange)) throw new WrongUse('--exchange is needed, with a name of at most 255 bytes');
     // The default of `--amqp` is a list with one empty URL.

@@ -11,7 +11,12 @@ import { isRetriable } from '#client/transport/retries';
 /** Returns whether the failure is transient, so that the relay should reconnect and retry. */
 export function isOutage(error: unknown): error is Error {
   if (error instanceof AmqpError) return error.code !== 'denied' || isConnectionLimit(error.message);
+  // The relay starts a new consumer for each retry. If another relay has taken over (`fenced`), the new
+  // consumer waits as a standby. A batch that did not finish during a stop (`stop-timeout`) may be handled
+  // again.
   if (error instanceof ConsumerError) return error.reason === 'fenced' || error.reason === 'stop-timeout';
+  // The relay appends only to the stream that holds its position, so `wrong-expected-version` means that
+  // another instance or an operator wrote there first.
   if (error instanceof RefusedError)
     return error.status >= 500 || isRetriable(error) || isRefusal(error, 'wrong-expected-version');
   return error instanceof UnreachableError || error instanceof TimeoutError;

@@ -41,6 +41,7 @@ export class TailContact {
     private readonly headOf: HeadOf | null,
   ) {
     const stale = reply.headers.get('Rlog-Stale');
+    // A node that is `catching-up` is stale too, but it follows a master that sends it entries.
     if (stale !== null && stale !== 'catching-up') this.record(false, stale);
   }
 
@@ -66,7 +67,11 @@ export class TailContact {
     }
   }
 
-  /** Finds out whether a lagging node receives entries that the tail does not show. */
+  /**
+   * Finds out whether a lagging node receives entries that the tail does not show, such as those that its
+   * filter omits. A head that has moved restarts the time until an outage is reported. The tail calls this if
+   * it stays at a node that has sent `stale lagging`.
+   */
   async checkHead(): Promise<void> {
     const head = await this.headOf?.();
     if (head === undefined) return;

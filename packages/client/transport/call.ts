@@ -257,7 +257,11 @@ export class Call {
   }
 }
 
-/** Whether the attempt that failed with `error` may have stored something, regardless of earlier attempts. */
+/**
+ * Whether the attempt that failed with `error` may have stored something, regardless of earlier attempts. A
+ * node's `stored: 'unknown'` can refer to an earlier attempt alone. Its problem then also has
+ * `appended: false`.
+ */
 function mayHaveStored(error: RlogError): boolean {
   return error.stored !== false && !(error instanceof RefusedError && error.problem.appended === false);
 }

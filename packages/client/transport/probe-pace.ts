@@ -1,7 +1,11 @@
 /**
  * Decides which addresses the client probes for an overdue request, and how often. failover.ts calls
- * `probesOf`, and uses the answers to decide whether the request keeps waiting, gets a copy, or moves.
- * nodes.ts defines the terms.
+ * `probesOf`, and uses the answers to decide whether the request keeps waiting, gets a copy, or moves to
+ * another address.
+ *
+ * A request is *overdue* once it has received no bytes for some time. A node is *suspect* if it is so silent,
+ * slow or stale that the request should look for another. The *delay* of an address is its estimated response
+ * time. All probes here have the subject `life`: they ask `GET /livez` for the node's role and staleness.
  *
  * Two facts shape the rules:
  *

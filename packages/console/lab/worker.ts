@@ -2,6 +2,7 @@
  * Starts the lab's web worker. The cluster runs here, so that the simulation and the page never block each
  * other.
  */
+// This import must come first, because it configures zod before any schema is created.
 import './without-eval';
 import type { Call } from './play/calls';
 import { FRAME_MS, LabHost } from './play/host';

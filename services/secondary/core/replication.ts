@@ -1,11 +1,23 @@
 /**
  * Handles the records of a secondary: it appends the batches that continue the log, acks what is durable, and
- * fetches what is missing. secondary.ts calls it. The log is *synced* (`matchesMaster`) once it is known to
- * be a prefix of the current master's log.
+ * fetches what is missing. secondary.ts calls it.
  *
  * An *ack* is this node's report to the master. To *settle* a delivery is to acknowledge it to the broker. A
  * delivery is settled as soon as its records are durable, buffered or known to be duplicates. If buffered
  * batches stayed unsettled, they could fill the prefetch window and keep the missing batch from arriving.
+ *
+ * Most methods depend on these conditions:
+ *
+ * - `matchesMaster`: The log is *synced*, which means that it is known to be a prefix of the current master's
+ *   log.
+ * - `ballot.follows(message)`: The message has this node's current epoch and reign.
+ * - `ballot.isDurable`: The node has saved its epoch and vote. It must not append or ack in a new epoch
+ *   before that.
+ * - `integrity.agrees`: No conflict with the master's log was found that a truncation cannot resolve. After
+ *   such a conflict the log *differs*: the node stops appending, and searches for the first differing
+ *   entry.
+ * - `trimPoint.isSaved`: The trim point that the master announced is durable, and so in effect. A node that
+ *   fetched or consumed before that could show trimmed entries to its readers.
  */
 import { BATCH_RECORDS_MAX } from '#protocol/limits';
 import { trace } from '#protocol/trace';
@@ -100,6 +112,7 @@ export class Replication {
   diverged(now: number, message: MessageOf<'diverged'>, out: SecondaryEffect[]): void {
     const { ballot, integrity, log, gap } = this.parts;
     if (!ballot.isDurable || !ballot.follows(message)) return;
+    // A log that differs is not truncated. The answer only narrows the search for the first differing entry.
     if (!integrity.agrees) return integrity.recordDiverged(now, message, out);
     if (this.view.matchesMaster) return;
     const truncation = log.truncateFor(message, { epoch: message.epoch }, out);
@@ -224,6 +237,8 @@ export class Replication {
 
   private fetch(now: number, random: number, out: SecondaryEffect[]): void {
     const { gap, counters, log, reporter } = this.parts;
+    // The missing records may still be on a slow link, and fetching them again would add to the load. A
+    // *probe* is a fetch for no records. Its answer takes the same path, so it shows whether they were lost.
     const isProbe = gap.recordFetch(now, random) === 'probe';
     const { lastIndex, lastEpoch, lastReign } = log.outline;
     const range = { from: lastIndex + 1, lastEpoch, lastReign, limit: BATCH_RECORDS_MAX };

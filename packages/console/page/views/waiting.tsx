@@ -20,6 +20,7 @@ export function Waiting({ view }: { readonly view: ClusterView }) {
   const { waitingCount, atMs } = view;
   const waiting = view.waiting.filter(({ sinceMs }) => atMs - sinceMs >= BLOCKED_MS);
   const nodes = inOrder(view.nodes.filter(({ state }) => state !== 'removed')).map(({ id }) => id);
+  // `view.waiting` lists only the appends that have waited longest, while `waitingCount` counts all of them.
   const others = waitingCount - view.waiting.length;
   if (waiting.length === 0 && view.closed === null) return null;
   return (
@@ -76,7 +77,8 @@ function Row({ append: { seq, id, w, acks, sinceMs }, nodes, atMs }: RowProps) {
 }
 
 /**
- * Shows whether appends are accepted. If they are refused, it names the rule and what would end the refusal.
+ * Shows whether appends are accepted, which they are if `closed` is null. If they are refused, it names the
+ * rule and what would end the refusal. The rule links to its explanation only if a node serves the page.
  */
 function Availability({ view: { closed, quorum } }: { readonly view: ClusterView }) {
   if (useConsole().isOutdated)

@@ -134,8 +134,9 @@ export class MemberTable {
   }
 
   /**
-   * Returns whether the member's release can follow the format of this log. An older node stops replicating
-   * at the format record but keeps sending heartbeats, so it would otherwise look Healthy.
+   * Returns whether the member's release can follow the format of this log. If it cannot, the member counts
+   * as Unhealthy. An older node stops replicating at the format record but keeps sending heartbeats, so it
+   * would otherwise look Healthy.
    */
   private checkFormat(node: string, out: MasterEffect[]): boolean {
     if (this.outline.formatIndex === null || this.supportsStreams.get(node) !== false) {
@@ -155,6 +156,7 @@ export class MemberTable {
     const { node } = message;
     this.following.delete(node);
     this.disks.delete(node);
+    // Despite its name, `recordJoin` only notes the member's current store, which here is the foreign one.
     if ('store' in message) this.tracker.recordJoin(message);
     this.tracker.forget(node);
     const transition = this.detector.recordGone(now, node);
@@ -206,7 +208,8 @@ export class MemberTable {
   /**
    * Records the position that a member reports in an ack or a heartbeat.
    * @param expected This log's checksum at the index of a heartbeat, or null if it is not known.
-   * @param wholeIndex The reported index, without an incomplete unit at the end.
+   * @param wholeIndex The reported index, without an incomplete unit at the end. Commits and write concerns
+   * count only whole units.
    * @returns true if the position counts and is above the known one
    */
   recordPosition(

@@ -51,6 +51,8 @@ export async function readLines(
   const positionAllowance = requestHead.framing === 'bulk' && !isKnownToFit ? POSITION_BYTES_MAX : 0;
   const allowance = requestHead.isImport ? importBytesMax(options) - bodyBytesMax : positionAllowance;
   const bytesMax = bodyBytesMax + allowance;
+  // The bodies in flight share a memory budget that is sized without the allowance, so this body may overdraw
+  // the budget by that much.
   const body = await readRawBody(request, { ...boundsOf(options), bytesMax, overdraftBytes: allowance });
   // Except for an import, the problem names the configured limit and not the limit with the allowance.
   const isTooLarge = 'problem' in body && body.problem.kind === PROBLEM_KINDS.tooLarge;

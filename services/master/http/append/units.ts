@@ -54,6 +54,8 @@ export class Units {
 
   addSingle({ entry: given, params }: Single): void {
     if (this.isStopped) return this.refuse(AFTER_BAD_LINE);
+    // `writer` applies the caller's grant, if there is one. It returns the entry to store, or a `Problem`,
+    // which is recognized by its `kind`.
     const entry = this.requestHead.writer?.admit(given) ?? given;
     if ('kind' in entry) return this.refuse(entry);
     const bytesMax = messageBytesMaxOf(entry, this.messageBytesMax);

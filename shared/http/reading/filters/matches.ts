@@ -55,8 +55,9 @@ interface Finding {
 }
 
 /**
- * Scans for matches. Each slice waits its turn in the read queue. Returns null if entries of the scan are
- * gone, or if `mayContinue` returns false. Rejects if a read fails or the client leaves.
+ * Scans for matches, one *slice* (a chunk of decoded entries) at a time. Each slice waits its turn in the
+ * read queue. Returns null if entries of the scan are gone, or if `mayContinue` returns false. Rejects if a
+ * read fails or the client leaves.
  */
 export async function findMatches(scan: EntryScan, search: Search, bounds: Bounds): Promise<Found | null> {
   const deadlineMs = performance.now() + PARTIAL_MS_MAX;

@@ -65,6 +65,10 @@ interface Gap {
 /**
  * The id index, the stream index and the consumers' names of one store. A method without a comment implements
  * `StreamLookups`, or applies the `KeyIndex` method of the same name to both indexes.
+ *
+ * The runs of a `KeyIndex` hold every posting up to `KeyIndex.completeTo`, so `recover` and `fill` add only
+ * later postings. A parameter `stableIndex` returns the record index up to which postings may be flushed:
+ * those records are durable, and no pending truncation removes them.
  */
 export class StoreIndexes implements StreamLookups {
   /**
@@ -114,6 +118,7 @@ export class StoreIndexes implements StreamLookups {
     base: LogBase,
   ): Promise<StoreIndexes> {
     const { fileSystem, directory } = options;
+    // The log has dropped the records up to this index, so the runs must reach it (`neededTo`).
     const { lastIndex } = base.outline;
     await fileSystem.makeDirectory(join(directory, IDS));
     const blocks = new BlockCache(options.gatherer);
@@ -254,7 +259,10 @@ export class StoreIndexes implements StreamLookups {
     }
   }
 
-  /** Indexes appended records. `kinds` has the `FrameKind` of each record. */
+  /**
+   * Indexes appended records. `kinds` has the `FrameKind` of each record. The kind `namedEntry` marks an
+   * entry whose id the client chose, and only such ids are indexed.
+   */
   add(records: readonly LogRecord[], kinds: readonly number[]): void {
     records.forEach((record, at) => {
       if (kinds[at] === FrameKind.namedEntry) this.addId(record);
