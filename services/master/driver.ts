@@ -73,7 +73,12 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   /** The number of fetches that this node has sent as a candidate that lacked records. */
   fetchesSent = 0;
   private readonly fetches: FetchServer;
+  /** Delays the answers to a member that is catching up, so that capacity is left for appends. */
   private readonly pace = new CatchUpPace();
+  /**
+   * Decides whether a batch is published as a persistent message. It is transient while all members keep
+   * acking a sustained load.
+   */
   private readonly persistence = new BatchPersistence(() => this.parts.machine.view.members);
   private isConfirming = false;
   private isStopped = false;
@@ -177,6 +182,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
         sender: this.sender,
         outline: view.outline,
         first: view.first,
+        // A node is suspect if it is foreign, or if its log differs from the master's.
         isSuspect: false,
       }),
       ask: (_, message) => broker.sendControl(message),
@@ -258,6 +264,8 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 
   private async declareLog(): Promise<void> {
+    // The permission from `rlog begin` is valid for one bootstrap. It is removed from the disk now that the
+    // log exists.
     await this.retryTransient(() => this.parts.store.consumePermission());
     if (await this.parts.broker.declareLog()) this.dispatch({ type: 'declared' });
   }
@@ -282,6 +290,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     if (pauseMs > 0) await delay(pauseMs);
     const answer = await this.fetches.read(effect);
     const isBehind = header.prevIndex + answer.records.length < lastIndex;
+    // The pace forgets the nodes that are no longer members.
     this.pace.keep(machine.view.members);
     this.pace.recordAnswered(node, { at: performance.now(), lastIndex, isBehind });
     broker.sendTo(to, answer);

@@ -340,7 +340,10 @@ export class Appender {
     return Math.max(since + APPEND_HOLD_MS, last.sentAt + REQUEST_GAP_MS_MIN);
   }
 
-  /** Whether requests may overlap before the hold has passed. */
+  /**
+   * Whether requests may overlap before the hold has passed. `takesLines` is false for a while after a master
+   * of an older release has refused a request with `atomic=lines`.
+   */
   private get isEager(): boolean {
     return this.lastResult === 'delivered' && !this.isFailStop && this.gathering.takesLines;
   }
@@ -401,6 +404,8 @@ export class Appender {
     const failures: RlogError[] = [];
     const tell = (append: PendingAppend, outcome: Receipt | BulkReceipt | RlogError): void => {
       if (!(outcome instanceof RlogError)) return this.succeed(append, outcome, request);
+      // `returned` only notes how this attempt has ended, and whether it may have stored the entry. The call
+      // stays unsettled.
       append.call.returned(outcome);
       if (request.isRefusedForOthers(append, outcome)) {
         // The refusal may concern another call's resume token, so this call is sent again without that call.
@@ -410,6 +415,7 @@ export class Appender {
       if (mayDifferOnRetry(outcome)) failures.push(outcome);
       // An `out-of-order` is normally due to an earlier request or line, so it does not count against this
       // call's retry budget. It counts only for the first line of a request without a predecessor.
+      // (`hasAdvanced` means that earlier lines of this call were acknowledged in this attempt.)
       const hasNothingAhead = after === undefined && append === request.first && !append.hasAdvanced;
       if (!isOutOfOrder(outcome) || hasNothingAhead) this.retryOrFail(append, outcome, request);
     };
@@ -447,6 +453,10 @@ export class Appender {
    * request, it would conclude that it has also accepted the requests in between. So only the copy of the
    * newest request may store entries. Any other copy names a predecessor that is never sent, and can thus
    * only wait for entries that are already stored.
+   *
+   * @param mayAppend false if even the newest request's copy must store nothing. For example, the master may
+   * have refused one line of the original and stored the later lines, and the copy could then store that line
+   * out of order.
    */
   private orderOfCopy(request: AppendRequest, after: AppendRequest | undefined, mayAppend: boolean): OrderHeaders {
     // One number is skipped, to serve as the predecessor that is never sent.

@@ -35,7 +35,10 @@ interface Parts {
 export class FullDisks {
   constructor(private readonly parts: Parts) {}
 
-  /** Runs the scenario, and throws a `Violation` if the cluster does not recover in time. */
+  /**
+   * Runs the scenario, and throws a `Violation` if the cluster does not recover in time. Each `yield` lets
+   * the simulation run until the yielded time.
+   */
   *check(master: MasterProcess): Course {
     const { world, random, kill } = this.parts;
     const { nodes, voters } = master.machine.view;

@@ -167,6 +167,8 @@ export class DiskModel {
   /** Returns the seq of the entry with this id in the view, or null if the id is unknown or has expired. */
   seqOfId(id: string): number | null {
     const seq = this.view[(this.indexOfId.get(id) ?? 0) - 1]?.seq ?? null;
+    // An id that the master has generated contains its entry's seq. A real store needs no index to find such
+    // an id, so it never expires.
     const isGenerated = parseGeneratedId(id)?.seq === seq;
     const hasExpired = seq !== null && seq < this.idsFrom && !isGenerated;
     return hasExpired ? null : seq;
@@ -197,7 +199,11 @@ export class DiskModel {
     this.enqueue({ after: index });
   }
 
-  /** Deletes the trimmed records up to `index` from the start of the log, after a delay. See also `size`. */
+  /**
+   * Deletes the trimmed records up to `index` from the start of the log, after a delay. An *exact* drop must
+   * delete every such record, and not only whole files (see `size`). An *urgent* drop does not wait for a
+   * running backup.
+   */
   drop({ index, isExact, isUrgent }: DropEffect, done: () => void): void {
     const { crashes } = this;
     const { timeline, random, faults } = this.parts;
@@ -421,6 +427,8 @@ export class DiskModel {
     if (task === undefined) return;
     const { crashes } = this;
     const { random, faults } = this.parts;
+    // A large write is synced in several slices. The earlier syncs are only counted, and the task takes
+    // effect with the last sync.
     const syncEndsMs = this.pace.sliceEnds('records' in task ? task.records : []);
     const pacedMs = this.extraMs + (syncEndsMs.pop() ?? 0);
     for (const ms of syncEndsMs) this.completeAfter(ms, () => this.countSync());
@@ -455,6 +463,7 @@ export class DiskModel {
 
   private exceedsCapacity({ records, mayUseReserve }: Write): boolean {
     const { size } = this;
+    // The capacity counts only entries, so control records such as a trim always fit.
     if (size === null || records.every(({ control }) => control !== null)) return false;
     return this.entries >= size.entries + (mayUseReserve ? size.reserve : 0);
   }

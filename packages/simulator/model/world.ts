@@ -174,6 +174,7 @@ export class World {
 
   start(node: string): void {
     if (this.processes.has(node) || this.promotions.has(node)) return;
+    // Promotable nodes use pre-votes unless QUORUM_APPEND is false.
     const { masters, quorumAppend: hasPreVotes, isPromotable = false } = this.options;
     const isBootstrapNode = node === masters[0];
     if (isPromotable)
@@ -325,6 +326,7 @@ export class World {
     for (const control of this.controls.values()) control.tellBlocked(blocked);
   }
 
+  /** Deletes a member's queue at the broker, which then cancels the queue's consumer. */
   deleteQueue(node: string): void {
     const consumer = this.broker.queues.get(node)?.consumer ?? null;
     this.broker.queues.delete(node);

@@ -105,6 +105,8 @@ export class Raft implements RaftNode {
   becomeCandidate(campaign: Campaign): void {
     this.phase = new Candidate(this, campaign);
     this.state.counters.electionsStarted += 1;
+    // Restarted in-memory members get their votes back only from a master that has held the lock without a
+    // break. So the campaign's lock is recorded (members/readmission.ts).
     this.state.readmission.recordVoteRequest(campaign.epochId.epoch);
   }
 
@@ -131,6 +133,7 @@ export class Raft implements RaftNode {
     const standby = this.becomeStandby(step);
     const { force, hasPreVotes, settings } = this.state;
     if (force.keepsLock(step.now)) return standby;
+    // A superseded standby does not campaign, and its node is about to become a secondary.
     if (hasPreVotes) standby.isSuperseded = true;
     // A leader that has only just regained the lock keeps it, because the rival has had its chance to take
     // it. The lock is also kept with QUORUM_APPEND=false, where its next holder would lead without votes and
@@ -173,8 +176,12 @@ export class Raft implements RaftNode {
     // A nominated candidate has its own timeout, whether or not it holds the lock
     // (services/promotable/core/succession.ts).
     if (!isOutnumbered && state.isNominated && !this.needsLock) return;
+    // A wait for a timer or a disk sync does not count, because the lock's next holder would wait just as
+    // long.
     if (!isOutnumbered && phase.waitsForTime(step.now)) state.lockYield.restart();
     const progress = isOutnumbered ? OUTNUMBERED : phase.progress(step.now);
+    // The lock is also kept while too few nodes are alive for a majority, because no other master could do
+    // better.
     const isShortOfNodes = !isOutnumbered && state.membership.isShortOfNodes;
     if (state.lockYield.hasEnded(step.now, { progress, isShortOfNodes, random })) this.releaseLock(step, isOutnumbered);
   }

@@ -55,6 +55,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     forcedEpoch,
     otherLeader: holder,
     identity,
+    // These nodes may never have held the log, because the log is still being set up.
     young,
   } = view;
   // A bootstrap that only lacks a quorum refuses appends with `no-quorum`. Treating it as a leader makes its
@@ -64,6 +65,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
   const readOnly = refusal !== null || shortage !== null;
   const unsurvivable = view.phaseName === 'leader' && settings.quorumAppend ? unsurvivableLosses(view) : null;
   const foreign = view.foreign(now);
+  // `unpurged` lists the members that have not confirmed the last purge.
   const { fullNodes: full, unpurged } = view;
   const { format } = view.outline;
   const tooOldForFormat = format === 3 ? view.olderNodes(now) : [];

@@ -92,7 +92,8 @@ export class SecondaryView {
   }
 
   /**
-   * The seq of the first entry that this node retains. `firstVisible` can be higher while a trim is pending.
+   * The seq of the first entry that this node retains. `firstVisible` can be higher, because a saved trim
+   * point hides entries at once, and the node gives them up only later.
    */
   get first(): number {
     return this.parts.log.firstSeq;

@@ -74,7 +74,10 @@ export function openApiDocument(role: string, operations: Operations): OpenApiDo
   return JSON.parse(JSON.stringify(document).replaceAll('"#/$defs/', '"#/components/schemas/')) as OpenApiDocument;
 }
 
-/** Returns the JSON Schema of a body, and moves the named schemas that it refers to into `schemas`. */
+/**
+ * Returns the JSON Schema of a body, and moves the named schemas that it refers to into `schemas`. `widen`
+ * loosens the schema, so that a generated client also accepts the responses of later releases.
+ */
 function jsonOf(schema: z.ZodType, io: 'input' | 'output', schemas: Record<string, Json>): Json {
   const {
     $schema: _,

@@ -17,6 +17,10 @@ export interface ReadRequest extends Pick<TailQuery, 'early'> {
    * head.
    */
   readonly query: ReadingQuery;
+  /**
+   * Returns whether the log still has the entries that the request relies on. A trim does not count as a
+   * change.
+   */
   readonly isStillHeld: Pin;
   /** The number of this attempt, from 1. A read starts again if the log changes under it. */
   readonly attempt: number;
@@ -72,7 +76,7 @@ export function checkedStart({ asked, query }: ReadRequest, position: ReaderPosi
     return select(query.stream, pastBookkeeping(query, position), windowOf(position, query), reader);
   }
   // An ascending read with `minSeq` and without `from` expects the entry `minSeq`, so it fails if that entry
-  // was trimmed.
+  // was trimmed. Only the client's own `minSeq` counts here, and not the raised value of a linearizable read.
   const { first } = position;
   const start = asked.from ?? (asked.minSeq === 0 || asked.order === 'desc' ? first : asked.minSeq);
   if (start >= first || ignoresTrim(start, filter, position)) return null;

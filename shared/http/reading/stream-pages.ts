@@ -72,11 +72,15 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
   if ('faults' in query) throw new ProblemError(invalidRequest(query.faults));
   const { stream: starts, at, ...asked } = query.data;
   for (const start of starts) permitRead(ctx, start);
+  // With `at`, the client asks for the streams as they were at that commit, which an earlier response has
+  // named.
   if (at !== null && (asked.linearizable || asked.minSeq > at)) throw new ProblemError(invalidRequest([AT_IS_FIXED]));
+  // `shown` waits until the log satisfies `linearizable` and `minSeq`, and returns the log's position then.
   const current = await shown(ctx, { ...EVERYTHING, ...asked, minSeq: Math.max(asked.minSeq, at ?? 0) });
   const position = at === null ? current : { ...current, commit: at };
   const isIntact = pinHistory(reader, position.commit);
   const read = reads.of(ctx);
+  // The streams are read concurrently, so each takes one of the node's MAX_READERS slots.
   read.admit(starts.length);
   // All pages are read in one step of the read queue (limits/step-queue.ts). A stream with a step of its own
   // could wait in that queue, and be dropped as a straggler although it is not slow.
@@ -84,12 +88,15 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
     const needsNewerCommit = at === null && isOvertaken(position, reader);
     return needsNewerCommit ? null : readPages(starts, position, { reader, chunkBytes: read.chunkBytes });
   };
+  // `hold` charges the response to the node's memory limit for reads. If there is no room, it drops the pages
+  // and reads them again later.
   const pages = await read.hold(
     () => read.step(work, (each) => each?.readBytes ?? 0),
     (each) => new Charge(each?.text.length ?? 0),
   );
   // A trim has passed the commit while the request waited in the queue. A new attempt takes a newer commit.
   if (pages === null) return sendStreamPages(ctx, parts);
+  // If entries up to the commit were replaced during the read, the pages may mix two histories of the log.
   if (!isIntact()) throw new ProblemError(staleNode('catching-up'));
   const headers = [...positionHeaders(position), 'Cache-Control', 'no-cache', 'Content-Type', JSON_CONTENT_TYPE];
   const token = tokenAt(position.commit, position, reader.outline);

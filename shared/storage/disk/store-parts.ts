@@ -18,5 +18,6 @@ export interface StoreParts {
   readonly indexes: StoreIndexes;
   readonly checkpoints: CheckpointKeeper;
   readonly setAside: SetAsideKeeper;
+  /** Logs what a repair has found or done. */
   readonly report: RepairReport;
 }

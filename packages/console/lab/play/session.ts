@@ -189,6 +189,8 @@ export class Session {
       const sliceMs = this.scene === null && !this.maySlowDown ? SLICE_MS : 1;
       this.stage.runUntil(Math.min(target, this.nowMs + sliceMs));
       hasFinishedSceneStep = !wasMet && this.scene?.isMet === true && this.seekTargetMs === null;
+      // If slow motion has just begun, `target` was computed at the normal speed, so the rest of this frame
+      // is dropped.
       if (this.isSlowed) {
         this.owedMs = 0;
         break;

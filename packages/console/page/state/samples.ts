@@ -95,6 +95,8 @@ export function concerns(samples: readonly Sample[]): readonly string[] {
  * is the percentile as a fraction, such as 0.99.
  */
 export function latency(samples: readonly Sample[], w: string, share: number): Curve {
+  // `within` is a cumulative histogram of latencies. The difference of two readings covers the appends that
+  // were answered between them.
   const within = samples.map(({ answered }) => answered.find((each) => each.w === w)?.within ?? []);
   return within.map((after, at) => percentile(within[at - LATENCY_SAMPLES] ?? within[0] ?? [], after, share));
 }

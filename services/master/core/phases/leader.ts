@@ -66,6 +66,8 @@ export class Leader implements Phase {
     declaration.recordLeadership(log.outline.newestConfiguration().members === null);
     force.finish();
     membership.forgetProgress();
+    // The *wanted* members are those that the configuration should have. They start as the members of the log
+    // and of the settings, without the removed nodes.
     membership.wantAll();
     this.writeOpening(step);
     this.broadcast(step);
@@ -96,6 +98,7 @@ export class Leader implements Phase {
         if (event.why === 'gone') return leadership.clients.forget(event.request);
         return leadership.clients.timeOut(event.request, step.out);
       case 'trimmed':
+        // Clients may still wait for the write concern of entries that are now trimmed. They are told so.
         return leadership.clients.giveUpBelow(state.log.firstSeq, step.out);
 
       case 'readIndex':
@@ -133,8 +136,11 @@ export class Leader implements Phase {
       case 'force':
         return this.stepDownIfReplaced(event.type, step);
       case 'forced':
+        // An operator has forced the existing log to continue (`best`), as opposed to forcing a new log. The
+        // force needs a new election, which this node begins as a standby.
         return event.begin === 'best' ? this.raft.becomeStandby(step) : undefined;
       case 'shutdown':
+        // The records that were held back for a larger batch go out now, so that the next master has them.
         publisher.hurry();
         return leadership.end(event.why ?? 'shutting-down', step.out);
       default:
@@ -146,6 +152,7 @@ export class Leader implements Phase {
   advance(step: Step): void {
     const { state, leadership } = this;
     if (state.declaration.isDone) this.publisher.publish(step.now, leadership, step.out);
+    // `answerReads` returns true if the remaining reads need a new read round, which an announcement starts.
     if (answerReads(state, leadership, step)) this.announceToMembers(step);
     this.trimming.proceed(step);
     if (state.isStopping) this.transfer.abort(step);
@@ -255,6 +262,7 @@ export class Leader implements Phase {
     stalls?.checkDisk(now, syncs, out);
     state.isDiskStalled = stalls?.isDiskStalled === true;
     if (this.mayAnnounce(now)) this.announcer.tick(now, leadership, out);
+    // When the backoff after a failed publish ends, the members' queues are declared and bound again.
     if (publisher.isRetryDue(now)) for (const node of state.membership.members) out.push({ do: 'ensureMember', node });
     publisher.tick();
     confChanges.proceed(step);
@@ -270,6 +278,7 @@ export class Leader implements Phase {
   private stepDownIfReplaced(cause: 'tickElection' | 'force', step: Step): void {
     const { state } = this;
     const { now } = step;
+    // The decision waits until this node has listened long enough to have heard every node that is up.
     if (!state.listening.isComplete(now)) return;
     const mayBeReplaced = !state.membership.hasEnoughVoters || (state.isOutnumbered(now) && state.isBehind(now));
     if (!mayBeReplaced) return;
@@ -278,6 +287,8 @@ export class Leader implements Phase {
     // Only votes say which log the nodes hold and who its voters are, so the node listens again as a
     // candidate.
     state.listening.begin(now);
+    // A deposed leader normally gives up the lock. `hold` keeps it for a short time, so that this node can go
+    // on listening until the operator asks for the force again.
     if (cause === 'force') state.force.hold(now);
     this.raft.stepDown(epoch, step);
   }
@@ -297,6 +308,8 @@ export class Leader implements Phase {
     const { log, membership } = this.state;
     const { clients, trims, upgrades, durableIndex } = this.leadership;
     const why = `could not be stored: ${what}.`;
+    // The dropped records may include a configuration. The number of nodes that each client's write concern
+    // needs is therefore computed again.
     clients.recount();
     trims.refuse('storage', `The trim ${why}`, out, ({ index }) => index > durableIndex);
     if (log.outline.formatIndex === null) upgrades.refuse('storage', `The upgrade ${why}`, out);

@@ -1,6 +1,6 @@
 /**
- * Connects the writer to the segments, and keeps the indexes, the checkpoint and the free space in step with
- * them.
+ * Connects the writer (segments/writer.ts), which gathers appends into groups, to the segment files. It keeps
+ * the indexes, the checkpoint and the free space in step with those files.
  */
 
 import type { Segment } from '../format/segment';
@@ -33,16 +33,21 @@ export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace },
     get lastIndex() {
       return log.lastIndex;
     },
+    /** The running CRC after the last record. */
     get running() {
       return log.running;
     },
     takeSpace(bytes, mayUseReserve) {
+      // Damaged records can keep the indexes from flushing their memtables. Once the memtables are too large,
+      // this call throws, and the entries are refused.
       indexes.checkBacklog();
       space.take(bytes, mayUseReserve);
     },
     async appendGroup(group, isControl) {
       const append = () => aroundUnreadable(parts, () => log.appendGroup(group));
       try {
+        // A group with only control records, such as a trim, must be written even on a full disk. `spend`
+        // frees ballast and retries if the write finds no space.
         await (isControl ? space.spend(append) : append());
       } catch (error) {
         space.recordFault(error);
@@ -65,6 +70,8 @@ export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace },
       // longer log, which the next open indexes again.
       await checkpoints.dropAbove(index);
       await indexes.saveTruncation();
+      // If the truncation finds damage, `watch` removes the checkpoint, so that the next open reads the whole
+      // log.
       await checkpoints.watch(() => log.truncateAfter(index));
     },
   };
