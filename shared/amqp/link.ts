@@ -1,7 +1,7 @@
 /**
  * Keeps a session (session.ts) with one of several brokers, and replaces it whenever it ends. The link's
- * owner, its *role*, supplies the set-up of each session. Until `close` is called, the link loops through
- * these states:
+ * owner supplies the set-up of each session. This file calls that owner the *role* (`LinkRole`), which does
+ * not mean master or secondary. Until `close` is called, the link loops through these states:
  *
  *     connecting   The link opens the session's connections.
  *     setting up   The role's `setUp` declares, binds and consumes.
@@ -14,9 +14,10 @@
  * half-alive sessions, such as a dead channel on a live connection. amqplib's own recovery is not used,
  * because it restores only the connection, knows only one address, and can adopt a dead connection.
  *
- * A link may have another link as its *anchor*. Its sessions then go to the anchor's broker, and end when the
- * anchor's session ends. Their own failures do not affect the anchor, unless the link has *borrowed* the
- * anchor's session because it may open no connection of its own.
+ * A link may have another link as its *anchor*, such as the link of the node's control connection. Its
+ * sessions then go to the anchor's broker, and end when the anchor's session ends. Their own failures do not
+ * affect the anchor, unless the link has *borrowed* the anchor's session because it may open no connection of
+ * its own.
  */
 import type { LogEvent } from '#protocol/log-events';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
@@ -131,7 +132,7 @@ const CLOSE_TIMEOUT_MS = 2000;
 /** The errors that the broker's settings cause, and that the next session is thus likely to meet again. */
 const SETTINGS_CODES: ReadonlySet<string> = new Set<AmqpError['code']>(['denied', 'mismatch', 'too-large']);
 
-/** The session loop of one node. */
+/** The session loop of one link. A node may have several links. */
 export class AmqpLink<Ready> implements Anchor {
   private readonly stop = new AbortController();
   private readonly authorities: Authorities;
@@ -435,6 +436,10 @@ export class AmqpLink<Ready> implements Anchor {
     this.role.trace(repeated ? 'debug' : 'info', 'broker.connected', facts);
   }
 
+  /**
+   * Reports a slow request of the set-up as the link's trouble. `what` describes the request, and is null
+   * once the broker has answered it.
+   */
   private reportSlow(url: string, what: string | null): void {
     if (this.isUp) return;
     if (what === null) this.reasons.clear();

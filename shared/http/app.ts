@@ -130,7 +130,8 @@ type Guard = (ctx: Context) => Problem | null;
 
 /**
  * Chooses the app's guard. A node with tokens checks the bearer token. A node without tokens checks the
- * `Host` header if it listens on loopback, and otherwise accepts every request.
+ * `Host` header if it listens on loopback, and otherwise accepts every request. The `Host` check keeps a web
+ * page from reaching the node through DNS rebinding.
  */
 function guardOf(options: HttpAppOptions): Guard {
   const { http } = options;

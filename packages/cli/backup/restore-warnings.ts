@@ -1,6 +1,10 @@
 /**
  * Builds the warnings of `rlog restore`. They say where the restored log differs from the log as it was at
  * `--until`, and where an erasure did not have the effect that the operator may expect.
+ *
+ * The operator selects the entries to erase by their stream, or in a *list* with one line for each entry
+ * (`--erase`). A selected entry is *blanked*, which leaves an empty message, or gets a *mask*: a replacement
+ * message and headers from its line.
  */
 import { keptEntries } from '#protocol/entry';
 import type { Control } from '#protocol/record';

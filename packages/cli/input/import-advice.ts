@@ -41,8 +41,11 @@ export function importAdvice(error: RlogError, unit: InputUnit | undefined, run:
       ? `With ids, this append takes ${requestBytes(unit)} bytes. It must fit MAX_BODY_BYTES, and each message MAX_MESSAGE_BYTES: give this log the limits of the source, check those of any proxy, and run the import again.`
       : 'Raise MAX_MESSAGE_BYTES and the limit of any proxy, or remove that event, and run the import again.';
   if (isRefusal(error, 'id-conflict')) return ID_CONFLICT[error.problem.removed === true ? 'removed' : run.ids];
+  // `ids-known` means that the log already has some of the append's ids, but not all.
   if (isRefusal(error, 'ids-known'))
     return 'This log holds only some entries of that atomic append. To add the others separately, remove "part" from its lines.';
+  // `ids-expired` means that the append's first ids look new and later ones are known. An earlier import may
+  // have stored the whole append, and ID_RETENTION may have expired the first ids since.
   if (isRefusal(error, 'ids-expired')) {
     // The error message may name a longer range of lines that "may be in the log too". That range includes
     // later appends, which may not be stored and must stay in the input. So the advice names the last line of

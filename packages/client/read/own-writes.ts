@@ -66,8 +66,9 @@ export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, attempt: At
   const withinMs = Number(timeoutMs) / 2;
   const deadline = performance.now() + withinMs;
   const baseUrl = cluster.pick('any', since);
-  // With `w=1`, the commit comes after the receipt. If the read goes to the master, the master can wait for
-  // the commit, which saves a search among the nodes.
+  // With `w=1`, the commit comes after the receipt, so a read of committed entries could miss the write. If
+  // such a read goes to the master, an added `minSeq` makes the master wait for the commit, which saves a
+  // search among the nodes. A write is `new` until a read has seen it committed or has given up on it.
   const awaitsCommit = write.state === 'new' && committed === true && minSeq === undefined;
   const query = { ...spec.query, minSeq: write.seq, timeoutMs: Math.floor(Math.min(WAIT_MS.master, withinMs)) };
   const replyAfterCommit =
@@ -90,7 +91,8 @@ export async function readOwnWrites(nodes: Nodes, spec: RequestSpec, attempt: At
 
 function coverageOf(state: NodeState, url: string, write: Write, committed: boolean): Coverage {
   const { head, commit, epoch, stale } = state;
-  // A node of an earlier epoch may have another entry with the seq.
+  // A node of an earlier epoch may have another entry with the write's seq. The node that acknowledged the
+  // write is trusted whatever its epoch.
   const sharesHistory = epoch >= write.epoch || url === write.baseUrl;
   const isHeld = head >= write.seq && sharesHistory;
   const leads = isMaster(state) && sharesHistory;
@@ -140,6 +142,8 @@ async function betterNode(
     if (write.state === 'overdue') return beganAt + (seen().length === urls.length ? 0 : WAIT_MS.secondaries);
     return Math.max(beganAt + WAIT_MS.secondaries, since + waitMsFor(seen(), urls.length));
   };
+  // The client's clock stands still while the application is paused, but the caller's deadline counts real
+  // time. `readingAt` converts the deadline to the client's clock.
   const endsAt = (): number => Math.min(waitsUntil(), clock.readingAt(deadline));
   const better = await liveness.seek({ among: urls, since: beganAt, rank, endsAt }, signal);
   if (write.state === 'lost' || seen().some(({ hasLost }) => hasLost)) write.state = 'lost';
@@ -153,16 +157,19 @@ async function betterNode(
  */
 function waitMsFor(seen: readonly Coverage[], listed: number): number {
   if (seen.some(({ leads }) => leads)) return WAIT_MS.master;
+  // If every listed node has answered and none has lost its master, there is a master outside `urls`.
   const listsOnlySecondaries = seen.length === listed && seen.every(({ stale }) => stale !== 'no-master');
   // `betterNode` raises this to `WAIT_MS.secondaries`.
   if (listsOnlySecondaries) return 0;
+  // No master has answered. Waiting for an election is worthwhile only if at least half of the listed nodes
+  // are up, and one of them holds the entry.
   const mayElectionCommit = 2 * seen.length >= listed && seen.some(({ isHeld }) => isHeld);
   return mayElectionCommit ? WAIT_MS.failover : WAIT_MS.master;
 }
 
 /**
- * Returns null for an error that the added wait for the write may have caused, so that the read is repeated
- * without the wait. Any other error is rethrown.
+ * Returns null for an error that the added `minSeq` and `timeoutMs` may have caused, so that the read is
+ * repeated without them. Any other error is rethrown.
  */
 function ignoreErrorOfWait(error: unknown, { seq }: Write): null {
   const isOwnTrimmed = isRefusal(error, 'trimmed') && Number(error.problem.first) > seq;

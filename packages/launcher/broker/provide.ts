@@ -22,6 +22,7 @@ import { findExecutable, tryPrivateNode } from './private-node';
 export const WAYS = ['container', 'private-node', 'install'] as const;
 export type Way = (typeof WAYS)[number];
 
+/** Each function resolves with a broker, or with a string that says why its way is not available. */
 const ATTEMPTS = { container: tryContainer, 'private-node': tryPrivateNode, install: tryInstall };
 
 export interface ProvideOptions extends StartOptions {

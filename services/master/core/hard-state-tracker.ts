@@ -21,7 +21,11 @@ export class HardStateTracker {
     public current: HardState,
   ) {}
 
-  /** The longest known identity of this node's log, or null if the node is blank. */
+  /**
+   * The identity of the log to which this node belongs. The hard state and the records may know of different
+   * numbers of forces. Each force lengthens the identity, so the longer of the two is the newer. A blank node
+   * has the identity that LOG_ID names, or null without that setting.
+   */
   get identity(): Identity | null {
     return longerOf(this.current.identity, this.log.outline.identity) ?? this.logId;
   }
@@ -34,6 +38,8 @@ export class HardStateTracker {
     // The repair of a damaged store may lose trim records. A committed trim is therefore saved in the hard
     // state too, provided that the node's records belong to the identity that is being saved.
     if (outline.identity === identity) trimPoint.learn(identity, first, outline.lastInputBelow(first));
+    // `log` is the log in which the epoch and the vote count. It can differ from `identity` on a blank node
+    // that has voted for another node, but a master saves the same value in both.
     this.current = { epoch, reign, votedFor, log: identity, identity, commit, ...trimPoint.toSave };
     out.push({ do: 'saveHardState', hardState: this.current });
   }
@@ -45,7 +51,10 @@ export class HardStateTracker {
     if (this.log.durableCommitIndex > this.current.commit) this.save({}, step);
   }
 
-  /** Records that the entries below `first` are trimmed, and saves the hard state if the trim point moves. */
+  /**
+   * Records that the entries below `first` are trimmed, and saves the hard state if the trim point moves.
+   * `lastInput` is the last trimmed seq that may have been input for a consumer.
+   */
   learnTrim({ first, lastInput }: Pick<MessageOf<'vote'>, 'first' | 'lastInput'>, step: Step): void {
     if (this.log.trimPoint.learn(this.identity, first, lastInput)) this.save({}, step);
   }

@@ -1,4 +1,11 @@
-/** Gives each leadership an empty lease table when it opens, and drops the table when it ends. */
+/**
+ * Gives each leadership an empty lease table when it opens, and drops the table when it ends. A *leadership*
+ * is the time for which this master leads in one epoch. It *opens* when its epoch record is committed.
+ *
+ * A *lease* tells a standby consumer that another instance of the consumer is alive. Leases are advisory and
+ * exist only in the master's memory. A new table gives the holders time to renew their leases before it lets
+ * a standby claim one (lease-table.ts).
+ */
 import { type Refused, refused } from '../core/refusals';
 import type { MasterView } from '../core/view';
 import { LeaseTable } from './lease-table';
@@ -20,6 +27,7 @@ export class LeadershipLeases {
    * Replaces the table if the leadership has changed. Call it whenever a leadership may have opened or ended.
    */
   follow(): void {
+    // Until the leadership opens, `phaseName` is `recovering`.
     const leadership = this.view.phaseName === 'leader' ? this.view.leadership : null;
     if (leadership !== this.leadership) this.table = leadership === null ? null : new LeaseTable(performance.now());
     this.leadership = leadership;

@@ -129,8 +129,11 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
 }
 
 /**
- * Decides what the first record of the new log says about the log's origin. An erasure continues the former
- * log, so it keeps that log's resume tokens valid, and normally does not postpone the expiry of its entries.
+ * Decides what the first record of the new log says about the log's origin:
+ *
+ * - `restoredAt`: for retention by age, no entry counts as older than this time. An erasure continues the
+ *   former log, so it normally keeps that log's value and does not postpone the expiry of the entries.
+ * - `formerLogs`: the logs whose resume tokens stay valid in the new log. Only an erasure names any.
  */
 async function planOf(options: RestoreOptions, firstBackup: BackupFile): Promise<RestorePlan> {
   const now = new Date().toISOString();
@@ -225,7 +228,8 @@ async function beginTrimmed(
 }
 
 /**
- * Opens the store, appends the records up to `until`, saves the hard state, and drops the expired entries.
+ * Opens the store, appends the records up to `until`, and saves the hard state. A restore without `until`
+ * then drops the entries that retention had expired, and an erasure drops all trimmed entries.
  */
 async function fill(
   options: RestorePlan,
@@ -262,9 +266,11 @@ async function fill(
     // The hard state is saved before the drop below, because a store drops only records up to its saved
     // commit index.
     await store.saveHardState(hardState);
+    // A backup's header has `first` only if retention had expired entries that no trim record covers.
     const { first: firstUnexpired = 1, lastInput } = backups.at(-1)?.header ?? {};
     // A backup may still carry trimmed entries, which the operator cannot list and so cannot select for
     // erasure. An erasure therefore drops all trimmed entries, even if their trim lies after `until`.
+    // `point.newestFirst` is the first seq that the newest trim in the backups keeps.
     const firstUntrimmed = Math.min(
       Math.max(firstUnexpired, point.newestFirst, opened.firstSeqAt(lastIndex)),
       last + 1,
@@ -299,6 +305,7 @@ async function fill(
 /** Drops the entries below `first` from the disk. Retention may have expired them without a trim record. */
 async function dropExpired(store: LogStore, first: number): Promise<void> {
   const index = store.opened.indexOf(first - 1);
+  // Without `isExact`, the store would remove only whole files, and could keep some of the entries.
   const isExact = true;
   if (index !== null && index > store.baseIndex) await store.dropUpTo(index, isExact);
 }

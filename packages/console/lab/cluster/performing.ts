@@ -61,6 +61,7 @@ export function perform(act: Act, cluster: ClusterParts): void {
     case 'join':
       return world.allow(act.node);
     case 'blink':
+      // The node's connection breaks once. Unlike after `cut`, the node may reconnect at once.
       return world.broker.severNode(act.node);
     case 'faults':
       return faults.change(act.node, act.change);
@@ -127,6 +128,7 @@ function stop(node: string, cluster: ClusterParts): void {
 
 function kill(node: string, { world, appends }: ClusterParts): void {
   world.kill(node);
+  // The clients that were waiting at the killed process lose their connections.
   appends.dropLost();
 }
 

@@ -1,9 +1,13 @@
 /**
  * Runs a master as Raft's candidate, for one epoch.
  *
- * election/campaign.ts counts the votes and fetches missing records. This file acts on the campaign's
- * verdict: the node becomes the leader, or returns to standby. A sole voter, a bootstrap and a force can win
- * without a majority of the nodes, so they must pass further checks (`mustAwaitMembers`, `mustConfirmLock`).
+ * election/campaign.ts counts the votes. If a node refuses its vote because its log is ahead, the campaign
+ * fetches the missing records from that node (a *catch-up*). This file acts on the campaign's verdict: the
+ * node becomes the leader, or returns to standby. A sole voter, a bootstrap and a force can win without a
+ * majority of the nodes, so they must pass further checks (`mustAwaitMembers`, `mustConfirmLock`).
+ *
+ * A *readmission* is a leader's way to give restarted in-memory members their votes back. It is safe only if
+ * the leader can rule out that another master was elected meanwhile (members/readmission.ts).
  */
 import { extendsLog } from '#protocol/identity';
 import { trace } from '#protocol/trace';
@@ -42,10 +46,13 @@ export class Candidate implements Phase {
         campaign.tick(now, out);
         return this.poll(step);
       case 'forced':
+        // `best` continues the most up-to-date reachable log. `new` starts a new log, and reaches the
+        // campaign through `bootstrapFacts` instead.
         if (event.begin === 'best') campaign.force();
         return this.poll(step);
       case 'lockConfirmed':
-        // A confirmation with a round belongs to a leader's readmission, not to this campaign.
+        // Only the confirmations that a leader requests for a readmission have a `round`. Such a confirmation
+        // does not answer this campaign's request.
         return event.round === undefined && raft.state.broker.hasLock
           ? this.poll(step, { isLockConfirmed: true })
           : undefined;
@@ -70,11 +77,19 @@ export class Candidate implements Phase {
     }
   }
 
-  /** Returns the campaign's progress, or null while an operator's force keeps the lock in any case. */
+  /**
+   * Returns the number of steps that the catch-up has made. If the number stays the same for long, the master
+   * releases the lock so that another master can try. Returns null while an operator's force keeps the lock
+   * in any case.
+   */
   progress(now: number): number | null {
     return this.raft.state.force.keepsLock(now) ? null : this.campaign.progress;
   }
 
+  /**
+   * Returns whether the campaign waits for a timer or a disk sync, and not for missing nodes. The master then
+   * keeps the lock, because the next holder would wait just as long.
+   */
   waitsForTime(now: number): boolean {
     const { listening, campaignAfter } = this.raft.state;
     const listensForLogs = this.isBootstrapping(now) && !listening.isComplete(now);
@@ -125,6 +140,7 @@ export class Candidate implements Phase {
     const { listening, settings } = this.raft.state;
     if (now >= this.campaign.ownVoteDurableAt + settings.unhealthyAfterMs) return false;
     return listening.heard.all(now).some(({ node, log, voters }) => {
+      // `voters` stays empty until the node has reported its configuration in a vote.
       const hasUndescribedLog = log !== null && voters.length === 0;
       return hasUndescribedLog && !this.campaign.hasHeard(node);
     });
@@ -158,9 +174,10 @@ export class Candidate implements Phase {
   }
 
   /**
-   * Whether the votes so far must be discarded when the lock is taken anew. In-memory stores may have been
-   * replaced in between, and a readmission needs an election under one unbroken lock
-   * (members/readmission.ts).
+   * Whether the votes so far must be discarded when the lock is taken anew. While this node lacked the lock,
+   * an in-memory voter may have restarted, and another master may have readmitted its new store. The vote of
+   * the former store is then outdated. A readmission by this node also needs an election under one unbroken
+   * lock. A promotable node never readmits members.
    */
   private get votesEndWithLock(): boolean {
     const { promotable, inMemory } = this.raft.state.settings;
@@ -182,6 +199,8 @@ export class Candidate implements Phase {
     const { state } = raft;
     const verdict = campaign.verdict(step.now, this.bootstrapFacts(step.now));
     if (verdict === 'pending') return;
+    // `retry` means that a catch-up has finished or timed out, so the node must campaign again in a higher
+    // epoch. Each catch-up in a row that made no progress doubles the timeout of the next, up to a limit.
     state.stalledCatchUps = verdict === 'retry' && campaign.progress === 0 ? state.stalledCatchUps + 1 : 0;
     if (verdict === 'retry') return raft.becomeStandby(step);
     if (verdict === 'contradicted') {

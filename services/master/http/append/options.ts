@@ -19,7 +19,10 @@ export interface AppendOptions {
   readonly busy: BusyPeriod;
 }
 
-/** Returns the limits for reading one body. A large body marks the master as busy. */
+/**
+ * Returns the limits for reading one body. A large body marks the master as busy, which makes the other nodes
+ * extend a short election timeout.
+ */
 export function boundsOf({ bodyBytesMax: bytesMax, budget, stalledMs, busy }: AppendOptions): BodyBounds {
   return { bytesMax, budget, stalledMs, onLarge: (request) => busy.enter(request) };
 }

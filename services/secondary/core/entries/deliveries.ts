@@ -17,6 +17,9 @@ const REDELIVERY: RetryPolicy = { delayMsMin: 50, delayMsMax: 5_000 };
 
 /** The delivery that a batch came with. */
 export interface Source {
+  /**
+   * The driver's number for the delivery, or null if nothing needs settling, as for the answer to a fetch.
+   */
   readonly tag: Tag;
   /** Fault injection wants an error between the append and the ack, so the delivery is requeued. */
   readonly fail: boolean;

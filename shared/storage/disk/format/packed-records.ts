@@ -1,5 +1,7 @@
 /**
- * Extracts and verifies the records of consecutive frames, in place, for the reads in segments/reading/.
+ * Extracts and verifies the records of consecutive frames, in place, for the reads in segments/reading/. A
+ * frame is a header followed by a record. The header holds the *running CRC* of all records up to and
+ * including its own.
  *
  * zlib checksums 4 bytes per nanosecond, but for a single record the overhead of the call exceeds that work.
  * So the records are *packed*: moved together to the start of the buffer, over the headers. One CRC then

@@ -65,6 +65,7 @@ export async function patchSegment(location: StoreLocation, patch: Patch): Promi
   const start = offset - (offset % SECTOR_BYTES);
   return withFile(open('write'), async (file) => {
     const sectors = await patchedSectors(file, start, patch);
+    // `direct` reads past the page cache where possible, because the cache may differ from the disk.
     const compare = () => withFile(open('direct'), (disk) => changedSectors(disk, start, sectors));
     const changed = await compare();
     const first = changed[0];
@@ -90,6 +91,8 @@ export async function patchSegment(location: StoreLocation, patch: Patch): Promi
 async function patchedSectors(file: OpenFile, start: number, { offset, bytes, framesEnd }: Patch): Promise<Buffer> {
   const end = offset + bytes.length;
   const sectorEnd = Math.max(end, Math.min(Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES, await file.size()));
+  // A `strict` read rejects at an unreadable sector. An ordinary read would return filler, which the patch
+  // would then write over the neighbouring records.
   const before = await readRange(file, start, offset - start, 'strict');
   const after = await readRange(file, end, Math.min(sectorEnd, framesEnd ?? sectorEnd) - end, 'strict');
   return Buffer.concat([before, bytes, after], sectorEnd - start);
@@ -125,6 +128,8 @@ export async function finishPatch(location: StoreLocation): Promise<void> {
   // below could then tear the sector and lose the journal too.
   await fileSystem.syncDirectory(directory);
   const journal = (await unlessDamaged(readSmallFile(fileSystem, { directory, name: JOURNAL }))) as Journal | null;
+  // The marker file says how far the log is known to be synced. If that is beyond the journal's `lastIndex`,
+  // the log has grown since the patch, and the journal is outdated.
   const synced = await readSynced(fileSystem, join(directory, MARKER));
   if (journal !== null && (synced?.index ?? 0) <= journal.lastIndex) {
     const sectors = Buffer.from(journal.sectors, 'base64');
