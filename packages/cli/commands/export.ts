@@ -46,6 +46,7 @@ Example:
       const entries = await entriesFrom(selection, allowStale, context);
       for await (const text of linesOf(entries, from === null && stream === null, context)) await write(text);
     };
+    // A *sink* is standard output, a pipe or a device, which is written directly.
     const written = (await isSink(path))
       ? writeThrough({ path, overwrite }, host, copy)
       : writeNewFile({ path, overwrite }, ({ file }) => copy((text) => file.writeFile(text)));

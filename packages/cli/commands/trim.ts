@@ -42,6 +42,7 @@ Examples:
       );
     const purge = values['--purge'];
     const trim = log.call<{ readonly first: number }>('POST', '/log/trim', { before, ...(purge && { purge }) });
+    // If the trim takes long, `Waits` tells the user why it has not committed.
     const trimmed = await new Waits(context).changed(trim);
     const purged = purge ? ` The entries before ${before} are purged from every member's disk.` : '';
     await output.row(trimmed, [trimmed.first], `The log begins with entry ${trimmed.first}.${purged}`);

@@ -84,6 +84,7 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   if (mappedStream !== undefined) fields.stream = mappedStream;
   const exported = fields as unknown as Entry & NewEntry;
   const { id, seq, stream, version, type, headers, message, part = SINGLE } = exported;
+  // `streamOf` returns `SKIPPED` for a stream that the user leaves out, so its positions are no obstacle.
   if (stream !== undefined && stream !== SKIPPED && position !== undefined && !dropPositions) {
     const fault = `holds a position of the consumer "${stream}", which needs --drop-positions because seqs change`;
     throw new InputError(line, fault, DROP_POSITIONS);

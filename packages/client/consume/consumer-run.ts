@@ -10,6 +10,10 @@
  *
  * One task (`fill`) reads one batch ahead, while another (`drain`) handles batches.
  *
+ * The run reports to a `Job`, which implements the user's `stop()`, `status` and `caughtUp()`.
+ * `job.reach(seq)` resolves the `caughtUp` calls that wait for a seq up to `seq`. The run calls it only when
+ * a restart would not repeat any input up to there.
+ *
  * Usually the sink stores the position together with a batch's output. Otherwise the run saves the position
  * about once a second, when `caughtUp` waits for it, and at the end. It saves only after it has passed an
  * *ordinary* entry, which is any entry but a consumer's position or fence. Two consumers would otherwise
@@ -108,6 +112,7 @@ export class ConsumerRun {
   ) {
     this.buffer = new BatchBuffer(options.batchSize ?? BATCH_SIZE, this.closer.signal);
     this.activity = job.tracker.newActivity();
+    // Requests that carry one of these signals report an unavailable log to the job's status.
     for (const { signal } of [this.closer, this.failer]) job.tracker.outages.observe(signal);
   }
 
@@ -120,6 +125,8 @@ export class ConsumerRun {
     const { name, stopTimeoutMs = STOP_TIMEOUT_MS } = this.options;
     if (job.stopping.aborted) return;
     const unwatch = whenAborted(job.stopping, () => closer.abort());
+    // A nudge wakes `drain` even without new steps, so that it can save the position for a waiting
+    // `caughtUp`.
     job.onWaiter = () => this.buffer.nudge();
     let timer: ReturnType<typeof setTimeout> | undefined;
     const overdue = new Promise<void>((resolve) =>
@@ -129,6 +136,7 @@ export class ConsumerRun {
     );
     const giveUp = (): void => this.fail(stopTimeout(name, stopTimeoutMs, job.tracker.outages.cause));
     await Promise.race([this.work(start), overdue.then(giveUp)]);
+    // `failAfterBatch` closes the run without aborting `failer`. Its error fails the run here.
     if (this.firstFailure !== undefined) this.fail(this.firstFailure);
     unwatch();
     clearTimeout(timer);
@@ -146,6 +154,7 @@ export class ConsumerRun {
     const sink = await start({ closed, failed: this.failer.signal, failAfterBatch, activity }).catch(failUnlessClosed);
     if (sink === undefined) return;
     this.job.tracker.enter(activity);
+    // `after` is a seq or a resume token, and a token begins with its seq.
     this.saved = Number.parseInt(sink.source.after, 10);
     this.job.reach(this.saved);
     await Promise.all([
@@ -173,6 +182,8 @@ export class ConsumerRun {
 
   private async fill(source: Source): Promise<void> {
     const { job } = this;
+    // `caughtUp` sends `job.token` with its request, to detect that the log has another history than was
+    // read.
     const onStart = (token: string): void => {
       job.token ??= token;
     };
@@ -216,6 +227,8 @@ export class ConsumerRun {
       return (await this.process(steps.slice(0, half), sink)) && this.process(steps.slice(half), sink);
     }
     this.last = last;
+    // `lastInput` is the seq of the newest ordinary entry that was scanned, whether or not it matches the
+    // input.
     const hasPassedOrdinaryEntry = last.lastInput > this.saved;
     this.isUnsaved ||= hasPassedOrdinaryEntry;
     if (handled === 'saved') this.recordSaved(last);

@@ -44,6 +44,9 @@ export class Nemesis {
     this.strange = new StrangeDisks(this, random.split('strange'));
   }
 
+  /**
+   * All nodes of the run. A *guest* is a node that the masters' settings do not name, and that has to join.
+   */
   get nodes(): readonly string[] {
     const { masters, secondaries, wild } = this.profile;
     return [...new Set([...masters, ...secondaries, ...(wild?.guests ?? [])])];
@@ -72,8 +75,14 @@ export class Nemesis {
   }
 
   /**
-   * Performs an act that any run may use. strange-disks.ts performs the further acts of *wild* runs
-   * (profile.ts).
+   * Performs an act that any run may use. strange-disks.ts performs the further acts of *wild* runs, such as
+   * swapping disks and forcing the log. Some names need an explanation:
+   *
+   * - `cut` keeps the node off the broker for a while, and `blink` only severs its current connections.
+   * - `purge` empties the node's queue at the broker. It is unrelated to the purge of a log.
+   * - `block` raises a broker alarm that blocks publishers.
+   * - `wipe` empties the store, and `damage` leaves a prefix of its log. In both cases the store gets a new
+   *   id.
    */
   private actTame(action: Action, node: string): void {
     const { world, random } = this;
@@ -180,6 +189,7 @@ export class Nemesis {
     this.end(node);
   }
 
+  /** Starts the node, unless `heal` was called or a wild run has given the node a later start time. */
   start(node: string): void {
     const isLate = this.world.now < (this.profile.wild?.late.get(node) ?? 0);
     if (!this.isOver && !isLate) this.world.start(node);
@@ -231,8 +241,9 @@ export class Nemesis {
     const { world } = this;
     this.isOver = true;
     this.healHost?.();
-    // If the broker has forgotten a lock, disconnect every master but the real holder. That includes a master
-    // that is not up yet, because the reply that grants it the lock may be in flight.
+    // The broker may have freed the lock without telling its holder, so that two masters believe that they
+    // hold it. Every master but the real holder is then disconnected. That includes a master that is not up
+    // yet, because the reply that grants it the lock may be in flight.
     for (const { node } of world.processes.values())
       if (world.broker.hasForgotten && this.profile.masters.includes(node) && world.broker.holder !== node)
         world.broker.severNode(node);
@@ -292,6 +303,8 @@ export class Nemesis {
    */
   private mayDo(losses: Losses, isMinority = true): boolean {
     if (!this.ledger.isGuaranteed) return true;
+    // Even the loss of a minority can be too much, if it lets blank nodes form a second log that takes
+    // appends while the nodes of the first log are away.
     const isSurvivable = isMinority && !mayBootstrapBeside(this.world, losses);
     if (isSurvivable) return true;
     if (this.profile.wild?.isBeyond !== true) return false;

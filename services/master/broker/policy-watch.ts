@@ -126,8 +126,10 @@ function isTight([name, value]: Setting): boolean {
 }
 
 /**
- * Returns the limits to report for the rejected queue. An `overflow` that refuses messages counts once the
- * queue is nearly full, and a length limit counts if it is tight. Every other limit always counts.
+ * Returns the limits to report for the rejected queue, which keeps the published appends that can never be
+ * appended. By design, that queue drops its oldest messages beyond `REJECTED_BYTES_MAX`, so `drop-head` is
+ * harmless. An `overflow` that refuses messages counts once the queue is nearly full, and a length limit
+ * counts if it is tight. Every other limit always counts.
  */
 function harmfulToRejected(answer: QueueAnswer): readonly Setting[] {
   const { messages = 0, message_bytes: bytes = 0 } = answer;

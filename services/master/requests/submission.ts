@@ -1,9 +1,13 @@
 /**
  * Submits the units of one request to the core, in order.
  *
- * A *run* (`UnitRun`) is a series of units with the same parameters, and becomes one `append` event. If the
- * core takes only a prefix of a run, the rest becomes another event. A large request is divided among several
- * turns of the event loop.
+ * A *run* (`UnitRun`) is a series of units with the same parameters, and becomes one `append` event. Its `at`
+ * is the number of its first unit in the request. With `isBulk`, all its entries form one unit, and otherwise
+ * each entry is a unit. If the core takes only a prefix of a run, the rest becomes another event.
+ *
+ * A large request is divided among several turns of the event loop, so that heartbeats, syncs and acks can
+ * run in between. The scheduler measures the work as a *cost*, which is 1 for a small entry, and gives each
+ * turn a budget of `TURN_COST_MAX`.
  *
  * A client may wait for an hour, so nothing that waits for an answer may keep a reference to a message.
  */
@@ -69,12 +73,17 @@ export class Submission {
       this.order = first.order ?? privateOrder(parts.next());
   }
 
+  /**
+   * Submits the request, as a task of the scheduler. A yielded promise makes the task wait, and the other
+   * yields continue it in a later turn. `exclusive` also holds back all other tasks until this one has ended.
+   */
   *task(): Task {
     for (;;) {
       const fetching = this.prefetch();
       if (fetching !== null) yield fetching;
       this.submitTurn();
       if (this.order === null || this.left.length === 0) return;
+      // `isContinued` marks a later part. The core refuses such a part if it has no record of the first one.
       this.order = { ...this.order, isContinued: true };
       yield this.isOrdered ? 'exclusive' : undefined;
     }
@@ -85,6 +94,7 @@ export class Submission {
     const { left, parts } = this;
     const next = left.at(-1) as UnitRun;
     if (left.length === 1) return parts.lookups.prefetch(next.entries, next.checks);
+    // The next turn takes runs from the end of `left`, until its budget is spent.
     let start = left.length;
     let cost = 0;
     while (start > 0 && cost < TURN_COST_MAX) cost += costOf((left[--start] as UnitRun).entries);
@@ -132,6 +142,7 @@ export class Submission {
     const { count } = wait;
     if (count === unitsIn(run)) return costOf(entries);
     this.left.push({ ...run, at: at + count, entries: entries.slice(count) });
+    // The additional 1 is the cost of the extra event that the rest needs.
     return costOf(entries.slice(0, count)) + 1;
   }
 

@@ -52,6 +52,7 @@ export class WaitingRequests {
    * @returns an object whose `count` reflects later calls of `shorten`
    */
   add(request: number, { writeConcern, timeoutMs, count }: Wait, tell: WaitingRequest['tell']): Pick<Wait, 'count'> {
+    // A Node timer with a delay above `WAIT_MS_MAX` would fire at once, so such a timeout gets no timer.
     const timer =
       timeoutMs === null || timeoutMs > WAIT_MS_MAX
         ? undefined

@@ -37,6 +37,7 @@ export async function lastInputBelow(before: number, view: View, store: Store): 
     const length = Math.min(2 ** reads, READ_ENTRIES_MAX, seq - first + 1);
     const indexes = Array.from({ length }, (_, at) => view.outline.indexOf(seq - at) ?? 0);
     const records = await store.readAt(indexes, READ_BYTES).catch(noneIfUnreadable);
+    // A force during the read changes the identity, and may have replaced even committed entries.
     if (view.outline.identity !== identity) return before - 1;
     const input = records.find(isInput);
     if (input !== undefined || records.length === 0) return input?.seq ?? seq;

@@ -2,9 +2,18 @@
  * Serves the routes that read the log, in the same way on every node: `GET /messages`, `GET /messages/:seq`,
  * `GET /streams/:name`, `GET /stream-pages` and the lists (lists/routes.ts).
  *
- * A request first waits for what its query requires (`linearizable`, `minSeq` and `holds`). It then reads one
- * state of the log, which the headers (`Rlog-Head`, `Rlog-Commit` and others) describe. A *finite read* ends
- * there (finite-read.ts). A *tail* continues with new entries, as server-sent events (tail.ts).
+ * A request first waits for what its query requires:
+ *
+ * - `linearizable`: this node has confirmed that it leads, and the head at that time is committed.
+ * - `minSeq`: the entry with that seq is visible here.
+ * - `holds`: the log has the very entries that the client names, by their receipts or resume tokens.
+ *
+ * The request then reads one state of the log, which the headers (`Rlog-Head`, `Rlog-Commit` and others)
+ * describe. A *finite read* ends there (finite-read.ts). A *tail* continues with new entries, as server-sent
+ * events (tail.ts).
+ *
+ * A new master can truncate entries during any `await`. A `Pin` (`isStillHeld`, `isIntact`) is a function
+ * that returns false once that has happened to the entries that it watches. The request then starts again.
  */
 
 import { createHash } from 'node:crypto';
@@ -157,14 +166,18 @@ export async function permitSeq(ctx: Context, reader: LogReader, seq: number): P
   permitEntry(ctx, entry);
 }
 
-/** Serves `GET /messages`, and starts again if the log changes before the response begins. */
+/**
+ * Serves `GET /messages`, and starts again if the log changes before the response begins.
+ * @param attempt counts the starts, so that a filtered read can give up if trims keep overtaking its scan
+ */
 async function sendEntries(ctx: Context, reading: Reading, attempt = 1): Promise<void> {
   const { reader } = reading;
   const format = formatFor(ctx);
   const asked = queryOf(ctx);
   const faults = format === 'events' ? refusedByTails(asked) : [];
   if (faults.length > 0) throw new ProblemError(invalidRequest(faults));
-  // The grant of a finite lookup is checked later, against the entry that it finds.
+  // A *lookup* selects at most one entry, by id or seq. The caller's grant has to cover only that entry, so
+  // it is checked later, when the entry has been found.
   if (format === 'events' || !isLookup(asked)) permitRead(ctx, asked);
   checkLog(asked.log, reader);
   const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
@@ -183,6 +196,8 @@ async function sendEntries(ctx: Context, reading: Reading, attempt = 1): Promise
 /** Resolves with false when the log has changed under the read, which must then start again. */
 async function sendFinite(ctx: Context, request: ReadRequest, format: EntryFormat, reading: Reading): Promise<boolean> {
   const { reader } = reading;
+  // `lookUp` may run the callback several times while it loads index blocks, and the log can change in
+  // between. The check and the position therefore belong inside the callback.
   const view = await reader.lookUp(() =>
     request.isStillHeld() ? viewOf(request, positionFor(ctx, request.query, reader), reader) : null,
   );
@@ -250,6 +265,8 @@ function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean
   const position = positionFor(ctx, request.query, reader);
   const resume = resumePoint(ctx);
   const query = resume === null ? withVersionStart(request.query, position, reader) : request.query;
+  // By default, a tail of the log begins with the first retained entry. A tail of a stream asks for the whole
+  // stream, so `checkedStart` throws (410) if the stream's start was trimmed.
   const from = query.from ?? (query.stream === null ? position.first : 1);
   if (resume === null) checkedStart({ ...request, query }, position, reader);
   // A client that has no resume token gets one in `Rlog-Position`. If it reconnects before its first event,
@@ -258,6 +275,8 @@ function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean
   const token = seq === null ? null : tokenAt(seq, position, reader.outline);
   if (token !== null) ctx.set('Rlog-Position', tokenText(token));
   setPosition(ctx, position);
+  // `early` is set if no committed entry has reached `fromTime`. The tail then has to check the times of the
+  // uncommitted entries itself.
   follow(ctx, { ...query, from, early: request.early ?? null }, reading);
   return true;
 }
@@ -280,6 +299,7 @@ function follow(
   query: ReadingQuery & Pick<TailQuery, 'from' | 'early'>,
   { reader, tails }: Reading,
 ): void {
+  // Without `?log=`, the client wants the master's log, which a removed node no longer receives.
   if (query.log === null && reader.staleness() === 'removed') return sendProblem(ctx, staleNode('removed'));
   const { refusal } = tails;
   if (refusal !== null) return sendProblem(ctx, refusal);

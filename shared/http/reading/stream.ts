@@ -135,8 +135,11 @@ function nextChunk(
     const options = { maxBytes: read.chunkBytes, separator: format.separator, selected };
     const { bytes, rest } = await readChunk(reader, scan, options);
     if (bytes.length === 0) return { bytes: NOTHING, rest };
+    // `readChunk` puts a separator after every entry. The closing byte replaces the separator after the last
+    // one.
     if (rest.limit === 0) bytes[bytes.length - 1] = format.close;
     const entries = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    // JSON strings may contain Unicode line breaks such as U+2028, at which some clients would split a line.
     const text = format === JSON_LINES ? escapeLineBreaks(entries) : entries;
     return { bytes: prefix.length === 0 ? text : Buffer.concat([prefix, text]), rest };
   };

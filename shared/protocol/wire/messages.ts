@@ -72,7 +72,8 @@ const first = uint.optional();
 const lastInput = uint.optional();
 /**
  * The effects that a force would have besides the loss of entries, such as an undone trim
- * (log/repair-truncation.ts). Releases up to 0.6.0 omit the field.
+ * (log/repair-truncation.ts). `canRun` says whether the remaining log has a configuration under which the
+ * sender may lead. Releases up to 0.6.0 omit the field.
  */
 const cut = z.object({ canRun: z.boolean(), undone: z.array(z.string().max(255)) }).optional();
 

@@ -124,6 +124,8 @@ export async function openDiskLogStore(given: DiskOptions): Promise<OpenedDiskSt
   );
   const openSegments: OpenSegments = new OpenSegments({ fileSystem, directory });
   const options = { ...given, fileSystem, syncs };
+  // A crash during the split of a segment can leave the same records in two files, so the split is completed
+  // or discarded before the log is read.
   await finishSplit(options);
   const manifest = (await readManifest(options)) ?? (await createStore(options, options));
   const { storeId } = manifest;
@@ -167,6 +169,8 @@ async function recoverStore(
     options;
   const { manifest, files, marker, outline, indexes, gatherer, openSegments } = parts;
   const { storeId } = manifest;
+  // The store keeps `outline` for itself. `opened` becomes a copy for the store's owner, which updates that
+  // copy on its own.
   const opened = new LogOutline();
   const base = pointOf(parts.base);
   outline.restore(parts.base.outline);
@@ -175,6 +179,7 @@ async function recoverStore(
   const checkpoint = await readCheckpoint(options, storeId);
   // The checkpoint's outline omits the records up to `after`, so the base has to cover those.
   const isUsable = checkpoint !== null && (checkpoint.after ?? 0) <= base.index && indexes.canRestore(checkpoint);
+  // The scan cannot read the records in a hole, so it takes their control records from this saved copy.
   const controls = await readControls(options, storeId);
   let coveredIndex = Number.POSITIVE_INFINITY;
   const { segments, holes, tornBytes } = await recoverLog({
@@ -182,6 +187,7 @@ async function recoverStore(
     synced: marker.found ?? NOTHING_SYNCED,
     commit: files.hardState.commit,
     covered: isUsable ? checkpoint.log : null,
+    // This is called only if the segment files match the checkpoint. The scan then skips the covered records.
     onCovered: () => {
       if (checkpoint === null) return;
       outline.restore(continuedFacts(parts.base.outline, checkpoint.outline));
@@ -197,12 +203,17 @@ async function recoverStore(
   });
   opened.restore(outline.factsUpTo(outline.lastIndex));
   checkLog(options, { outline, manifest, commit: files.hardState.commit });
+  // Committed trims have expired the ids up to this index, so a damaged run of such ids must not fail a
+  // lookup.
   indexes.ids.forgottenTo = forgottenIndexOf(outline, files.hardState.commit);
   indexes.endRecovery();
+  // The indexes have files of their own, which must not keep postings of records that the recovered log
+  // lacks.
   indexes.truncateAfter(outline.lastIndex);
   await indexes.saveTruncation();
   await markEnd(marker, segments.at(-1), base);
   await files.complete({ logName, log: identityOfRecords(outline) });
+  // The spare is a copy of base.json, from which a repair can restore that file.
   await keepSpare(options);
   const log = new SegmentedLog(
     { fileSystem, directory, storeId, segmentBytes, aheadBytes, marker, base, gatherer, openSegments },
@@ -213,6 +224,8 @@ async function recoverStore(
   // the log then ends at its commit index, which always lies between units.
   const part = holes.at(-1)?.after.index === outline.lastIndex ? undefined : await lastPartOf(log, outline);
   const wholeIndex = wholeIndexAt({ index: outline.lastIndex, part });
+  // `wholeIndex` is the end of the last complete unit. An incomplete unit is an error only if the log still
+  // ends where a repair has truncated it (see `TornUnit`).
   if (wholeIndex < outline.lastIndex && setAside.endsAtTruncation) throw new TornUnit(wholeIndex);
   const store = new DiskLogStore({
     ...parts,
@@ -235,6 +248,7 @@ async function recoverStore(
     lock,
   });
   await store.repairHeaders(segments.filter(({ lacksHeader }) => lacksHeader));
+  // This waits only for the repairs that need no other node. The store may still have holes afterwards.
   await store.repaired();
   return { store, segments: segments.length, tornBytes, unreadBytes: log.unreadBytes };
 }
@@ -286,8 +300,10 @@ function hasOtherNode(
 }
 
 /**
- * Sets the synced marker to the end of the log, all of which is synced after recovery. This also replaces a
- * marker that was lost.
+ * Sets the synced marker to the end of the log, all of which is synced after recovery. The marker is a file
+ * that says how far the log is synced, so that the next open can tell a damaged last record from a torn
+ * write. `lower` overwrites the marker durably whatever its value was, so this also replaces a marker that
+ * was lost.
  */
 async function markEnd(marker: SyncMarker, last: Segment | undefined, base: LogPoint): Promise<void> {
   await marker.lower({

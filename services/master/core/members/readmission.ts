@@ -95,11 +95,14 @@ export class Readmission {
   get obstacle(): string | null {
     const { settings, broker, membership } = this;
     const { voters } = membership.configuration;
+    // `storeOf` returns the newest store that a node has reported, or '' if the node has never been heard.
     const currentStores = voters.map(({ node }) => ({ node, store: membership.table.tracker.storeOf(node) }));
+    // `settings` names this master's own node and store.
     const knownInMemory = [settings, ...this.inMemory];
     const stores = [...voters, ...currentStores.filter(({ store }) => store !== '')];
     if (!settings.inMemory || !stores.every((each) => includesVoter(knownInMemory, each)))
       return 'not every voter is known to have LOG_STORE=memory';
+    // A promotable node can campaign without the lock, so holding the lock does not rule out its election.
     if (settings.promotable === true || this.hasHeardPromotable) return 'a promotable node may have been elected';
     if (this.voteRequest.isOutbid) return 'a node has reported a higher epoch';
     if (!broker.hasLock || broker.locksTaken !== this.voteRequest.lock)
@@ -132,12 +135,14 @@ export class Readmission {
 
   /**
    * Returns the configuration with each lost store replaced by its caught-up successor, or null if none can
-   * be replaced.
+   * be replaced. A voter's store is *lost* once its node has come back with another store.
    */
   private withNewStores(commitIndex: number): MembersControl | null {
     const { membership } = this;
     const lost = membership.lostVoters;
     if (lost.length === 0 || this.obstacle !== null) return null;
+    // `forced` marks a configuration that an operator has forced, so the new configuration must not inherit
+    // it.
     const { forced: _, ...readmitted } = membership.configuration;
     const voters = readmitted.voters.map((voter) => {
       const store = lost.includes(voter.node) ? membership.promotions.caughtUpStore(voter.node, commitIndex) : null;
