@@ -3,7 +3,9 @@
  * request has, and whether it may overlap the requests in flight. A request that may not overlap is *held*:
  * it waits for a short time for those requests to end.
  *
- * Two kinds of request have the form `atomic=lines`:
+ * The form is the value of the query parameter `atomic`. With `true`, the whole body is one bulk append. With
+ * `false`, each line is an append of one entry. With `lines`, each line is an append that may be a bulk
+ * append. Two kinds of request have the form `atomic=lines`:
  *
  * - A request in which a small bulk append travels as one line, beside other appends.
  * - A request that overlaps another, unless it is one large bulk append.
@@ -79,9 +81,13 @@ export class Gathering {
     const { takesLines } = this;
     if (!this.canTravelAsLine(first, takesLines)) return 1;
     const lengthMax = this.size.lengthMax / (mayBeOverlapped ? OVERLAP_SIZE_DIVISOR : 1);
+    // `fitInto` chooses the lines that the append will send, and so sets its `length` and `lineCount`. It
+    // returns false if some lines are left for a later request.
     if (!first.fitInto(lengthMax, LINES_MAX)) return 1;
     let length = 0;
     let lines = 0;
+    // An append may carry a resume token (`content.holds`), whose entry the master's log must contain. The
+    // tokens of a request share one header, and `add` returns false if that header has no room.
     const holds = new Holds();
     const end = queue.findIndex((append, at) => {
       const isWhole = at === 0 || append.fitInto(lengthMax, LINES_MAX);

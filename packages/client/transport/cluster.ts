@@ -120,6 +120,8 @@ export class Cluster {
   private order: readonly string[];
   /**
    * For each address, the latest answer on each subject, and the latest answer in which the node was stale.
+   * Behind a load balancer, a current node may answer after a stale one. The stale answer is kept because it
+   * shows that a request may be waiting at the stale node (failover.ts).
    */
   private readonly rows = new Map<string, Partial<Record<Subject | 'stale', NodeAnswer>>>();
   /** An address has a silence from the moment that a probe is sent to it, until it answers. */
@@ -281,6 +283,7 @@ export class Cluster {
    * Updates the delay of an address. A quicker response lowers the delay, and unanswered probes raise it to
    * the length of their silence. A slow response to an ordinary request does not raise it, because such a
    * request may be slow for a good reason, such as its write concern.
+   * @param responseMs the time that the response took. It is omitted if no response came.
    */
   recordDelay(url: string, now: number, responseMs: number = PROBE_MS_MAX): void {
     const raisedMs = Math.max(this.delayOf(url), this.silentMs(url, now));

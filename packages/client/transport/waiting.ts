@@ -1,6 +1,10 @@
 /**
  * Describes a waiting request as the failover policy sees it, and says when its node is suspect and when the
- * request fails. failover.ts, probe-pace.ts and evidence.ts share these rules. nodes.ts defines the terms.
+ * request fails. failover.ts, probe-pace.ts and evidence.ts share these rules.
+ *
+ * A request is *overdue* once it has received no bytes for so long that the client starts to probe. An
+ * address is *silent* from the time of a probe until a node answers there. A node is *suspect* if the request
+ * should look for another node. nodes.ts defines the other terms.
  */
 import type { Attempt } from './attempt';
 import { type Cluster, PROBE_MS_MAX } from './cluster';
@@ -26,10 +30,14 @@ export interface Waiting {
   readonly remedy: 'hedge' | 'resume' | null;
   /** The *tolerated silence*, after which the remedy may be applied. */
   readonly silenceMsMax: number;
+  /**
+   * `moves` counts the attempts since the call's last progress that the client has abandoned to send the
+   * request again. `retries` is the call's retry budget, or null if the attempt has none.
+   */
   readonly attempt: Pick<Attempt, 'moves' | 'retries'>;
   /**
    * How likely it is that the request is not lost, but silent because its answer needs a node that is down.
-   * The value is one of `WAIT_RANK` (request-spec.ts).
+   * The value is one of `WAIT_RANK` (request-spec.ts), and a higher value means more likely.
    */
   readonly waitRank?: number;
   /**
@@ -78,11 +86,16 @@ export function isUnfit(stale: string | null | undefined, needs: Waiting['needs'
  * `OVERDUE_AFTER_MS_MAX` before that probe.
  */
 export function silentSinceOf(cluster: Cluster, { baseUrl, since }: Waiting, now: number): number {
+  // `currentPartMs` keeps the time in which the node did not answer apart from the time in which this process
+  // could not send probes. It returns the count that is growing at present.
   const probesSilentMs = cluster.silenceAt(baseUrl)?.currentPartMs(now) ?? 0;
   return Math.max(since, now - probesSilentMs - OVERDUE_AFTER_MS_MAX);
 }
 
-/** Returns the time at which the request fails if its address stays silent. */
+/**
+ * Returns the time at which the request fails if its address stays silent. That is when the silence has
+ * lasted `UNRESPONSIVE_AFTER_MS` and has also used up the retry budget, if there is one.
+ */
 export function failsAt(cluster: Cluster, request: Waiting, now: number): number {
   const silentSince = silentSinceOf(cluster, request, now);
   return Math.max(silentSince + UNRESPONSIVE_AFTER_MS, request.attempt.retries?.spentAt(silentSince) ?? 0);

@@ -182,6 +182,7 @@ export class Clients {
     const up = this.world.options.masters.flatMap((node) => this.world.masterOf(node) ?? []);
     if (up.length === 0 || !this.readRandom.chance(0.5)) return;
     const process = this.readRandom.pick(up);
+    // `floor` is the highest seq that was safely acknowledged before the read. The read must show it.
     const floor = this.history.beginRead();
     process.enter(() =>
       process.read((answer) => {
@@ -324,6 +325,11 @@ export class Clients {
     }
   }
 
+  /**
+   * Checks the answer, records it in the history, and retries a refused or unresolved append. A violation
+   * names its rule in ../checks/README.md: S4 says that entries acknowledged by a majority are committed, and
+   * S5 that one id and message make one entry.
+   */
   private handleAnswer(attempt: Attempt, answer: AppendAnswer, timeoutMs: number | null): void {
     const { operation, process } = attempt;
     switch (answer.outcome) {
@@ -332,6 +338,7 @@ export class Clients {
           throw new Violation('S5', `${operation.texts.length} entries are acknowledged from ${answer.first} on`);
         if (attempt.writeConcern === 'majority' && answer.seq > process.machine.view.commit)
           throw new Violation('S4', `${answer.seq} is acknowledged by a majority before it is committed`);
+        // An append is *safe* if it must survive a failover. `members` omits the master.
         const isSafe = answer.w >= majority(process.machine.view.members.length + 1);
         const { reign } = process.machine.view.epoch;
         this.history.recordAcknowledged(operation, { seq: answer.seq, isSafe: isSafe || this.options.keepsAll, reign });

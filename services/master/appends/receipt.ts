@@ -48,6 +48,7 @@ export function isSuccess(outcome: Outcome): outcome is Success {
 export async function receiptOf(outcome: Success, form: ReceiptForm, reader: LogReader): Promise<TextResponse<Buffer>> {
   const { first, seq } = outcome;
   const { count, isLine = false } = form;
+  // `repeated` means that the entries were already in the log when the request arrived, as after a retry.
   const status = outcome.outcome === 'trimmed' || outcome.repeated ? 200 : 201;
   const textOf = (fields: object): string =>
     isLine ? `${JSON.stringify(fields).slice(0, -1)},"status":${status}}\n` : JSON.stringify(fields);

@@ -19,7 +19,10 @@ import type { MasterState } from './state';
 export interface LeaderStatus {
   /** Another node leads, or is a candidate that takes precedence. */
   readonly isSuperseded: boolean;
-  /** Another process has the lock, and this node needs the lock. */
+  /**
+   * Another process has the lock, and this node needs the lock. A leader or a nominated node does not need it
+   * if the log uses pre-votes and has several voters.
+   */
   readonly isLockedOut: boolean;
   /** Another process has the lock, and another node was heard to campaign or lead. */
   readonly hasRival: boolean;
@@ -109,7 +112,10 @@ export class ElectionView {
     return this.candidate?.isBootstrapping(now) === true;
   }
 
-  /** Returns what an operator's force would do at this moment. */
+  /**
+   * Returns what an operator's force would do at this moment.
+   * @param begin `best` continues the most up-to-date log that is left, and `new` bootstraps a new log
+   */
   forcePlan(now: number, begin: 'best' | 'new'): ForcePlan {
     return forcePlanOf(this.raft, now, begin);
   }
@@ -134,7 +140,10 @@ export class ElectionView {
     return this.raft.waitingFor(now);
   }
 
-  /** The node from which this candidate fetches missing records, or null if no catch-up is under way. */
+  /**
+   * The node from which this candidate fetches missing records, or null if no catch-up is under way. That
+   * node has refused its vote because its log is ahead.
+   */
   get catchUpSource(): Refuser | null {
     return this.candidate?.campaign.source ?? null;
   }

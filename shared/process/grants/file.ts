@@ -51,7 +51,7 @@ export class GrantsFile {
     return this.#byDigest.get(digest);
   }
 
-  /** @param user the `user_id` of an AMQP message */
+  /** @param user the `user_id` of an AMQP message. Undefined selects the grant for messages without one. */
   ofUser(user: string | undefined): Grant | undefined {
     return this.#byUser.get(user);
   }

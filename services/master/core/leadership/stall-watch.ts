@@ -73,6 +73,8 @@ export class StallWatch {
   get announcementFields(): Pick<MessageOf<'announce'>, 'stalled' | 'storing' | 'busy'> {
     const busy = this.isBusy ? ({ busy: true } as const) : {};
     if (!this.isStalled) return busy;
+    // A member times a write of `bytes` on its own disk, and excuses the stall unless its own write is much
+    // faster. An unheard leader omits `storing`, so its stall cannot be excused.
     const storing = { ms: this.storingMs, bytes: Math.min(this.parts.log.pendingBytes, SLICE_BYTES_MAX) };
     return this.isUnheard ? { stalled: true } : { stalled: true, storing, ...busy };
   }
@@ -92,6 +94,7 @@ export class StallWatch {
     this.heardUntil = this.parts.members.majorityHeardAt(now) + this.timeoutMs;
     this.needsAnswers = askAheadMs > 0 && now >= this.heardUntil - askAheadMs;
     const wasUnheard = this.isUnheard;
+    // The grace only postpones becoming unheard. A leader that is already unheard stays so when it gets busy.
     const graceMs = this.isBusy && !wasUnheard ? busyGraceMs(this.timeoutMs) : 0;
     this.isUnheard = now >= this.heardUntil + graceMs;
     if (this.isUnheard && !wasUnheard) out.push(trace('warn', 'leader.unheard', {}));

@@ -1,10 +1,17 @@
 /**
- * Parses the body of an append into units, according to its framing (request-head.ts). A unit is appended
- * whole or not at all.
+ * Parses the body of an append into units. A unit is appended whole or not at all. The request's *framing*
+ * (request-head.ts) says how the body divides:
+ *
+ * - `single`: a JSON body is one entry.
+ * - `bulk`: all lines of an NDJSON body are one unit.
+ * - `separate` (`atomic=false`): each line is a unit of one entry.
+ * - `lines` (`atomic=lines`): each line is a unit, either one entry or a bulk append in its field `entries`.
  *
  * If a function here returns a problem, the whole request is refused. If each line is a unit of its own, an
  * invalid line is refused alone and recorded in `Units`. In a fail-stop request (order-header.ts), all later
  * lines are then refused too.
+ *
+ * A `Sliced` function is a generator that yields wherever the event loop may take a turn.
  */
 import { parseJsonBody } from '#http/body/json';
 import { tooLarge } from '#http/body/raw';
@@ -35,8 +42,9 @@ const OVERLAPPING_FAIL_STOP: RequestFault = {
 };
 
 /**
- * The problem for a line that holds too large a bulk append. The core would need several steps to decide on
- * that unit, and the next line would overtake it.
+ * The problem for a line that holds too large a bulk append. One step of the core handles one *slice*, a
+ * limited number and length of messages. A larger unit would need several steps, and the next line would
+ * overtake it.
  */
 const LINE_TOO_LARGE: Problem = {
   kind: PROBLEM_KINDS.tooLarge,
@@ -70,8 +78,10 @@ export function* unitsOfNdjson(body: Buffer, requestHead: RequestHead, limits: L
   // be reported as faulty.
   if (requestHead.framing === 'lines') return invalidRequest(faults);
   const parsed = yield* parseBulkBody(body, messageBytesMax);
+  // `countedBytes` leaves out the line that stores a consumer's position, which is exempt from the limit.
   const isOversized = countedBytes(body, parsed) > bodyBytesMax;
-  // An import may be oversized, as long as its content without the export's additions fits (body-size.ts).
+  // An export adds ids and conditions to the lines, so it is larger than the request that stored them. An
+  // import may therefore be oversized, as long as it fits without these additions (body-size.ts).
   if (isOversized && !requestHead.isImport) return tooLarge(bodyBytesMax);
   const bulk = orProblem(parsed, faults, messageBytesMax);
   if ('kind' in bulk) return bulk;
@@ -89,6 +99,8 @@ function* unitsOfLines(
 ): Sliced<Units | Problem> {
   if (requestHead.order?.isFailStop === true && requestHead.order.after > 0)
     return invalidRequest([OVERLAPPING_FAIL_STOP]);
+  // Only an import gets here with an oversized body. That is allowed for a single line with `atomic=false`,
+  // whereas several appends can be split over several requests.
   if (body.length > bodyBytesMax && (requestHead.framing === 'lines' || hasSeveralLines(body)))
     return tooLarge(bodyBytesMax);
   const units = new Units(requestHead, messageBytesMax);
@@ -138,6 +150,7 @@ class UnitLines {
     const { entries: values } = line;
     if (!Array.isArray(values)) return units.refuse(invalid('must be an array', 'entries'));
     uncounted.entries += Math.max(0, values.length - 1);
+    // The entry that stores a consumer's position does not count towards this limit.
     const entriesMax = UNIT_LINE_ENTRIES_MAX + (values.some(namesPosition) ? 1 : 0);
     if (values.length > entriesMax) return units.refuse(LINE_TOO_LARGE);
     const faults = paramFaults(line);

@@ -77,6 +77,7 @@ export async function backlogOf(reader: LogReader, window: ReadWindow, measured:
   const declaredInput = facts.input ?? previous?.input ?? null;
   const input = stream === null ? declaredInput : { ...declaredInput, stream };
   const isUnchanged = previous?.position === position && isSameInput(previous.input, input);
+  // If the last measurement has read past the end of this window, its count may include entries outside it.
   const canContinue = isUnchanged && previous.next <= window.end + 1;
   if (canContinue) return withCounts({ ...previous, seq, isRetired }, reader, window);
   const next = skipOwnEntry(position === null ? window.first : position + 1, seq);
@@ -140,8 +141,10 @@ async function factsOf(
   { first }: ReadWindow,
 ): Promise<Pick<Backlog, 'input' | 'isRetired'>> {
   const stored = reader.consumers.factsOf(stream, seq);
+  // The consumer's stream has no entry.
   if (seq === 0) return stored;
   let records = await reader.readAt([seq], 1);
+  // If the stream's last entry is retained but stores no position, the stream is searched backwards.
   if (records[0]?.position === undefined && seq >= first)
     records = await readScan(reader, { stream, from: first, to: seq, limit: SEARCHED_MAX, order: 'desc' }, CHUNK_BYTES);
   const entries = records.map(({ bytes }) => entryWithoutHeadersOf(bytes));
@@ -173,6 +176,8 @@ function withCounts(
   const { stream, prefix, types } = backlog.input ?? {};
   const isUnfiltered = prefix === undefined && types === undefined;
   return reader.lookUp(() => {
+    // `lastTrimmedInput` is the highest trimmed seq that may have been input for any consumer. The trimmed
+    // entries above it were bookkeeping, so no consumer has missed them.
     const { first, lastInput: lastTrimmedInput } = reader.position();
     const window = { first, end: Math.max(end, first - 1) };
     const mayHaveLostInputFrom = (from: number): boolean =>

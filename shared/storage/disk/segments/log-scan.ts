@@ -5,6 +5,9 @@
  * The open, the survey before a repair and `rlog inspect` all use this scan, so that they agree. It builds
  * the log's outline as it goes. Only control records are parsed for that, because an entry's frame header has
  * all that the outline needs.
+ *
+ * A *frame* is a record with its header. A field named `running` is the CRC-32 of all records up to that
+ * point.
  */
 import { join } from 'node:path';
 import type { LogOutline } from '#protocol/log/outline';
@@ -180,8 +183,9 @@ export class LogScan {
     const visit = (frame: Frame): boolean => this.takeFrame(frame, segment);
     const report = (at: number) => onChunk({ records: outline.lastIndex, bytes: bytesBefore + at, bytesTotal });
     let end = await scanFile(file, segment.endPosition, size, visit, report);
-    // A frame that seems to reach past the end of the file (`short`) may be a hole too. Its header may come
-    // from a sector that the disk has written to the wrong place.
+    // The scan has stopped at a damaged frame (`bad`), or at one that seems to reach past the end of the file
+    // (`short`). The latter may be a hole too: its header may come from a sector that the disk has written to
+    // the wrong place.
     while (end.stop === 'bad' || end.stop === 'short') {
       const hole = await this.skipHole(file, end, await this.endOf(segment, size, nextName));
       if (hole === null) break;
@@ -229,12 +233,15 @@ export class LogScan {
    */
   private async skipHole(file: OpenFile, before: ScanPosition, end: SegmentEnd): Promise<DamagedRange | null> {
     const { outline, commit, controls } = this.params;
+    // Only committed records can form a hole. The outline also needs the control records inside the hole,
+    // which `bridgeHole` takes from their saved copies.
     if (controls === undefined || before.index >= commit) return null;
     const isHere = (each: DamagedRange): boolean => each.before.index === before.index;
     if (!this.ranges.some(isHere)) this.ranges = await findDamagedRanges(file, before, end);
     const range = this.ranges.find(isHere);
     if (range === undefined || !isHole(range, { commit, otherHoles: this.holes.length })) return null;
     const { after, header } = range;
+    // `header` is the first intact frame header after the damage, or null if the damage reaches `end`.
     const seq = header === null ? end.seq : seqAtHoleEnd(after.index, header);
     if (!bridgeHole(outline, { index: after.index, seq }, controls)) {
       outline.truncateAfter(before.index);
@@ -269,8 +276,9 @@ export class LogScan {
   private async isUnfinished(file: OpenFile, end: ScanEnd, size: number): Promise<boolean> {
     const { synced, commit } = this.params;
     const bytes = await unlessDamaged(readRange(file, end.offset, size - end.offset, 'strict'));
-    // A read error may have ended the scan. It either persists (null), or was transient and the frame now
-    // reads intact. In both cases the bytes may be records, so they must not be truncated.
+    // A read error may have ended the scan. If the error persists, `bytes` is null. If it was transient, the
+    // frame now reads intact, and `scanBuffer` stops after it with `enough`. In both cases the bytes may be
+    // records, so they must not be truncated.
     if (bytes === null || scanBuffer(bytes, end, () => false).stop === 'enough') return false;
     const verdict = judgeTail({ bytes, offset: end.offset, index: end.index + 1, syncedIndex: synced.index });
     if (verdict === 'damaged' || (verdict === 'torn' && end.index < commit)) return false;

@@ -25,6 +25,7 @@ const IDLE_MS = 60_000;
 
 interface SnapshotParts extends StoreParts {
   readonly pieceBytes: number | undefined;
+  /** Returns the index up to which postings may be flushed to runs. */
   readonly flushableIndex: () => number;
   readonly checksumAt: (index: number) => Promise<number>;
   readonly isClosing: () => boolean;
@@ -57,6 +58,7 @@ export class Snapshots {
     const { files, outline, log, indexes, pieceBytes = PIECE_BYTES } = this.parts;
     const isTrimmed = baseIndex <= Math.max(log.base.index, trimmedIndexOf(outline, files.hardState));
     if (baseIndex === 0 || baseIndex < log.base.index || !isTrimmed) return null;
+    // A *loss* means that damage has destroyed postings of trimmed entries, which the snapshot would lack.
     const [loss] = indexes.losses;
     if (loss !== undefined) throw indexes.lossFault(loss);
     const measuring = this.outgoing.get(baseIndex) ?? this.measure(baseIndex);
@@ -103,7 +105,8 @@ export class Snapshots {
 
   /**
    * Stores the piece if it is the next one and intact, and resolves with the offset to request next. The
-   * first piece of a different snapshot starts a new transfer.
+   * first piece of a different snapshot starts a new transfer. The result's `outline` is null until the
+   * snapshot is complete and verified.
    */
   async take({ baseIndex, offset, size, crc, bytes }: SnapshotPiece): Promise<SnapshotProgress> {
     const isNew = offset === 0 && (this.transfer?.baseIndex !== baseIndex || this.transfer.size !== size);
@@ -146,8 +149,11 @@ export class Snapshots {
    */
   private async measure(index: number): Promise<OutgoingSnapshot | null> {
     const { outline, log, indexes, flushableIndex, checksumAt, isClosing } = this.parts;
+    // The snapshot is generated from the runs, so its postings must be flushed first. Those up to the base
+    // were flushed before their records were dropped.
     if (index > log.base.index) await indexes.flushTo(index, flushableIndex);
-    // After a later trim, a merge may have removed the postings that were the streams' newest at this base.
+    // The snapshot needs each stream's newest posting as of `index`. Merges keep only the newest posting up
+    // to `compactTo`. Once a later trim has moved that past `index`, the needed postings may be gone.
     const isOutdated = (): boolean => log.base.index > index || indexes.streams.compactTo > index || isClosing();
     if (isOutdated()) return null;
     const base = baseAt({ index, running: await checksumAt(index) }, outline, indexes.ids.salt);

@@ -138,6 +138,9 @@ export class ScatteredReader {
       recordBytes += length / (lastIndex - scanPosition.index);
       if (touches) extend(piece, scanPosition, end);
       else {
+        // A lease keeps a segment's file open. To bound the descriptors, only the first record may open a
+        // file outside the cache of open files. For later records, `leaseKept` returns null if the cache has
+        // no room.
         const lease = isFirstRecord ? files.lease(segment) : files.leaseKept(segment);
         if (lease === null) return;
         // The file may still be null here. `read` waits for it and fills it in.
