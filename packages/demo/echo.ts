@@ -26,6 +26,8 @@ const END_WITH_PARENT = join(__dirname, '../launcher/broker/leash/end-with-paren
 
 /** Runs the step. Rejects with an `Error` that says what went wrong, or because the signal has aborted. */
 export async function playEcho(screen: Screen, signal: AbortSignal): Promise<void> {
+  // `END_WITH_PARENT` stops the server when the IPC channel closes, so the server cannot outlive a killed
+  // demo.
   const server = spawn(process.execPath, ['--require', END_WITH_PARENT, SERVER], {
     env: { HTTP_PORT: '0' },
     stdio: ['ignore', 'pipe', 'inherit', 'ipc'],

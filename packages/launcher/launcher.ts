@@ -91,6 +91,7 @@ export class Launcher {
     const wasLockAbandoned = this.lock.takenFrom !== null;
     if (wasLockAbandoned) {
       say('  the previous launcher was killed: waiting for its nodes to exit');
+      // A node that was left paused cannot notice that its launcher is gone, and would never exit.
       resumeLeftovers(dataDir);
     }
     await this.afterLeftovers(() => this.requirePorts());
@@ -103,6 +104,7 @@ export class Launcher {
     const amqpUrl = await this.reserveLog(broker);
     // The broker took seconds to start, so another process may have taken a port since the first check.
     await this.requirePorts();
+    // `isGone` means that the data folder remembers a log id, but no node's folder holds a store any more.
     const keptLog = usesKeptId ? await prepareLog(dataDir, folders) : { id: null, isGone: false };
     const control = await Control.open(dataDir, () => this.nodes);
     this.control = control;

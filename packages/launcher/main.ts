@@ -27,6 +27,7 @@ endWithNpm();
 void runProcess(start, host);
 
 async function start(): Promise<RunningService | null> {
+  // By default, the nodes of a local cluster log each step of replication.
   const environment = { ...process.env, LOG_REPLICATION: process.env.LOG_REPLICATION || 'true' };
   const args = await withSavedSecondaries(withNpmOptions(process.argv.slice(2), environment));
   const settings = readLauncherSettings(args, environment);

@@ -60,6 +60,8 @@ export function createParts(context: Context) {
   const { retention: bounds } = settings;
   const stream = createStream(core, context);
   const trim = async (before: number, options?: TrimOptions): Promise<Trim> => {
+    // The trim records the last removed entry that is not bookkeeping. A consumer that has missed only
+    // bookkeeping can then continue.
     const lastInput = await lastInputBelow(before, view, store);
     return operators.trim(before, stream?.published, { ...options, lastInput });
   };
@@ -85,6 +87,8 @@ function createCore(context: Context, late: Late) {
       : new RecordedMachine(coreSettings(settings, store), start, history);
   const { view } = machine;
   const reader = createReader(view, context);
+  // A lease tells a standby consumer that another instance is alive. Leases are kept in memory, and end with
+  // the leadership.
   const leases = new LeadershipLeases(view);
   reader.watch(() => leases.follow());
   const dispatch = (event: MasterEvent) => late().driver.dispatch(event);
@@ -124,6 +128,8 @@ function createRequests({ view, lookups, dispatch, tracing, timestampNow }: Core
 
 function createBroker({ view, dispatch, tracing, clocks }: Core, context: Context, late: Late) {
   const { settings, logger } = context;
+  // A node whose release is too old sends messages that count as malformed. Such a node is listed in
+  // `/health` until its first valid message.
   const outdated = new OutdatedNodes(logger);
   const broker = new MasterBroker(
     {
@@ -189,6 +195,8 @@ function commonBrokerOptions({ settings, logger, fail }: Context) {
 function createReader(view: MasterView, { store, restart }: Context): StoreReader {
   const position = () => {
     const { firstVisible: first, lastInput, head, commit, epoch, outline, phaseName } = view;
+    // `head` is the end of this node's own log. `logHead` is the end of the leader's log, which a master
+    // knows only while it leads.
     const logHead = phaseName === 'leader' ? head : null;
     return { first, lastInput, head, commit, epoch: epoch.epoch, log: outline.identity, logHead };
   };
@@ -199,6 +207,8 @@ function createReader(view: MasterView, { store, restart }: Context): StoreReade
   };
   const staleness = (): Staleness | null => {
     if (view.phaseName !== 'leader') return 'no-master';
+    // A promotable leader may have been replaced without knowing it, if it cannot send (`isCutOff`) or has
+    // heard no majority for an election timeout (`isUnheard`).
     return view.quorum.ok && !view.isCutOff && !view.isUnheard ? null : 'no-quorum';
   };
   return new StoreReader(store, view.outline, position, restart, foreign, staleness);
@@ -211,6 +221,8 @@ function createQueueWatch(view: MasterView, { settings, logger }: Context): Queu
   const topology = topologyOf(settings.logName);
   return new QueueWatch({
     managementUrl,
+    // This URL supplies the credentials if MANAGEMENT_URL names no user. It is a getter, because the file
+    // with the URLs may change while the node runs.
     get amqpUrl(): string {
       return (urlsFile?.current() ?? urls)[0] ?? '';
     },
@@ -227,8 +239,10 @@ function createQueueWatch(view: MasterView, { settings, logger }: Context): Queu
 
 /**
  * Derives the core's settings, above all whether this node may bootstrap a log. A standby never may, and
- * neither may a node whose LOG_ID names a log. A permission in the data folder (`rlog begin`) has the effect
- * of LOG_ID=new, but only for one bootstrap.
+ * neither may a node whose LOG_ID names a log. Any other node uses the mode `auto`, unless an operator has
+ * asked for a new log with LOG_ID=new. core/election/bootstrap.ts lists the evidence that each mode needs.
+ *
+ * A permission in the data folder (`rlog begin`) has the effect of LOG_ID=new, but only for one bootstrap.
  */
 function coreSettings(settings: MasterSettings, store: LogStore): CoreSettings {
   const logId = namedLogId(settings);

@@ -69,7 +69,8 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
 
   /**
    * Returns null if no SDK is registered and the logger is not at debug level. That is checked only here, so
-   * a later change has no effect.
+   * a later change has no effect. Without an SDK, the instance still follows the requests, so that log lines
+   * can name them.
    */
   static create(view: MasterTracingOptions['view'], logger: Logger, exchange: string): MasterTracing | null {
     const tracer = registeredTracer();
@@ -95,6 +96,8 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
 
   observe(event: MasterEvent, effects: readonly MasterEffect[]): void {
     const { lastSeq } = this.options.view;
+    // An append enters the log either in the step of its `append` event, or in a later step. In the second
+    // case the core has paused the append, and a `loaded` event with the same request number resumes it.
     const open = event.type === 'append' || event.type === 'loaded' ? this.appends.get(event.request) : undefined;
     if (event.type === 'append' && open !== undefined) open.requestId = event.requestId;
     if (event.type === 'append' && lastSeq > this.lastSeq) this.noteAppended(event, lastSeq);

@@ -73,6 +73,8 @@ export async function attempted<Output>(
         if (isLast) throw error;
         const mayPark = park !== undefined && !isStopping();
         if (mayPark && (isDivisible || attempt === attempts)) {
+          // The warning is delayed, because one of the halves will probably fail too and name the entry more
+          // precisely.
           if (isDivisible) warnings.defer({ entries, error, sequel: 'halved the batch for a retry' });
           return { toPark: error };
         }

@@ -1,10 +1,14 @@
 /**
  * Runs a consumer's handler on a batch, with its retries, and commits the output together with the position.
  *
- * If the log refuses the output as invalid or too large, the batch is halved until the entry or atomic append
- * at fault is found. With `retry.park`, a batch is also halved if the handler throws or the output conflicts.
- * The input at fault is then *parked*: what `park` returns is committed in place of its output, and the
- * consumer continues.
+ * A batch consists of *steps*. Each step holds one input entry or the input of one atomic append, and is
+ * never divided. The *run* (consumer-run.ts) forms the batches, and acts on the outcome that `handle`
+ * returns.
+ *
+ * If the log refuses the output as invalid or too large, the batch is halved until the step at fault is
+ * found. With `retry.park`, a batch is also halved if the handler throws or the output conflicts. The input
+ * at fault is then *parked*: what `park` returns is committed in place of its output, and the consumer
+ * continues.
  */
 import type { Entry } from '../answers';
 import { randomName } from '../append/appender';
@@ -72,6 +76,10 @@ export interface RetryOptions<Read = Entry, Line = NewEntry> {
 export interface HandlingOptions extends RunOptions {
   readonly name: string;
   readonly handler: Handler;
+  /**
+   * How often a commit is tried if it meets version conflicts. `retry.attempts` is a separate limit, for a
+   * handler that fails.
+   */
   readonly attempts?: number | undefined;
   readonly concurrency?: number | undefined;
   readonly retry?: RetryOptions | undefined;
@@ -135,13 +143,19 @@ export class Handling {
     whenAborted(failed, () => this.calls?.abort(failed.reason));
   }
 
+  /** Resolves when the concurrent handler calls that are still running have returned. */
   async settle(): Promise<void> {
     await this.calls?.settle();
   }
 
   /**
-   * Runs the handler on a batch and commits the output. If there is no usable output, it asks the run to
-   * halve the batch. A batch that cannot be divided is parked, or ends the consumer if there is no `park`.
+   * Runs the handler on a batch and commits the output. A batch that cannot be divided and has no usable
+   * output is parked, or ends the consumer if there is no `park`. The outcomes are:
+   *
+   * - `saved`: the output and the position are committed.
+   * - `unsaved`: there was no output, so the run has yet to store the position with `save`.
+   * - `halve`: there was no usable output, and the run must pass the batch again in two halves.
+   * - `abandoned`: the batch was not handled, because the consumer is closing.
    */
   async handle(batch: Batch): Promise<Handled> {
     const { entries, isDivisible, last } = batch;
@@ -171,6 +185,7 @@ export class Handling {
     });
   }
 
+  /** Stores the position after `step`, without any output. */
   async save(step: Step): Promise<void> {
     await this.commit(step, async () => [], this.options.attempts ?? ATTEMPTS);
   }
@@ -192,6 +207,8 @@ export class Handling {
       failed.throwIfAborted();
       // A string is the batch's outcome, such as `unsaved`, and means that there are no lines to commit.
       if (typeof output === 'string') return output;
+      // An output may claim a new stream with `expectedVersion: 0`. If the handler repeats that claim after
+      // its reads show the conflicting entry, no further attempt can succeed.
       const repeatedConflict = ownConflicts.repeatedBy(output);
       if (repeatedConflict !== null) throw new Unfit(repeatedConflict);
       const conflict = await this.checkpoint.commit(output, step, failed).catch((error: unknown) => {
@@ -317,7 +334,11 @@ function contentOf(lines: readonly Partial<NewEntry>[]): string {
   );
 }
 
-/** Returns whether a commit has failed because the handler's output is invalid or too large. */
+/**
+ * Returns whether a commit has failed because the handler's output is invalid or too large. A refusal with
+ * the detail `WITHOUT_CHECKS` does not count. It means that the master's release is too old for check lines,
+ * which is no fault of the output.
+ */
 function isAboutOutput(error: unknown): boolean {
   if (!(error instanceof RefusedError)) return error instanceof TypeError;
   return error.status === 413 || (error.kind === 'invalid-request' && error.problem.detail !== WITHOUT_CHECKS);

@@ -4,7 +4,19 @@
  * the machine, and performs the machine's effects on the simulated disk and broker.
  *
  * The *role's connection* holds the lock and publishes the batches. A promotable master also has a control
- * connection (control-session.ts).
+ * connection (control-session.ts). For a master with a fixed role, `control` is null.
+ *
+ * The code uses these parts of the simulation:
+ *
+ * - `connection.up(run)` sends to the broker, and calls `run` on arrival there. `connection.down(run)` sends
+ *   from the broker to this node. A *severed* connection delivers nothing, even if neither end has noticed
+ *   yet.
+ * - `isUp` is not a direction: it means that this process has taken the lock, and has not noticed any loss of
+ *   it. `control.up` is the control connection, or null while its session is down.
+ * - `enter(run)` calls `run` in this process. The call waits while the process is frozen, and is dropped if
+ *   the process has ended.
+ * - `broker.knowsLog` means that the entries exchange exists, and `broker.hasControl` that the control
+ *   exchange does.
  */
 
 import type { ForcePlan } from '#master/core/election/force';
@@ -46,6 +58,7 @@ interface MasterHost extends ProcessHost {
 interface AppendRequest {
   readonly entries: readonly NewEntry[];
   readonly writeConcern: WriteConcern;
+  /** If true, each entry is an append of its own, and the core may take only the leading entries. */
   readonly separate?: boolean;
   readonly expectedSeq?: number | null;
 }

@@ -46,7 +46,8 @@ export class Writer {
       const target = stream === undefined ? 'without a stream' : `to the stream "${stream}"`;
       return refusalOf(this.denied(`append ${target}`), entry);
     }
-    // A log of format 2 cannot store headers, so the entry gets no writer.
+    // A log of format 2 cannot store headers. So an entry that is *plain*, which means that it fits that
+    // format, gets no writer there.
     if (isPlainContent(entry) && this.reader.outline.format === 2) return entry;
     const headers = this.withWriter(entry.headers);
     // The writer counts against the limits on headers, because the secondaries check those limits on the
@@ -63,6 +64,7 @@ export class Writer {
   *admitUnit({ entries, checks = [] }: Unit): Sliced<NewEntry[] | Problem> {
     const denied = checks.find(({ stream }) => !covers(this.grant.read, stream));
     const refuse = (problem: Problem): Problem => {
+      // If any entry has an id, an earlier attempt may have stored the whole append (see `refusalOf`).
       const entryWithId = entries.find(({ id }) => id !== null);
       return refusalOf(problem, entryWithId);
     };

@@ -1,7 +1,8 @@
 /**
- * Lends an open store to one role. When the role calls `close`, the underlying store may stay open for the
- * next role. That saves the syncs of a close and an open, and keeps the caches. The former role is fenced as
- * if by a close: its writes have ended, and each later operation is rejected with `closed`.
+ * Lends an open store to one role, master or secondary, of a node that can change between the two. When the
+ * role calls `close`, the underlying store may stay open for the next role. That saves the syncs of a close
+ * and an open, and keeps the caches. The former role is fenced as if by a close: its writes have ended, and
+ * each later operation is rejected with `closed`.
  *
  * On a slow disk, the next role does not wait for a commit index that is being saved. It starts from the
  * older commit index, as it would after a crash. The store saves the new role's hard state after that pending
@@ -127,11 +128,14 @@ export class StoreLease {
     const { lent, isWanted } = this;
     if (!isWanted() || this.isReplaced || this.longOperations > 0) return;
     await Promise.allSettled([...this.writes, Promise.race([this.commitSave, delay(COMMIT_WAIT_MS)])]);
+    // The next role needs what a real open would give it: the log's current outline, and the last record's
+    // place in its atomic append (`part`). The outline lacks that place, so the record is read.
     const opened = new LogOutline();
     opened.restore(lent.facts);
     const { lastIndex: to } = opened;
     const reading = to > lent.baseIndex ? lent.read(to, { ...ONE_RECORD, to }) : Promise.resolve([]);
     const last = await reading.catch(() => null);
+    // The next role takes every record of the outline to be durable, as it would be after an open.
     if (last === null || lent.failure !== null || lent.durableIndex !== to || !isWanted()) return;
     this.next = new StoreLease(lent, isWanted, { opened, openedPart: last[0]?.part });
   }

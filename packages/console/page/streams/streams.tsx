@@ -18,8 +18,8 @@ export function Streams({ view }: { readonly view: ClusterView }) {
   const node = nodeToRead(view);
   const { query } = route.value;
   const prefix = query.get('prefix') || undefined;
-  // After the user has pressed "Older", the URL holds the list's `StreamsCursor`. Its field `holds` is a
-  // resume token.
+  // After the user has pressed "Older", the URL holds the list's cursor. All pages describe the log as of the
+  // seq `at`, whose resume token is `holds`. The scan continues backwards from the seq `from`.
   const holds = query.get('holds');
   const start = holds === null ? undefined : { at: Number(query.get('at')), holds, from: Number(query.get('from')) };
   const consumers = useRef<HTMLDivElement>(null);

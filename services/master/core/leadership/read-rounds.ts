@@ -13,10 +13,12 @@
  * while a round is under way share the next round.
  *
  * A final answer that writes no record, such as a version conflict, counts as a read too. Recent heartbeats
- * cannot replace its round, because a paused master finds old heartbeats in its socket when it resumes.
+ * cannot replace its round, because a paused master finds old heartbeats in its socket when it resumes. Each
+ * read holds its prepared response in `result`: an `answer` effect for an append, or else a `reply` effect.
  *
- * A master with an in-memory store also uses a round after it has taken the lock again. The round shows that
- * no other master was elected in between (members/readmission.ts).
+ * A master with a fixed role and an in-memory store also uses a round after it has taken the lock again. The
+ * round shows that no other master was elected in between. Until then, the master must not give restarted
+ * members their votes back (members/readmission.ts).
  */
 import type { Voter } from '#protocol/record';
 import type { MasterEffect, Read } from '../events';
@@ -34,9 +36,9 @@ export class ReadRounds {
   /** The waiting reads, oldest first, which is also the order of their rounds. */
   private waiting: WaitingRead[] = [];
   /**
-   * The request numbers of the *ordered* reads, which answer a producer's ordered appends. Such a read does
-   * not time out before its client does, because the retry could be appended behind the producer's later
-   * appends.
+   * The request numbers of the *ordered* reads. Such a read holds the conflict or other unmet condition of an
+   * append whose producer needs its requests kept in order (`Rlog-Order`). It does not time out before its
+   * client does. The producer would retry after a refusal, and the retry could land behind its later appends.
    */
   private readonly ordered = new Set<number>();
   /**
@@ -117,7 +119,10 @@ export class ReadRounds {
     this.answers.set(node, { store, round });
   }
 
-  /** Returns whether the voter has answered this round or a later one. */
+  /**
+   * Returns whether the voter has answered this round or a later one. A node that has answered with another
+   * store id is a different voter, so its answer does not count.
+   */
   hasAnswered({ node, store }: Voter, round: number): boolean {
     const answer = this.answers.get(node);
     return answer !== undefined && answer.store === store && answer.round >= round;
@@ -133,7 +138,10 @@ export class ReadRounds {
     }
   }
 
-  /** Refuses the reads that began before `time`, except ordered ones. */
+  /**
+   * Refuses the reads that began before `time`, except ordered ones. The refusal of an append includes the
+   * read's `fate`, which tells the client whether an earlier attempt may have stored the entries.
+   */
   refuseBefore(time: number, refusal: () => Refused, out: MasterEffect[]): void {
     const oldest = this.waiting[0];
     if (oldest === undefined || oldest.since >= time) return;
@@ -149,6 +157,7 @@ export class ReadRounds {
   /** Refuses all waiting reads, because the leadership ends. */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
     const detail = 'This master stepped down before its answer was confirmed. Retry at the next master.';
+    // A leadership that has ended knows no quorum, so these numbers are placeholders.
     const situation = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
     this.ordered.clear();
     this.refuseBefore(Number.POSITIVE_INFINITY, () => refused(problem, detail, situation), out);

@@ -6,8 +6,10 @@
  *
  *     agreeing ──`becomeDiffering`──▶ searching (divergence-search.ts) ──▶ found
  *
- * From then on the node appends nothing. It searches for the first record that differs, and reports its seq.
- * The machine never returns to `agreeing`: the remedy is a restart with a repaired or empty store.
+ * From then on the node appends nothing. It finds the first record that differs by a binary search, and
+ * reports its seq. Each step compares this node's running checksum at one index (*ours*) with the master's
+ * (*theirs*). The machine never returns to `agreeing`: the remedy is a restart with a repaired or empty
+ * store.
  */
 import type { OutlineView } from '#protocol/log/outline';
 import type { ReplicaLog } from '#protocol/log/replica-log';
@@ -101,6 +103,7 @@ export class Integrity {
   private proceed(now: number, out: SecondaryEffect[]): void {
     if (this.search === null) return;
     const { outline, log, following, node } = this.parts;
+    // This node has dropped the records up to its base, so the search must skip them.
     this.search.recordUnknown(log.baseIndex);
     const { asking: index, found } = this.search;
     if (found !== null && !this.isReported) {
@@ -111,6 +114,8 @@ export class Integrity {
     if (index === null) return;
     this.nextRetryAt = now + this.retryMs;
     if (this.search.needsOurs) out.push({ do: 'lookUpChecksum', index });
+    // The master's answer to a fetch carries the checksum before the first requested record. So the fetch
+    // begins at `index + 1`. It is sent with `to: null`, which addresses the master.
     const range = {
       from: index + 1,
       lastEpoch: outline.epochAt(index) ?? 0,

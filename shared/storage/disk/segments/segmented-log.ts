@@ -163,6 +163,8 @@ export class SegmentedLog {
     if (index >= this.lastIndex) return;
     if (index < this.base.index) throw new TrimmedError(index, this.base.index);
     const what = `the log could not be truncated after record ${index}`;
+    // `kept` becomes the last segment. If a segment begins right after `index`, that segment is kept and
+    // emptied (step 3 above). `positionBefore` then returns its start.
     const kept = this.segments.filter(({ firstIndex }) => firstIndex <= index + 1).at(-1) as Segment;
     const position =
       index < kept.firstIndex ? kept.positionBefore(index) : await this.reader.positionAfter(kept, index);
@@ -291,8 +293,9 @@ export class SegmentedLog {
   }
 
   /**
-   * Replaces the segment's file by a copy of the file that this process has open. Only the writer may call
-   * this.
+   * Replaces the segment's file by a copy of the file that this process has open. That restores a file that
+   * was deleted or damaged on the disk, or lets the log continue on a copy of a file with an unreadable
+   * sector (rewrite.ts). Only the writer may call this.
    */
   async rewrite(segment: Segment, how: Pick<Rewrite, 'temporary' | 'keepIn'>): Promise<void> {
     const rewrite = { ...how, name: segment.name, size: segment.end, header: segment.headerFor(this.options.storeId) };
@@ -312,8 +315,9 @@ export class SegmentedLog {
   }
 
   /**
-   * Moves the piece into a new segment (see `splitSegment`). Rejects with a `StorageError`; after `full` the
-   * log is unchanged.
+   * Moves the *piece*, the records of `piece.segment` after the position `piece.at`, into a new segment. A
+   * drop can then end at that position, although it deletes only whole files (see `splitSegment`). Rejects
+   * with a `StorageError`; after `full` the log is unchanged.
    *
    * @param onMoved called when the records have moved to the new file, so that reads under way can start
    * again
@@ -463,6 +467,10 @@ export class SegmentedLog {
   /**
    * Handles a failed write, and resolves with the error to throw. After a full disk or an unreadable sector,
    * it truncates whatever part of the group has reached the file. Any other failure is fatal.
+   *
+   * `Unreadable` means that the write was refused, because it would have destroyed bytes that may become
+   * readable again. That error is passed on unchanged, so that the store can continue on a copy of the file
+   * (io/bad-sectors.ts).
    */
   private async undoWrite(file: OpenFile, segment: Segment, cause: unknown): Promise<Error> {
     if (!isOutOfResources(cause) && !(cause instanceof Unreadable))

@@ -1,7 +1,8 @@
 /**
  * Decides how much of a set-aside folder exists elsewhere, so that keeper.ts never frees the only copy of a
  * committed record. The folder's records come from the *former log*: the store's log as it was before the
- * repair.
+ * repair. In a `FormerLog`, `log` is that log's identity, or null if it is unknown. `lastIndex` and `epoch`
+ * describe its last record, and `commit` is the index up to which it was known to be committed.
  *
  * The decision rests on Raft's log matching: if two logs of one identity have a record of the same epoch at
  * an index, they are equal up to that index. A force starts another identity, so the records after a force
@@ -31,7 +32,8 @@ export function statusOf(former: FormerLog, own: OwnLog): SetAsideStatus {
   const branch = committedBranch(former, own);
   if (branch === null) return 'missing';
   if (branch.epochAt(former.lastIndex) === former.epoch) return 'held';
-  // A committed record of a later epoch means that the log has continued without the folder's other records.
+  // The store does not have the folder's last record among its committed records. The log has continued
+  // without that record if it has committed a record of a later epoch, or another record at the same index.
   const hasLaterEpoch = branch.lastEpoch > former.epoch && branch.lastIndex >= former.commit;
   return hasLaterEpoch || branch.lastIndex >= former.lastIndex ? 'superseded' : 'missing';
 }
@@ -39,6 +41,9 @@ export function statusOf(former: FormerLog, own: OwnLog): SetAsideStatus {
 /**
  * Returns the seq up to which the folder's entries are not needed: the store or the peer has each of them, or
  * the log has continued without it.
+ *
+ * @param peer the end of the log from which this node catches up. It counts only if that log has the former
+ * log's identity, and does not end in an older epoch.
  */
 export function copiedSeqOf(former: FormerLog, own: OwnLog, peer: PeerLog | null): number {
   const isPeerCurrent = peer !== null && peer.log === former.log && peer.epoch >= former.epoch;
@@ -67,6 +72,8 @@ function committedBranch({ log }: Pick<FormerLog, 'log'>, { outline, commit }: O
   const facts = outline.factsUpTo(Math.min(commit, outline.lastIndex));
   const branch = new LogOutline();
   branch.restore(facts);
+  // Each force has extended the identity. The forces are undone, newest first, until the identity is that of
+  // the former log.
   for (const { index, control } of facts.controls.toReversed())
     if (control.forced === true && branch.identity !== log) branch.truncateAfter(index - 1);
   return log !== null && branch.identity === log ? branch : null;
