@@ -2,6 +2,9 @@
  * Sends one `POST /messages` for the appender (appender.ts), and hands each append its part of the response.
  * The request carries either several appends as NDJSON lines, or one bulk append as its whole body.
  *
+ * The response to NDJSON lines has one line for each of them, in the same order. An append has one line,
+ * except that a call of `appendEach` has a line for each entry and may span several requests.
+ *
  * If the request stays silent, the client hedges (transport/hedge.ts): it sends a *copy* while the *original*
  * stays open. This file decides whether the copy may store entries, and when its answer wins.
  */
@@ -34,7 +37,10 @@ export type OrderHeaders = Readonly<Record<string, string>>;
 
 /** The parts of the appender that a request uses. */
 export interface Producer {
-  /** The headers `Rlog-Order` and `Rlog-Holds`. */
+  /**
+   * The headers `Rlog-Order`, which names the request's number and its predecessor, and `Rlog-Holds`, which
+   * lists the resume tokens of entries that the log must hold.
+   */
   readonly order: OrderHeaders;
   /** Receives the outcome of each append, in order. */
   readonly tell: (append: PendingAppend, outcome: Outcome) => void;
@@ -92,6 +98,7 @@ export class AppendRequest {
   /** Whether a smaller request could carry the appends that have no answer. */
   get canShrink(): boolean {
     const unanswered = this.appends.length - this.answered;
+    // A single bulk append is shorter in the form `true`, which does not wrap its entries in one line.
     return unanswered > 1 || this.first.lineCount > 1 || (this.form === 'lines' && this.first.content.isBulk);
   }
 
@@ -154,6 +161,8 @@ export class AppendRequest {
       if (append === undefined || this.attempt.signal.aborted) return false;
       if (!(line instanceof RlogError)) lastWrite.record(baseUrl, line);
       const outcome = append.take(this.receiptIfErased(append, line) ?? line);
+      // `more` means that this response has further lines for the same append. `unfinished` means that all
+      // its lines in this request have succeeded, but that a later request must carry the rest.
       if (outcome === 'more') return true;
       this.answered += 1;
       if (outcome === 'unfinished') append.call.advanced();
@@ -163,7 +172,8 @@ export class AppendRequest {
   }
 
   /**
-   * Sends a copy of the request, and returns its answer together with a grace period for the original.
+   * Sends a copy of the request, and returns its answer together with a grace period. The original can still
+   * win during that period. Otherwise the hedge aborts the original, and calls the answer's `take`.
    *
    * The copy wins at once only if all its entries are new. A repeated entry may have been stored by the
    * original, whose receipt is then on its way.
@@ -190,14 +200,19 @@ export class AppendRequest {
     const [first = cutOffError(reply.baseUrl, new Error('the answer lacks lines'))] = unread;
     if (isTransient(first)) throw first;
     const isNew = unread.every((line) => !(line instanceof RlogError || line.repeated));
+    // A line with a retriable error gives the original more time, because it may still get a different
+    // answer.
     const graceIfNotNewMs = unread.some(isTransient) ? GRACE_MS.long : GRACE_MS.short;
     return {
       graceMs: isNew ? GRACE_MS.none : graceIfNotNewMs,
       take: () => {
         const deliver = this.beginResponse(reply, nodes, producer.tell);
         this.replacedAt = sentAt;
+        // The original may have delivered more lines during the grace period, so `unread` may be outdated.
         for (const line of lines.slice(this.linesRead)) if (isTransient(line) || !deliver(line)) break;
         if (this.answered === this.appends.length) return reply.baseUrl;
+        // A `MovedError` makes the client send the unanswered appends again, without using up their retry
+        // budget.
         return Promise.reject(new MovedError('the master has only a part of the request'));
       },
     };
@@ -233,7 +248,10 @@ export class AppendRequest {
     return { ...entries, id: ids[0], acks: [], repeated: true } as Receipt | BulkReceipt;
   }
 
-  /** Offers a line of the response to the next append. Returns false if the line must be parsed. */
+  /**
+   * Offers a line of the response to the next append. To save time, `appendEach` counts the receipts of most
+   * new entries without parsing them. Returns false if the line must be parsed.
+   */
   private acknowledgeUnparsed(line: string): boolean {
     return this.appends[this.answered]?.acknowledgeUnparsed(line) === true;
   }

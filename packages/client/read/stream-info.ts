@@ -38,6 +38,7 @@ export async function streamInfoOf(
   const { committed = true, linearizable, minSeq, ...call } = options;
   const query = { committed, linearizable, minSeq: minSeq?.seq };
   const spec = { path: `/streams/${encodeURIComponent(name)}`, query, isForMaster: linearizable === true };
+  // If `minSeq` identifies an entry and not only a seq, the node's log must hold that very entry.
   const holds = minSeq !== undefined && hasIdentity(minSeq) ? [minSeq] : [];
   const exchange = router.routeRead(holding(router.nodes, holds), call.timeoutMs);
   return router.nodes.json<StreamInfo>(spec, { ...call, wait: 'bounded', exchange }).catch(explainMissingRoute);

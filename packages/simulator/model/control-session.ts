@@ -142,6 +142,10 @@ export class ControlSession {
     else this.takeInbox(opened);
   }
 
+  /**
+   * Declares and binds the inbox, and retries until both succeed. The outcome `held` means that another
+   * process has the node id. The outcome `undecided` means that the broker could not tell.
+   */
   private takeInbox(connection: Connection): void {
     const enter = (run: () => void): void => this.enter(() => (this.connection === connection ? run() : undefined));
     const retry = (): void => this.later(this.retryMs(), () => enter(() => this.takeInbox(connection)));
@@ -164,6 +168,8 @@ export class ControlSession {
     const { broker, options } = this.world;
     const { exclusive } = broker;
     const isPromotable = options.isPromotable === true;
+    // A promotable node declares the control exchange itself. Any other node waits until a master has done
+    // so.
     broker.hasControl ||= isPromotable;
     if (!broker.hasControl) return false;
     const receive = (envelope: Envelope, isReply: boolean): void =>
@@ -171,6 +177,7 @@ export class ControlSession {
         if (this.up === connection && (!isReply || this.user?.leads === true)) this.user?.receiveControl(envelope);
       });
     this.inbox = inbox;
+    // The last argument binds the inbox to the control exchange, so that it receives broadcasts.
     exclusive.consume(connection, inbox, (envelope) => receive(envelope, false), true);
     if (!isPromotable) return true;
     this.replyQueue = exclusive.newQueue(REPLIES);

@@ -48,12 +48,17 @@ export class Promotion {
     const { succession, world } = this;
     const { view } = process.machine;
     const status = view.leaderStatus;
+    // A master with a full disk transfers its leadership if another node could take over.
     const canLeaveFullDisk = !process.disk.hasSpace && view.hasSuccessor;
     const decision = succession.lead(world.now, status, canLeaveFullDisk);
     if (decision === 'follow') this.change(process, 'secondary');
     if (decision === 'transfer') process.dispatch({ type: 'transfer', request: world.nextRequest(), to: null });
   }
 
+  /**
+   * Makes the moves that the succession asks for: become a master (`lead`), ask for pre-votes (`ask`), check
+   * on the master (`probe`), or check whether the lock is free (`look`).
+   */
   private tickAsSecondary(process: SecondaryProcess): void {
     const { succession, world } = this;
     for (const move of succession.follow(world.now, process.machine.eligibility)) {
@@ -64,6 +69,10 @@ export class Promotion {
     }
   }
 
+  /**
+   * Asks the broker whether the master's reply queue still exists. The broker deletes that queue when the
+   * master's connection ends, and the secondary then shortens its election timeout.
+   */
   private probeMaster(process: SecondaryProcess): void {
     const probe = process.machine.eligibility?.probe ?? null;
     if (probe === null) return;
@@ -78,6 +87,7 @@ export class Promotion {
    */
   private lookAtLock(process: SecondaryProcess): void {
     const { control, succession, world } = this;
+    // `control.up` is the current connection, or null while the session is down.
     if (this.lookingOn === control.up) return;
     this.lookingOn = control.up;
     control.lookAtLock((isFree) => {

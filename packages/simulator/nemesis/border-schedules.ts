@@ -9,6 +9,9 @@
  * - `split votes`: Two masters request votes at once, and voters are killed a moment after they have voted.
  * - `lost majority`: Most nodes are away, and an operator forces a configuration with the rest. Then the
  *   absent nodes return, and may continue or be forced without the others.
+ *
+ * `when(nemesis, condition, next, ms)` calls `next` once the condition holds, or after `ms` even if it does
+ * not. `nemesis.cut` cuts a node off from the broker, and `world.allow` lets it connect again.
  */
 import { majority, nodeCount } from '#protocol/write-concern';
 import { isElected, leadingMaster, when } from '../checks/watching';

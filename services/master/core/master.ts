@@ -125,14 +125,20 @@ export class MasterMachine {
       case 'snapshotTaken':
         return this.installSnapshot(event.outline, step);
 
+      // `up` means that this node has taken the lock, and `locked` that another process has it. `down` means
+      // that the broker session, and with it the lock, has ended. The `reign` of an event is a fresh random
+      // id, for the campaign that the event may start.
       case 'up':
         return this.lockTaken(event, step);
       case 'locked':
         return this.lockRefused(event, step);
       case 'down':
         state.broker.becomeDown();
+        // `listening` measures how long this node has heard the others while it held the lock. `lockYield`
+        // measures how long it has held the lock without progress. Neither time counts any longer.
         state.listening.end();
         state.lockYield.restart();
+        // Another master may take the lock and accept appends, so a pending force may become outdated.
         raft.revokeForce(step);
         return raft.step(event, step);
       case 'controlUp':
@@ -141,6 +147,8 @@ export class MasterMachine {
       case 'controlDown':
         return state.broker.setControl(false);
       case 'declared':
+        // The broker has confirmed `declare`, so the entries exchange exists and the members' queues can be
+        // bound to it.
         state.declaration.recordConfirmed();
         for (const node of state.membership.members) step.out.push({ do: 'ensureMember', node });
         return raft.step(event, step);
@@ -176,6 +184,8 @@ export class MasterMachine {
   private request(event: LeaderRequest, step: Step): void {
     const { raft, view } = this;
     const { type, request } = event;
+    // An upgrade carries the refusal that an append would get now. Even an uncommitted format record rules
+    // out a downgrade, so the leader does not write that record while, for example, it lacks a quorum.
     if (raft.leader?.accepts(type))
       return raft.step(type === 'upgrade' ? { ...event, refusal: view.refusal(step.now) } : event, step);
     const reply = view.refusal(step.now) ?? refused('recovering', 'Not ready yet.', view.situation(step.now));
@@ -186,10 +196,15 @@ export class MasterMachine {
   private stored({ generation, checksum }: EventOf<'stored'>, step: Step): void {
     const { log, pendingIds, declaration } = this.state;
     const records = log.recordStored(generation, checksum);
+    // The log ignores the result of an outdated write, which it recognizes by the `generation`.
     if (records.length === 0) return;
     pendingIds.recordStored(records);
+    // A broker without the entries exchange counts as evidence that no log exists. A leader that has
+    // bootstrapped the log, or has found such a broker, declares the exchange once its configuration is
+    // durable. `take` returns true only once for that declaration.
     if (this.raft.leader?.leadership.isConfigurationDurable && declaration.take()) step.out.push({ do: 'declare' });
     log.flush(step.out);
+    // `visible` tells the driver that the part of the log that readers see has changed.
     step.out.push({ do: 'visible' });
     this.raft.step({ type: 'stored', records }, step);
   }
@@ -199,6 +214,8 @@ export class MasterMachine {
     const { generation, fatal, what } = event;
     if (!log.isCurrent(generation)) return;
     step.out.push(trace('error', 'store.failed', { fatal, durableIndex: log.durableIndex, error: what }));
+    // After a failure that is not fatal, such as a full disk, the records that are not durable are discarded
+    // with their ids. A configuration may be among them, so the member table is updated too.
     if (!fatal) {
       this.state.storeFailedAt = step.now;
       log.dropUnstored();
@@ -210,8 +227,8 @@ export class MasterMachine {
   }
 
   /**
-   * Handles a hard state that has become durable. A trim takes effect only here, once its trim point or its
-   * commit has been saved.
+   * Handles a hard state that has become durable. A trim takes effect only here, once the hard state holds
+   * either the new trim point or a commit index that covers the trim record.
    */
   private hardStateSaved(event: EventOf<'hardStateSaved'>, step: Step): void {
     const { log } = this.state;
@@ -241,8 +258,8 @@ export class MasterMachine {
     const { declaration, membership, hasPreVotes } = state;
     state.broker.becomeUp();
     state.listening.begin(step.now);
-    // A leader with a durable configuration need not declare the entries exchange, because opening the new
-    // session has already done so.
+    // `freshBroker` means that the broker has no entries exchange for this log. A leader with a durable
+    // configuration need not declare the exchange, because opening the new session has already done so.
     declaration.recordSession(event.freshBroker, raft.leader?.leadership.isConfigurationDurable === true);
     // Among promotable nodes, a master that has won a pre-vote may lead without the lock. So this node
     // listens for an election timeout before it campaigns. No such master can exist on a fresh broker, or if
@@ -256,6 +273,7 @@ export class MasterMachine {
   private lockRefused(event: EventOf<'locked'>, step: Step): void {
     this.state.broker.becomeLockedOut();
     this.state.listening.end();
+    // A promotable leader or nominated candidate is backed by a majority, and continues without the lock.
     if (!this.raft.needsLock) return;
     this.raft.revokeForce(step);
     this.raft.step(event, step);
@@ -276,6 +294,7 @@ export class MasterMachine {
       state.hardState.saveCommit(step);
       this.dropTrimmed(step);
     }
+    // `canSend` is true if this node holds the lock, or needs no lock and has its control connection.
     if (!raft.canSend) return raft.step({ type: 'tickPreVote', random }, step);
     raft.step({ type: 'tickElection' }, step);
     // A leader that has just stepped down may have released the lock.

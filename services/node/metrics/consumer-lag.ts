@@ -1,4 +1,11 @@
-/** Reports how far the consumers in WATCHED_CONSUMERS are behind the committed log. */
+/**
+ * Reports how far the consumers in WATCHED_CONSUMERS are behind the committed log.
+ *
+ * A consumer's *backlog* is its input after its position. The log also holds entries that the consumer
+ * filters out, so the entries may have to be read to count the backlog. `count` is the input that has been
+ * found so far, and `unread` is the number of further entries that may be input. The reported lag is their
+ * sum, so it can be too high until the reading has caught up.
+ */
 import { ProblemError } from '#http/problem';
 import { type Backlog, backlogOf, readMoreBacklog } from '#http/reading/lists/backlog';
 import { type LogReader, windowOf } from '#http/reading/log-reader';
@@ -22,6 +29,7 @@ type LagReadings = Pick<Readings, 'rlog_consumer_lag_entries' | 'rlog_consumer_l
 
 /** The lag of the watched consumers, as one process sees it. */
 export class ConsumerLag {
+  /** The last measurement of each consumer, from which the next scrape continues. */
   private readonly backlogs = new Map<string, Backlog>();
 
   constructor(private readonly consumers: readonly WatchedConsumer[]) {}

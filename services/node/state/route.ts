@@ -57,6 +57,7 @@ function sendEvents(ctx: Context, feeds: StateFeeds, others: boolean): void {
 
 /**
  * The feeds of a node. Clients share a feed if they have the same `Audience`: the same token and `others`.
+ * The token matters because a feed reads the other nodes with its clients' token.
  */
 class StateFeeds {
   private readonly feeds = new Map<string, StateFeed>();

@@ -48,6 +48,8 @@ export class Reporter {
   }
 
   private get allAbilities(): Pick<MessageOf<'heartbeat'>, 'canLead' | 'knowsStreams' | 'knowsTrims' | 'storeKind'> {
+    // `knowsTrims` says that this node can follow a trimmed log. That may take a snapshot, which a memory
+    // store cannot install.
     return { ...(this.parts.inMemory ? { storeKind: 'memory' } : { knowsTrims: true }), ...this.voteAbilities };
   }
 
@@ -63,7 +65,10 @@ export class Reporter {
     return true;
   }
 
-  /** Returns true, at most once per interval, if the sender of a stale message may be answered. */
+  /**
+   * Returns true, at most once per interval, if this node may fence the sender of a stale message by replying
+   * with the current epoch.
+   */
   isFenceDue(now: number): boolean {
     if (now < this.nextFenceAt) return false;
     this.nextFenceAt = now + this.intervalMs;
@@ -126,8 +131,10 @@ export class Reporter {
     const comparison = differsAt !== null ? { differsAt } : knownChecksum;
     const { purgedSeq: purged } = log.drops;
     const isFull = !this.hasSpace;
-    // While disks are full, the master may need this node's commit index to trim the log.
+    // The master can free full disks with a trim, for which it needs the commit index. A new master may not
+    // know that index yet, so this node reports its own.
     const commit = isFull || this.parts.master.needsReserve ? { commit: log.advertisedCommit } : {};
+    // No entry below the seq `purged` is left on this disk. The value 1 means that nothing is purged.
     const disk = { ...(isFull && { full: true as const }), ...commit, ...(purged > 1 && { purged }) };
     // No master reads `buffered`, but one of an older release drops a heartbeat without it.
     const facts = { buffered: 0, httpUrl: this.httpUrl, ...comparison, ...disk, ...this.allAbilities };
@@ -146,6 +153,7 @@ export class Reporter {
 
   /**
    * Asks for the records from index `from` on. `lastEpoch` and `lastReign` identify the record before them.
+   * With `probe`, it asks for an answer without records, which arrives after any records that are under way.
    */
   fetch(
     range: Pick<MessageOf<'fetch'>, 'from' | 'lastEpoch' | 'lastReign' | 'limit' | 'probe'>,

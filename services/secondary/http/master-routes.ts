@@ -46,6 +46,7 @@ export const REDIRECTED_OPERATIONS: Operations = Object.fromEntries(
 );
 
 export function addMasterRoutes(router: Router, secondary: Pick<SecondaryPort, 'masterUrl'>): void {
+  // `readsQuery` exempts these routes from the refusal of unknown query parameters, which the master checks.
   const redirect = readsQuery((ctx: Context) => sendElsewhere(ctx, secondary.masterUrl()));
   for (const path of MASTER_ROUTES.get) router.get(path, redirect);
   for (const path of MASTER_ROUTES.post) router.post(path, redirect);

@@ -1,4 +1,7 @@
-/** Defines the scene about retries: the broker redelivers a batch, and then a client repeats its append. */
+/**
+ * Defines the scene about retries: the broker redelivers a batch, and then a client repeats its append. A
+ * step's `without` replaces its caption and check if the user has removed the rule `deduplication`.
+ */
 import { append, beginning, holdsExactly, queued } from './parts';
 import type { Scene } from './scene';
 

@@ -18,6 +18,7 @@ import { judge, type LogShape, type NodePosition, parseResumePoint, type ResumeT
  * @param here the position of this node's log
  */
 export function nextSeq(found: readonly ResumeToken[], here: NodePosition, outline: LogShape): number | null {
+  // `log` is an identity, so it names the branch as well as the log.
   const ofThisBranch = found.filter(({ log }) => log === here.log);
   let next = here.first;
   let isReset = false;

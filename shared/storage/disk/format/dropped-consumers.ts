@@ -34,6 +34,9 @@ export async function keepDroppedConsumers(
   // saved if that entry is dropped. If no such entry is known, the consumer's last entry (`seq`) counts
   // instead.
   const dropped = saved.names.filter(([, seq, facts]) => (facts?.since || seq) <= baseSeq);
+  // The saved seq is capped at the base. An open reads this file before it scans the log, and ignores the
+  // facts of any entry below the consumer's saved seq. A seq above the base could thus hide the facts of
+  // retained entries.
   const content = checkedLine(dropped.map(([each, seq, facts]) => [each, Math.min(seq, baseSeq), facts]));
   const found = await fileSystem.readAll(join(directory, name));
   if (found === null ? dropped.length === 0 : found.equals(content)) return;

@@ -3,6 +3,10 @@
  * aside. Unlike frame-scan.ts, this scan continues after damage, at the next intact header. It can search for
  * that header because no record contains the magic of a frame.
  *
+ * A frame is a header and a record. The header has a CRC of its own, and also holds the *running CRC* of all
+ * records up to this one. A record is verified by continuing the previous frame's running CRC over its bytes.
+ * So to verify the first record after the damage, the scan must recover the running CRC of a damaged frame.
+ *
  * A frame is *misplaced* if the disk has written its sector to the wrong place. Its header is still intact.
  */
 import { crcOf } from './crc';

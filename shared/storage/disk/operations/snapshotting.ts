@@ -1,9 +1,13 @@
 /**
- * Serves and receives snapshots for an open store, and prepares their installation. `LogStore` documents the
- * methods.
+ * Serves and receives snapshots for an open store, and prepares their installation. The next open completes
+ * an installation. `LogStore` documents the methods in full.
  *
- * The next open completes an installation. A snapshot replaces either the whole log (repair/salvage.ts), or
- * only the base and the indexes (repair/adopt-indexes.ts).
+ * A snapshot is installed in one of two ways:
+ *
+ * - `installSnapshot` replaces the whole log (repair/salvage.ts), on a node that lags behind the retained
+ *   log.
+ * - `installIndexes` replaces only the base and the indexes (repair/adopt-indexes.ts). A node needs that if
+ *   it has lost postings of trimmed records, which its own log cannot rebuild.
  */
 import { type SnapshotPiece, type SnapshotProgress, TrimmedError } from '#storage/log-store';
 import { closedFault, storageFault } from '#storage/storage-fault';
@@ -39,6 +43,7 @@ export class Snapshotting {
     return this.changes.reporting(reading);
   }
 
+  /** Stores one piece of a snapshot that another node is sending. */
   async takeSnapshot(piece: SnapshotPiece): Promise<SnapshotProgress> {
     this.changes.checkWritable();
     // At the first piece, the free space must suffice for the whole snapshot. The disk's reserve may be used.
@@ -48,9 +53,10 @@ export class Snapshotting {
 
   async installSnapshot(): Promise<void> {
     const { location, setAside } = this.parts;
-    // If the unpacked snapshot does not fit on the disk, pruning the set-aside folders may make space. Only a
-    // running node can prune them, because the next open cannot tell which of their records exist elsewhere.
-    // So while such folders exist, the installation is refused until the snapshot fits.
+    // The unpacked snapshot must fit on the disk once the present log is deleted. If it does not, pruning the
+    // set-aside folders may make space. Only a running node can prune them, because the next open cannot tell
+    // which of their records exist elsewhere. So while such folders exist, the installation is refused until
+    // the snapshot fits.
     if (!setAside.isEmpty)
       await this.changes.orFault('the snapshot cannot be unpacked', () =>
         checkSpaceToUnpack(location, this.parts.log.bytes),
@@ -60,6 +66,10 @@ export class Snapshotting {
     );
   }
 
+  /**
+   * Makes the next open take the base and the indexes from the received snapshot. Resolves with false, and
+   * changes nothing, unless the snapshot ends in this store's committed log with the same running checksum.
+   */
   async installIndexes(): Promise<boolean> {
     this.changes.checkWritable();
     const what = 'the indexes could not be replaced';
@@ -70,7 +80,7 @@ export class Snapshotting {
       if (!endsInCommittedLog) return false;
       const hasSameHistory = (await this.parts.checksumAt(index)) === base?.running;
       if (!hasSameHistory) return false;
-      // A base must be the end of a segment.
+      // The snapshot's last record becomes the base, and a base must be the end of a segment.
       await this.parts.dropping.split(index);
       await this.changes.changeSmallFiles(what, async (files) => {
         await files.raiseFormat(TRIMMED_FORMAT);
