@@ -110,8 +110,9 @@ class Store implements RlogEventStore {
   }
 
   /**
-   * Folds the events into a state. `currentStreamVersion` is the version of that state, and not of the
-   * stream. A decision that is based on only a part of the stream therefore gets a conflict.
+   * Folds the events into a state. If `read` stops before the end of the stream, `currentStreamVersion` is
+   * the version at which it stopped. An append that expects this version then gets a conflict, so no decision
+   * is stored that is based on only a part of the stream.
    */
   async aggregateStream<State, Read extends Event, Stored extends Event = Read>(
     streamName: string,
@@ -194,7 +195,8 @@ class Store implements RlogEventStore {
     // An empty read that starts after version 1 does not show where the stream ends.
     const hasSeenEnd = hasEndedEarly && (received > 0 || first === 1);
     const latest = hasSeenEnd ? reached : await this.versionOf(stream);
-    // If the read reached the end of the stream, entries that were appended after the read do not count.
+    // A read that ended early shows that the stream had no version above `reached`. A higher `latest` comes
+    // from appends after the read, and is ignored.
     const current = BigInt(hasEndedEarly ? Math.min(latest, reached) : latest);
     assertExpectedVersionMatchesCurrent(current, expectedStreamVersion, 0n);
     return { current, reached: BigInt(Math.min(reached, latest)) };
@@ -216,8 +218,9 @@ class Store implements RlogEventStore {
 }
 
 /**
- * Yields the events of a read. The store's API has no `fromVersion` and shows no headers, so the errors for
- * trimmed and erased entries are rewritten with advice that the store's caller can follow.
+ * Yields the events of a read. The client's errors for trimmed and erased entries advise the use of
+ * `fromVersion` and of an entry's headers. Emmett's API offers neither, so these errors get advice that its
+ * users can follow.
  */
 async function* eventsOf<Stored extends Event>(
   stream: string,

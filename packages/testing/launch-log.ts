@@ -61,6 +61,7 @@ export async function launchLog(
   if (!(broker instanceof OwnBroker)) cleanup.add(() => deleteBrokerObjects(amqpUrl, settings));
   const end = new AbortController();
   const interrupted = AbortSignal.any([end.signal, options.signal ?? end.signal]);
+  // The launcher stores in `busy` the work that a process exit must wait for. Nothing here reads it.
   const launcher = new Launcher(settings, { busy: Promise.resolve(), interrupted }, say);
   cleanup.add(() => {
     end.abort();

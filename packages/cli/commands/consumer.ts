@@ -206,6 +206,8 @@ function inputText(input: ConsumerInput): string {
 async function rewindTo(asked: Target | Date, name: string, isSure: boolean, context: Context): Promise<void> {
   const { log, output } = context;
   const target = await resolveTarget(log, name, asked);
+  // The target is `{ idleAt }` instead of a seq or `oldest` if the request lies beyond the stored position,
+  // and no input follows that position.
   const hasNothingToRepeat = typeof target === 'object';
   if (hasNothingToRepeat) {
     const { idleAt } = target;
@@ -219,6 +221,8 @@ async function rewindTo(asked: Target | Date, name: string, isSure: boolean, con
     await confirmChange(effect, name, context);
   }
   const { position: to, previous, isInputKnown } = await new Waits(context).explained(rewind(log, name, target));
+  // A consumer's position entries also record which input it reads. If the last one was trimmed and the input
+  // cannot be learnt from the master, the rewind cannot carry it over.
   if (!isInputKnown)
     notify(
       context,

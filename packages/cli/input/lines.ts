@@ -82,7 +82,8 @@ const SPACE = 0x20;
 
 /** Throws an `InputError` if the line's first bytes look like gzip, UTF-16 or UTF-32. */
 function checkStart(bytes: Uint8Array, line: number): void {
-  // Only line 1 needs every check. On other lines, a match has a control byte among its first two bytes.
+  // After line 1, only `GZIP` and `UTF16_LETTERS` are tested. Both need a control byte among the first two
+  // bytes, so an ordinary line can skip the tests.
   const startsPrintable = (bytes[0] ?? 0) >= SPACE && (bytes[1] ?? 0) >= SPACE;
   if (line > 1 && startsPrintable) return;
   const start = String.fromCharCode(...bytes.subarray(0, 16));

@@ -79,7 +79,9 @@ export class ReadRouter {
         if (hasLeft) return send(spec, attempt);
         const leftMs = spec.query?.timeoutMs;
         if (typeof leftMs !== 'number') throw error;
-        // A read with a deadline tries the nodes in turn until that deadline, and then fails with a timeout.
+        // This read has a deadline. The recorded failure sends its next attempt to another node. After a
+        // `TimeoutError`, the retry loop in nodes.ts tries again while time is left, and otherwise fails the
+        // call with that error.
         await pause(Math.min(leftMs, OUTAGE_PAUSE_MS), attempt.signal);
         this.nodes.recordFailure(attempt);
         throw new TimeoutError(error.message, false, error.problem);
@@ -100,6 +102,8 @@ export class ReadRouter {
     const { clock, cluster, liveness } = this.nodes;
     const since = clock.now();
     const search = searchForCurrentNode(cluster, { baseUrl, stale, served }, since);
+    // `stateOf` gives the result of the node's latest probe since a time: null if it failed, and undefined if
+    // there is no result.
     const hasFailed = (url: string): boolean =>
       cluster.stateOf(url, 'positions', since - FAILED_PROBE_EXPIRY_MS) === null;
     const unheard = (): string[] =>
@@ -161,8 +165,9 @@ export function searchForCurrentNode(cluster: Cluster, { baseUrl, stale, served 
   // Nodes are ranked by their commit. Of two nodes with the same commit, a node that also holds uncommitted
   // entries ranks higher, because the master may have committed them without announcing that.
   const heldBy = ({ head, commit }: NodeState): number => (head > commit ? commit + 0.5 : commit);
-  // A lagging node is left only for a node in `urls`. A client that lists only that node has chosen to see
-  // its lag.
+  // `urls` has the addresses that the user has listed, and `known` may add a master that the client has
+  // discovered. A lagging node is left only for a listed node, because a client that lists only the lagging
+  // node has chosen to see its lag.
   const among = (stale === 'lagging' ? cluster.urls : cluster.known).filter((url) => url !== baseUrl);
   const rank = (state: NodeState): number | null => {
     if (state.stale === null) return Number.POSITIVE_INFINITY;

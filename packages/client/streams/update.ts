@@ -1,7 +1,10 @@
 /**
  * Implements `update`: it reads streams, calls `decide`, and appends only if the streams are unchanged. After
- * a conflict, it reads the new entries and decides again (optimistic concurrency control). One client's
- * updates of a stream take *turns*, so that they do not conflict with each other (stream-turns.ts).
+ * a conflict, it reads the new entries and decides again (optimistic concurrency control).
+ *
+ * One client's updates of a stream take *turns*, so that they do not conflict with each other
+ * (stream-turns.ts). `turn.end()` lets the next update begin. `turn.end(true)` reports an outage, and lets
+ * all waiting updates begin at once. Otherwise they would use up their retry budgets one after the other.
  *
  * The first read is not linearizable, because an append that passes its conditions proves that the read was
  * current. That proof is missing if `decide` throws or returns nothing, if the append is refused, or if it
@@ -9,9 +12,9 @@
  * that read finds more entries.
  *
  * In every attempt, one entry carries the update's id. If an attempt was stored but its response was lost,
- * the next read finds that entry, or the next append fails on the id. However, the reads miss an entry that
- * lies before the end of a snapshot, or in a stream outside `streams`. An update that may already be stored
- * therefore looks up its id before it ends without an append.
+ * the next read finds that entry, or the next append fails on the id. However, the reads do not see that
+ * entry if a snapshot in `start` already covers it, or if `decide` wrote it to a stream outside `streams`. An
+ * update that may already be stored therefore looks up its id before it ends without an append.
  */
 import type { Entry } from '../answers';
 import { randomName } from '../append/appender';
@@ -114,6 +117,10 @@ export class Update<State> {
    */
   private mayBeStored: boolean;
   private conflicts = 0;
+  /**
+   * Remembers a conflict on a condition that `decide` has set itself: `expectedVersion: 0` on a stream
+   * outside `streams`, for example to reserve a unique name.
+   */
   private readonly ownConflicts: OwnConflicts;
   private turn: Turn | undefined;
   private readonly bounds: Bounds = {
@@ -168,8 +175,9 @@ export class Update<State> {
     try {
       await folds.begin();
       if (turn.begun !== null) await log.wait(turn.begun, this.call);
-      // After the usual timeout, the turn ends as in an outage, so all waiting updates begin. They would
-      // otherwise have to wait out this update's longer deadline.
+      // An update with a long deadline may keep trying throughout an outage, and the updates behind it would
+      // have to wait just as long. So it reports an outage once its turn has lasted for the default timeout
+      // of a request. The update itself continues.
       if ((timeoutMs ?? 0) > log.requestTimeoutMs) timer = setTimeout(() => turn.end(true), log.requestTimeoutMs);
       await folds.load();
       return await this.attempt();
@@ -245,8 +253,9 @@ export class Update<State> {
    */
   private async isOwn(found: FoundId, isErasedRetry = false): Promise<boolean> {
     const { streams, snapshots } = this.folding;
-    // If the entry was trimmed, its stream is unknown. It can be in one of `streams` only if a snapshot let
-    // the reads skip it, because a read of a trimmed entry would have failed.
+    // If the entry was trimmed, its stream is unknown. It then counts as this update's only if a snapshot has
+    // let the reads skip entries. Otherwise it cannot be in one of `streams`, because the read of that stream
+    // would have failed at the trimmed entry.
     const mayBeInSnapshot = [...snapshots.values()].some(({ version }) => version > 0);
     // A generated id cannot belong to another append.
     const isCertain = isErasedRetry || this.options.id === undefined;
@@ -265,9 +274,12 @@ export class Update<State> {
   private async append({ lines, entries }: Decision): Promise<UpdateResult<State> | null> {
     const { conflicts, folds, bounds } = this;
     if (lines.length === 0) return resultOf({ receipt: null, repeated: false, conflicts }, folds);
+    // If `decide` again claims a stream that is known to exist, no retry can succeed.
     const finalConflict = this.ownConflicts.repeatedBy(lines);
     if (finalConflict !== null) throw finalConflict;
     try {
+      // Without a deadline of the caller, the request's timeout stands in for the retry budget. `skipsPauses`
+      // then leaves out the time for which the application is suspended or its event loop is blocked.
       const receipt = await this.log.appendMany(
         lines,
         { ...bounds.request(), w: 'majority', skipsPauses: this.options.timeoutMs === undefined },
@@ -299,7 +311,8 @@ export class Update<State> {
   private async afterKnownId(error: unknown): Promise<void> {
     const { attempts = ATTEMPTS, signal } = this.options;
     const found = await this.log.findId(this.id, this.bounds.request());
-    // An erasure also removes the header by which `isUpdateOf` recognises an entry in another stream.
+    // An update that writes to none of `streams` marks its entry with a header, by which `isUpdateOf`
+    // recognises it. An erasure removes that header, so for an erased entry the master's verdict decides.
     if (await this.isOwn(found, isRefusal(error, 'id-conflict') && error.problem.erased === true)) return;
     this.conflicts += 1;
     if (found !== null || !isRefusal(error, 'id-conflict') || this.conflicts >= attempts) throw error;

@@ -17,7 +17,8 @@ export const GRACE_MS = {
   none: 0,
   /**
    * For an answer that says less than the original's would, such as a receipt that reports the entry as
-   * repeated. If both requests have waited for the same event, the original's answer is already on its way.
+   * repeated. If both requests have waited for the same event, such as the entry's commit, the node has
+   * answered both at once. The original's answer then needs only a moment to arrive.
    */
   short: 1_000,
   /** For a refusal or a timeout, where the original may still get a different answer. */
@@ -50,8 +51,8 @@ export function refusedCopy(error: unknown): CopyAnswer<never> | null {
 }
 
 /**
- * Sends a request and its copies. If the client has a token function, `spec` already carries the token. The
- * `spec` of a copy also has the copy's address in `baseUrl`.
+ * Sends a request and its copies. The client's token function, if any, has already been called, and `spec`
+ * carries the access token that it returned. The `spec` of a copy also has the copy's address in `baseUrl`.
  */
 export interface Sender<Result> {
   mayCopy(): boolean;
@@ -61,14 +62,26 @@ export interface Sender<Result> {
 }
 
 /**
- * Returns the limits for a request's wait at a silent address. A request that is pinned by `baseUrl` gets no
- * `retries`, so it does not wait out the call's retry budget there. The next attempt may pick another node.
+ * Returns the two values that decide how long a request waits at a silent address:
+ *
+ * - `moves` counts the attempts that the call has abandoned in order to send the request again. Each of them
+ *   doubles the tolerated silence.
+ * - `retries` is the call's retry budget. The request stays open until the silence has spent that budget.
+ *   With null, it fails after `UNRESPONSIVE_AFTER_MS` (waiting.ts).
+ *
+ * A request that `baseUrl` pins to one address cannot move, so it gets null. The pin may hold for this
+ * attempt only, as when read/own-writes.ts has chosen the node. The call then has budget left to try another
+ * node.
  */
 export function waitLimitsOf({ baseUrl }: RequestSpec, attempt: Attempt): Waiting['attempt'] {
   return baseUrl === undefined ? attempt : { moves: attempt.moves, retries: null };
 }
 
-/** The race between an original and its copies. liveness.ts watches it as a `Waiting` request. */
+/**
+ * The race between an original and its copies. liveness.ts watches it as a `Waiting` request (waiting.ts),
+ * and calls `sendCopy`, `withdrawCopy` and `end`. The original and each copy run in a *branch*: a child of
+ * the call's `Attempt` that can be aborted alone.
+ */
 export class Hedge<Result> implements Waiting {
   readonly copies: { count: number; lastAt: number; readonly uploadMs: number };
   readonly result: Promise<Result>;
@@ -81,7 +94,11 @@ export class Hedge<Result> implements Waiting {
   private resolve!: (result: Result | Promise<Result>) => void;
   private reject!: (error: unknown) => void;
 
-  /** Sends the original. */
+  /**
+   * Sends the original.
+   * @param needs the kind of node that can serve the request, or null if the request must stay at its address
+   * @param silenceMsMax the silence after which a copy may be sent
+   */
   constructor(
     private readonly request: {
       readonly spec: RequestSpec;
@@ -118,6 +135,10 @@ export class Hedge<Result> implements Waiting {
     return waitLimitsOf(this.request.spec, this.request.attempt);
   }
 
+  /**
+   * How likely it is that the request is silent only because it waits for a node that is down, as with
+   * `w=all`. A copy would not help then, so requests with a lower rank are preferred for hedging.
+   */
   get waitRank(): number {
     return waitRankOf(this.request.spec);
   }
@@ -126,7 +147,7 @@ export class Hedge<Result> implements Waiting {
     return this.grace === undefined && this.request.sender.mayCopy() ? 'hedge' : null;
   }
 
-  /** Aborts the current copy if it waits at the original's address. */
+  /** Aborts the current copy if it waits at the original's address, to free its connection for probes. */
   withdrawCopy(): void {
     if (this.copy?.route.at(-1) === this.baseUrl) this.copy?.abort();
   }
@@ -165,6 +186,8 @@ export class Hedge<Result> implements Waiting {
     if (this.isOver) return false;
     this.isOver = true;
     this.hasCopyWon = winner !== this.original;
+    // The retry logic sees only the parent attempt. It needs the winner's addresses (`route`), and whether
+    // the node refused the winner because of its load (`isShed`).
     this.request.attempt.current = winner;
     this.request.attempt.route = winner.route;
     this.request.attempt.isShed = winner.isShed;

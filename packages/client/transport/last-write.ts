@@ -5,7 +5,10 @@
 import type { BulkReceipt, Receipt } from '../answers';
 
 export interface Write {
-  /** The address of the node that acknowledged the append. It need not be spelled as in `urls`. */
+  /**
+   * The address of the node that acknowledged the append. After a redirect, it may differ from the address
+   * under which the client's `urls` list that node.
+   */
   readonly baseUrl: string;
   readonly seq: number;
   /** The entry's epoch, or 0 if the receipt names none. */

@@ -16,10 +16,12 @@ import type { World } from '../model/world';
  * Returns whether the node's current store may be lost, so that the lost voters remain a minority. The count
  * is cautious in two ways:
  *
- * - The store counts as a voter even if it has no vote yet, because it may be promoted just as it is lost. A
- *   late ack can even promote a store that is already lost.
- * - While a voter is lost, a new master that does not know of the loss may drop the former master from the
- *   configuration. The voters that remain must then be able to bear the next loss too.
+ * - The store counts as a voter even if it has no vote yet, because it may be promoted just as it is lost. An
+ *   ack that is still in transit can even make the master promote a store that is already lost.
+ * - With fixed roles, a new master removes the former master from the voters. It may do so before it learns
+ *   that another voter is lost, and the lost voters are then a larger share of those that remain. So if a
+ *   voter is already lost, the count must also hold without the nodes in `masters`. All of them are left out,
+ *   whichever of them leads now.
  *
  * Two stores that are lost during one configuration change can leave a configuration that only a force
  * repairs. Raft's single-server changes have the same limit.
@@ -67,7 +69,9 @@ export function mayBootstrapBeside(
   const blank = secondaries.filter((node) => disks.includes(node) || isBlank(world, node)).length;
   if (blank < blanksNeeded({ secondaries, needsVotes: true }) || logsOf(world).size === 0) return false;
   if (strangeDisk || logsOf(world).size > 1) return true;
-  // A log in memory ends when all its nodes have restarted, so the master then ignores what the broker knows.
+  // The broker normally remembers that a log exists, which stops a blank master from bootstrapping. But a log
+  // in memory is gone once all its nodes have restarted. If every secondary is blank, the master therefore
+  // bootstraps even if the broker remembers a log.
   const hasEndedInMemory = inMemory && blank === secondaries.length;
   const isLogUnknown = brokerData || !world.broker.knowsLog || hasEndedInMemory;
   return isLogUnknown && (disks.includes(bootstrapNode) || isBlank(world, bootstrapNode));
@@ -123,6 +127,9 @@ function isLost(world: World, { node, store }: Voter): boolean {
 /**
  * Returns the newest two configurations on every disk. The older one counts because the newest may still be
  * truncated.
+ *
+ * Each disk has two versions of its log. `view` includes the writes and truncations that are not durable yet,
+ * and the running node acts on it. After a crash, the node may be back at `durableRecords`.
  */
 function configurationsInForce(world: World): MembersControl[] {
   const configurations: MembersControl[] = [];

@@ -73,8 +73,9 @@ export const CHECK_LINE = z
   .meta({ id: 'CheckLine', description: 'The other lines are appended only if `stream` has this version.' });
 
 /**
- * The largest number of entries in a line that is a bulk append. One entry with a `position` does not count,
- * because a consumer adds that entry to output that may already be at the limit.
+ * With `atomic=lines`, one line of the body can hold a whole atomic bulk append (`UNIT_LINE`). This is the
+ * largest number of entries in such a line. One entry with a `position` does not count, because a consumer
+ * adds that entry to output that may already be at the limit.
  */
 export const UNIT_LINE_ENTRIES_MAX = 1_000;
 

@@ -30,8 +30,8 @@ export class StoreOpener {
   /** Whether the store should stay open for the next role when the present role closes it. */
   isPassedOn = false;
   /**
-   * Whether a role has asked for a repair. Only a real open carries it out, so this flag overrides
-   * `isPassedOn`.
+   * Whether a role has asked for a repair. A store is repaired only while it is being opened, so with this
+   * flag it is closed and reopened even if `isPassedOn` is set.
    */
   needsOpen = false;
   private newestStore: LogStore | undefined;
@@ -51,7 +51,8 @@ export class StoreOpener {
   }
 
   /**
-   * Returns the store for the next role. The previous role must have closed its store. Rejects with the
+   * Returns the store for the next role. The previous role must have called `close` on the store that it got.
+   * For a disk store, that ends the role's lease, and may leave the underlying store open. Rejects with the
    * errors of `openLogStore`, or with `closed` on shutdown.
    */
   async open(logger: Logger, onDamage: (error: unknown) => void): Promise<LogStore> {

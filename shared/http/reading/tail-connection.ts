@@ -21,7 +21,8 @@
  * afterwards, so the result of a read in progress is discarded. A busy or stalled tail sends one reset before
  * its next entry, however many truncations there were.
  *
- * If a tail follows a stream without a filter, its position advances only with the entries that it sends.
+ * A tail's *position* is the seq at which it continues (`next`). If the tail follows a stream and has no
+ * filter, it looks up only that stream's entries, so its position advances only with the entries it sends.
  * Trims and truncations of later entries of other streams therefore cause no reset. The position of a
  * filtered tail also advances over the entries that it omits, including those of other streams. The tail
  * reports that with `event: progress` (filters/progress.ts).
@@ -62,8 +63,9 @@ export interface TailQuery {
   /** Lower versions of `stream` are omitted, also when the client resumes. */
   readonly fromVersion?: number | null;
   /**
-   * Entries with a seq under `below` are omitted if their time is before `ms`, in milliseconds since 1970.
-   * See `withTimeStart`.
+   * The part of a `fromTime` that is still to be applied. `withTimeStart` searches only the committed
+   * entries, so the uncommitted ones, with a seq under `below`, may still be too early. They are omitted if
+   * their time is before `ms`, in milliseconds since 1970.
    */
   readonly early?: { readonly below: number; readonly ms: number } | null;
   /** The log that the client has named, or null for the log of this node's master. */
@@ -149,6 +151,7 @@ export class Tail {
    */
   moved(): void {
     const waitsForStream = typeof this.query.stream === 'string' && this.resume === null && this.pendingReset === null;
+    // If it is too early for a progress report, `isDueElseWake` sets a timer that wakes the tail later.
     if (!waitsForStream || this.progress?.isDueElseWake()) this.wake();
   }
 
@@ -173,9 +176,9 @@ export class Tail {
   }
 
   /**
-   * Writes a comment line, unless the tail is busy. A tail that waits for the disk thus stays silent, so that
-   * its client tries another node. A tail that only waits behind other readers does write the comment.
-   * Otherwise its client would reconnect, and lose its place in the queue.
+   * Writes an SSE comment line, unless the tail is busy. A tail that waits for the disk thus stays silent, so
+   * that its client tries another node. The exception is a busy tail whose read is queued behind other
+   * readers (`isWaiting`). Without the comment, its client would reconnect, and lose its place in that queue.
    */
   comment(text: string): void {
     if ((!this.isBusy || this.parts.read.isWaiting) && !this.isOver) this.response.write(text);

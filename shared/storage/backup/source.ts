@@ -37,11 +37,14 @@ interface SourceParts {
     readonly commitIndex: number;
     /** The seq of the first entry that readers see. If it is absent, the trim records alone decide that. */
     readonly firstVisible?: number;
-    /** The seq of the last trimmed entry that may have been input for a consumer. */
+    /**
+     * The seq of the last trimmed entry other than the consumers' bookkeeping. A consumer at or after this
+     * position has lost no input to the trim.
+     */
     readonly lastInput?: number;
   };
   readonly settings: { readonly nodeId: string; readonly logName: string };
-  /** Called when a record is found to be damaged. */
+  /** Restarts the node's role after a damaged record was found, because reopening the store repairs it. */
   readonly restart: (error: StorageError) => void;
   /** Replaces the timer; for tests. */
   readonly pause?: (ms: number) => Promise<unknown>;

@@ -47,7 +47,9 @@ interface SceneProps {
 function Scene({ lab, scene, nextScene }: SceneProps) {
   const act = useAct(lab);
   const { id, title, at, count, caption, isMet, isStuck, rule } = scene;
+  // A step is met once its caption has become true in the simulation, and stuck if that took too long.
   const isOver = isStuck || (isMet && at === count - 1);
+  // A scene may let the user switch off one rule of the protocol, to see what goes wrong without it.
   const isRemoved = rule?.isRemoved === true;
   const unmetNote = isStuck ? ': this state was not reached' : ' …';
   // `at` counts steps from 0, whereas the page and its links count them from 1.

@@ -88,6 +88,8 @@ export class Conditions {
   /**
    * Admits independent appends up to the first one that fails `mayShare` or a condition. The result has one
    * item in `versions` for each admitted entry. To learn which condition an entry fails, pass it to `check`.
+   * @param mayShare returns whether an entry can get the same outcome as the entries before it, apart from
+   * its conditions. The caller decides all admitted entries together.
    */
   checkPrefix(entries: readonly NewEntry[], mayShare: (entry: NewEntry, at: number) => boolean): Admitted {
     const { isUpgraded } = this;

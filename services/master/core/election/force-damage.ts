@@ -4,9 +4,11 @@
  * services/master/requests/damaged-force.ts calls these functions with the *ordinary* plan, which ignores
  * holes.
  *
- * The adjusted plan truncates the log before the hole. Another node's copy may be damaged at a different
- * position, and so be left longer or shorter. The force continues the longest of the remaining logs, so it
- * loses no more than the plan says.
+ * If the operator approves the adjusted plan, the force takes two steps. First, each node that has the hole
+ * truncates its own log before the damage. The copies may be damaged at different positions, so some logs
+ * stay longer than others. Then a later request runs the ordinary force, which picks the most up-to-date of
+ * the remaining logs. The plan describes the truncation on one node, so the force may lose less than the plan
+ * says.
  */
 import type { Unrepaired } from '#protocol/log/repair-truncation';
 import type { ForcePlan } from './force';
@@ -17,14 +19,22 @@ export interface KnownHoles {
   unrepairedOn(node: string): Unrepaired | null;
 }
 
-/** Returns the hole that prevents the ordinary plan from being carried out, or null if there is none. */
+/**
+ * Returns the hole that the force would have to give up, or null if the ordinary plan stands. The master's
+ * own hole comes first, and then the hole of the node from which the master fetches.
+ */
 export function obstacleTo(ordinary: ForcePlan, holes: KnownHoles): Unrepaired | null {
   const namesALog = ordinary.state === 'fetching' || ordinary.state === 'ready';
+  // A master can lead with a majority although its log has a hole. The ordinary force is refused then, but
+  // the operator still needs a force to give up the hole. So `planWithout` replaces that refusal too.
   if (!namesALog && !isLeading(ordinary)) return null;
   const { unrepaired } = holes;
   if (unrepaired !== null || ordinary.state !== 'fetching') return unrepaired;
   const sourceHole = holes.unrepairedOn(ordinary.from);
   if (sourceHole === null) return null;
+  // `sourceHole.lastSeq` is the end of the source's whole log at the time when it reported the hole. Such a
+  // report is remembered for a while. If the log to fetch is shorter, the source has truncated it since, and
+  // the report is out of date.
   const plansToFetchDamagedLog = ordinary.lastSeq >= sourceHole.lastSeq;
   return plansToFetchDamagedLog ? sourceHole : null;
 }
@@ -36,8 +46,10 @@ export function obstacleTo(ordinary: ForcePlan, holes: KnownHoles): Unrepaired |
  */
 export function planWithout(hole: Unrepaired, ordinary: ForcePlan): ForcePlan {
   const { node, seq, keptSeq, lastSeq, trimBefore } = hole;
-  // `cut` describes the other effects of the truncation, but older releases do not report it. The fallback
-  // relies on the order of the records: a log that keeps an entry also keeps its first configuration.
+  // `canRun` says whether the truncated log keeps a configuration under which its node may lead. `undone`
+  // lists the operators' changes that the truncation removes, such as trims. Older releases report neither. A
+  // log that keeps an entry is then taken to be able to run, because its first configuration precedes all
+  // entries.
   const { canRun, undone } = hole.cut ?? { canRun: keptSeq > 0, undone: ['any later trim or change of members'] };
   const damage = `${node} cannot read ${seq > keptSeq ? `entry ${seq}` : `the control record after entry ${seq}`}.`;
   const canTrim = trimBefore !== undefined && isLeading(ordinary);

@@ -3,6 +3,7 @@ import type { Refusal } from '../append';
 import type { MasterEffect, Replies, Reply } from '../events';
 import { refused } from '../refusals';
 
+/** Every refusal has fields for the quorum and the missing nodes. These refusals leave them empty. */
 const NO_SITUATION = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
 
 export class PendingReplies<

@@ -10,9 +10,11 @@
  *   append.
  * - The batch is small, and the clients that were just answered are about to append again (batch-linger.ts).
  *
- * After a failed publish, all unconfirmed records are published again in order, after a backoff. While the
- * queues are stalled, the members fetch the records instead. Committed records are then dropped from the
- * window (publish-window.ts) before they fill MAX_IN_FLIGHT_BYTES.
+ * After a failed publish, all unconfirmed records are published again in order, after a backoff.
+ *
+ * The records stay in memory, in the *window* (publish-window.ts), until the broker has confirmed them. While
+ * the queues are stalled, the members fetch the records instead, so records commit without being confirmed.
+ * Those records are dropped from the window before they fill MAX_IN_FLIGHT_BYTES.
  */
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import { trace } from '#protocol/trace';
@@ -55,6 +57,7 @@ interface PublishedBatch {
 
 /** Publishes the records of one leader. Times are in milliseconds. */
 export class Publisher {
+  /** The records that wait to be published or confirmed. `WINDOW_RECORDS` does not limit their number. */
   readonly window: PublishWindow;
   /**
    * The batch that was published last, which may delay the next one. If it is null, the next need not wait.

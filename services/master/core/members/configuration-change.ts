@@ -8,8 +8,8 @@
  *
  * - A lost store, such as a wiped disk, is replaced once the node's new store has caught up. That takes two
  *   changes: one removes the old store, and the next adds the new one.
- * - A former master that is now a standby loses its vote only after the lost stores have lost theirs,
- *   because the standby can still take over.
+ * - A former master that is now a standby is removed from the voters too, but the lost stores go first. A
+ *   lost store never votes again, whereas the standby can still take over.
  * - A voter is removed only if the remaining live voters can commit the change. A configuration takes effect
  *   as soon as it is appended, so the log would otherwise stop. The removed node might then be the only one
  *   that still has the former configuration.

@@ -3,9 +3,10 @@
  * fields decoded. Filtered reads, `GET /streams` and `GET /consumers` need such scans, because no index
  * serves them.
  *
- * While entries are being appended, all scans of a node together get only a small share of its time. Each
- * slice then *books* a pause in proportion to its decoding time: it postpones the time at which any scan may
- * read its next slice. Without appends, a scan only yields to the event loop between slices.
+ * While entries are being appended, all scans of a node together get only a small share of its time. A scan
+ * that has read a slice waits until a time that all scans share (`readyAtMs`). Each slice *books* a pause: it
+ * postpones that time in proportion to how long the slice took to decode. Without appends, a scan only yields
+ * to the event loop between slices.
  */
 import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
 import { type EntryFields, scanFields } from '#protocol/line/scanner';
@@ -17,8 +18,8 @@ import { Scratch } from './scratch';
 
 const LINE_FEED = 0x0a;
 /**
- * The milliseconds of pause for each millisecond of decoding. Only the decoding is timed, but reading a slice
- * costs about as much again.
+ * The milliseconds of pause for each millisecond of decoding. Reading a slice is not timed, and costs about
+ * as much as decoding it. The ratio of pause to work is therefore about half of this factor.
  */
 const PAUSE_FACTOR = 16;
 /** The longest pause that one slice can book, even if a garbage collection has prolonged its decoding. */

@@ -8,10 +8,12 @@
  *     begin          the one-time permission to bootstrap a log (../../begin-permission.ts)
  *     renew          a request that the next open give this store a new id (repair/)
  *
- * store.json is the authority on the identity, because records can be truncated and an identity cannot. The
- * identity changes when the store learns its log id, and with each force (an operator's unclean election).
- * store.json is then written before promise.json. A crash in between leaves the new identity with the old
- * hard state, and never a hard state for a log that the store does not know.
+ * The log's records show its identity too, but a truncation can remove them, and the store must not forget
+ * its identity. So store.json is the authority.
+ *
+ * The identity changes when the store learns its log id, and with each force (an operator's unclean
+ * election). store.json is then written before promise.json. A crash in between leaves the new identity with
+ * the old hard state, and never a hard state for a log that the store does not know.
  *
  * A store without its promise.json counts as damaged: a node that forgot its vote could elect two masters in
  * one epoch.
@@ -111,9 +113,9 @@ export function isRenewalAsked({ fileSystem, directory }: StoreLocation): Promis
 }
 
 /**
- * Reads the details of a request for a new store id: the last record to keep, and the damage for which the
- * later records are set aside. The result has neither field if the request had another reason or its file is
- * damaged. Release 0.5.0 wrote no `keptIndex`.
+ * Reads the details of a request for a new store id. If the node has given up damaged records, `keptIndex` is
+ * the last record to keep, and `damage` says why the later ones are set aside. The result has neither field
+ * if the request had another reason or its file is damaged. Release 0.5.0 wrote no `keptIndex`.
  */
 export async function readRenewal({ fileSystem, directory }: StoreLocation): Promise<Partial<Abandonment>> {
   return (await unlessDamaged(readSmallFile(fileSystem, { directory, name: RENEW }))) ?? {};

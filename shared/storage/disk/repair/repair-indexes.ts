@@ -1,5 +1,6 @@
 /**
- * Repairs the id and stream indexes of a store that does not open, while its repair is planned (plan.ts).
+ * Repairs the id and stream indexes of a store that is too damaged to open. plan.ts calls this file while it
+ * plans the repair of the whole store.
  *
  * The next open indexes all readable records from the log again. But the log cannot rebuild the postings of
  * records that were dropped or lie in a hole. So only the runs up to the base or the last hole are kept.
@@ -76,8 +77,8 @@ async function repairIndex(
     try {
       const block = await run.firstDamagedBlock();
       if (block !== null) await markDamaged(folder, from, block);
-      // A run answers only for the range in its name, so the rename truncates a run that reaches beyond
-      // `keptTo`.
+      // Lookups ignore a run's postings outside the range in its file name. So a rename is enough to shorten
+      // a run that reaches beyond `keptTo`.
       const path = runName({ from, to: Math.min(run.savedTo, keptTo) });
       if (path !== run.name) await fileSystem.rename(join(directory, run.name), join(directory, path));
       const trailer = encodeTrailer({ ...run.trailer, storeId: owner.storeId }).toString('base64');

@@ -36,7 +36,7 @@ const SNAPSHOT_OUT = 'snapshot-out';
 /** The temporary file of `checkSpaceToUnpack`. */
 const SPACE_PROBE = 'snapshot-room';
 /**
- * The size of an unpacked snapshot relative to its file. Runs add a filter, fences and padding to the
+ * The size of an unpacked snapshot relative to its file. Runs add a filter, fence pointers and padding to the
  * postings.
  */
 const UNPACKED_SHARE = 1.125;
@@ -197,7 +197,10 @@ export async function beginWithSnapshot(
   await writeBase(location, base);
 }
 
-/** Removes leftover snapshot files. No installation may be pending. Rejects with the system error. */
+/**
+ * Removes leftover snapshot files. The caller must first finish any installation of the received snapshot,
+ * which needs its file until then. Rejects with the system error.
+ */
 export async function removeSnapshots({ fileSystem, directory }: StoreLocation): Promise<void> {
   const names = await fileSystem.list(directory);
   for (const name of [SNAPSHOT_IN, SNAPSHOT_OUT, SPACE_PROBE])

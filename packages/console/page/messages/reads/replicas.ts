@@ -26,7 +26,8 @@ export function holdersOf(view: ClusterView, { seq, epoch }: Pick<Entry, 'seq' |
     if (seq <= node.commit) return true;
     // Epoch 0 means that the node has not reported. Its `applied` then comes from its ack to the master.
     if (node.epoch === 0) return true;
-    // A node that stayed in another epoch may hold a different uncommitted entry at this seq.
+    // The node has an uncommitted entry at this seq. It counts as the same entry only if the node is in the
+    // entry's epoch or in the cluster's current one. In another epoch, it may come from a different master.
     return node.epoch === epoch || node.epoch === view.epoch;
   };
   return view.nodes.filter(holds).map(({ id }) => id);
