@@ -136,6 +136,10 @@ export class RlogClient {
   private readonly appender: Appender;
   private readonly router: ReadRouter;
   private readonly gathered: GatheredReads;
+  /**
+   * The epochs and ids of this client's recent appends. A failover can give a seq to another entry, so a
+   * caller's bare seq is completed from here to name the entry that this client appended.
+   */
   private readonly own = new OwnEntries();
   private readonly turns = new StreamTurns();
   private readonly streamLog: StreamLog;
@@ -351,6 +355,8 @@ export class RlogClient {
     this.own.checkUnambiguous(entry);
     const position = this.own.positionOf(entry);
     const spec = { path: `/messages/${position.seq}/replication`, query: { w }, isForMaster: true };
+    // If the position has an epoch or an id, the request succeeds only at a node whose log holds that very
+    // entry.
     const exchange = holding(this.nodes, [position].filter(hasIdentity));
     try {
       const replication = await this.nodes.json<Replication>(spec, { ...call, wait: 'unbounded', exchange });
@@ -490,7 +496,7 @@ export class RlogClient {
     try {
       return await this.nodes.json<Answer>(spec, options);
     } catch (error) {
-      // The 404 of a proxy says nothing about the log.
+      // An empty `kind` means that the 404 is not a node's. The 404 of a proxy says nothing about the log.
       if (error instanceof RefusedError && error.status === 404 && error.kind !== '') return null;
       throw error;
     }

@@ -195,7 +195,8 @@ export class Node {
     const { child } = this;
     // A paused process cannot handle SIGTERM.
     this.pause(false);
-    // A failed send means that the node is exiting already.
+    // The signal goes by name over the IPC channel, and the child raises it, because Windows has no signal
+    // for a graceful shutdown. A failed send means that the node is exiting already.
     if (child?.connected) child.send('SIGTERM', () => undefined);
     const force = setTimeout(() => child?.kill('SIGKILL'), STOP_MS_MAX);
     await this.closed;

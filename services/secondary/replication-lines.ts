@@ -27,8 +27,9 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
   /** The first seq of the gap that was logged last, or 0 if none was. */
   private gapAt = 0;
   /**
-   * The batches that were chosen for an injected failure. It takes effect, and is logged, once they are
-   * stored.
+   * The batches that the fault injector has marked to fail, and whose failure is not logged yet. The core
+   * simulates such an error after the append and before the ack, so its line must follow
+   * `replication.stored`.
    */
   private failing: Seqs[] = [];
 
@@ -72,6 +73,10 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
     this.log.write('replication.gap', gap);
   }
 
+  /**
+   * Logs the injected failure of each marked batch, unless the batch is appended and still waits for its
+   * sync.
+   */
   private noteFailures({ applied, lastSeq }: SecondaryLines['before']): void {
     if (this.failing.length === 0) return;
     const isBeingStored = ({ seq }: Seqs): boolean => applied < seq && seq <= lastSeq;
@@ -85,9 +90,12 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
   }
 
   /**
-   * Returns the seqs that are missing after the end of the log, or null if there is no gap. A gap ends before
-   * the first buffered record. If nothing is buffered, it ends at the master's announced head, but only once
-   * the node fetches: until then, the missing batch is usually on its way.
+   * Returns the seqs that are missing after the end of the log. Returns null if there is no gap, or if the
+   * log is not yet known to be a prefix of the master's (`matchesMaster`).
+   *
+   * A gap ends before the first record that has arrived out of order and is buffered. If nothing is buffered,
+   * it ends at the master's announced head, but only once the node fetches: until then, the missing batch is
+   * usually on its way.
    */
   private gap(isFetching: boolean): Seqs | null {
     const { outline, bufferedRanges, head, matchesMaster } = this.view;

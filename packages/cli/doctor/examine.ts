@@ -28,6 +28,7 @@ export async function examineNodes(context: Context): Promise<readonly Examined[
 
 async function examine(node: SeenNode, context: Context): Promise<Examined> {
   const unknown = { ...node, logName: null, disk: null, aheadMs: null };
+  // Behind a load balancer (`isBalanced`), the metrics could come from another node than the health did.
   if (node.health === null || node.isBalanced) return unknown;
   const headers = authorizationOf(context);
   const askedAt = Date.now();

@@ -215,6 +215,8 @@ export class Succession {
     }
     if (leaderStatus.hasReleasedLock) this.hasGivenUp = true;
     if (leaderStatus.hasReleasedLock || leaderStatus.isSuperseded) return 'follow';
+    // `progress` is set only for a nominated candidate, and changes as that candidate catches up. Until
+    // `forceUntil`, an operator is waiting to force the log on this node, so the candidate must not time out.
     if (leaderStatus.progress !== null && now >= leaderStatus.forceUntil)
       return this.hasTimedOut(now, leaderStatus.progress, leaderStatus.canAct) ? 'follow' : 'stay';
     this.candidacy = null;
@@ -229,6 +231,7 @@ export class Succession {
   /**
    * Returns whether a nominated candidate has spent too long without progress. A candidate does not vote for
    * others, so it must make way if it is not elected soon.
+   * @param canAct false while the candidate waits for votes to be synced to disk. That time does not count.
    */
   private hasTimedOut(now: number, progress: number, canAct: boolean): boolean {
     if (progress !== this.candidacy?.progress) this.candidacy = { progress, spentMs: 0, seenAt: now };

@@ -1,6 +1,10 @@
 /**
  * Selects the range of seqs (the `Page`) that answers a finite read of `GET /messages`, before any filter is
  * applied. It also builds the errors (410) for reads that need trimmed entries.
+ *
+ * The *window* is the range of seqs that the reader can see, from the first retained one to the head or the
+ * commit. A request's `from` is the seq at which the read starts, so it is the upper bound of a descending
+ * read. A page's `next` is the `from` of the following request, or null on the last page.
  */
 import { type TrimmedRange, trimmedRange } from '#protocol/bookkeeping';
 import { EMPTY_PAGE, type Page, type PageRequest, type ReadWindow } from '#protocol/stream-lookup';
@@ -46,8 +50,12 @@ export function trimmedStream(stream: string, firstVersion: number, range: Trimm
 }
 
 /**
- * Returns the entries of a stream that a filter has to scan. If older entries were trimmed, a descending page
- * covers the retained entries and has a `next`. The read then fails only if its scan gets that far.
+ * Returns the entries of a stream that a filter has to scan. The request's `limit` is ignored, because it
+ * counts only the entries that match.
+ *
+ * A descending read may find enough matches before it reaches the stream's trimmed entries. So its page
+ * covers the retained entries and has a `next`, and the read fails only if its scan gets that far. Throws a
+ * `ProblemError` (410) if the read starts among the trimmed entries.
  */
 export function streamCandidates(
   stream: string,
@@ -58,6 +66,8 @@ export function streamCandidates(
   const all = { from, order, limit: null };
   if (order === 'asc') return streamPage(stream, all, window, reader);
   const start = from ?? window.end;
+  // `headAt` finds the stream's newest entry up to a seq, which must be in the window or be the last trimmed
+  // seq.
   const clampedStart = Math.min(Math.max(start, window.first - 1), window.end);
   const newest = reader.streams.headAt(stream, clampedStart);
   const retainedCount = newest.version - reader.streams.summary(stream, window).firstVersion + 1;

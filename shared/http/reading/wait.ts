@@ -43,6 +43,7 @@ export async function waitUntilShown(ctx: Context, query: ReadingQuery, parts: W
     const isContested = check.presence === 'pending' && check.seq <= head;
     const leftMs = Math.ceil(deadline - performance.now());
     if (leftMs <= 0 || signal.aborted) throw new ProblemError(notShown(minSeq, committed || isContested, parts));
+    // A master's silence raises no event, so the wait ends at intervals to repeat `refuseIfDetached`.
     const timeoutMs = Math.min(leftMs, STALE_CHECK_MS);
     const awaited = isContested ? commit + 1 : minSeq;
     await reader.whenVisible(awaited, { timeoutMs, signal, committed: committed || isContested });
@@ -51,8 +52,10 @@ export async function waitUntilShown(ctx: Context, query: ReadingQuery, parts: W
 
 /**
  * Throws a `ProblemError` (503) if no master sends entries to this node and the query has `holds`. A query
- * with only `minSeq` keeps waiting through a failover, because its client may know no other node. A removed
- * node refuses that query too, unless the query names a log.
+ * with only `minSeq` keeps waiting through a failover, because its client may know no other node.
+ *
+ * A removed node refuses that query too, unless the query names a log (`?log=`). A client that names none
+ * wants the master's log, which a removed node no longer receives.
  */
 function refuseIfDetached(reader: LogReader, { holds, log }: ReadingQuery): void {
   const stale = reader.staleness();

@@ -176,6 +176,7 @@ export class LogOutline {
     if (index >= this.lastIndex) return;
     while ((this.epochs.at(-1)?.index ?? 0) > index) this.epochs.pop();
     while ((this.controls.at(-1)?.index ?? 0) > index) this.controls.pop();
+    // If the remaining log has format 2, the truncation has removed any format record.
     if (this.formatAt(index) === 2) this.formatIndex = null;
     this.lastIndex = index;
     this.knownIdentity = undefined;
@@ -281,6 +282,8 @@ export class LogOutline {
     for (let at = this.controls.length - 1; at >= 0 && lastInput > 0; at -= 1) {
       const { control } = this.controls[at] as ControlPosition;
       if (control.control !== 'trim') continue;
+      // A trim describes only the entries below its `first`, which never decreases. So neither this trim nor
+      // an earlier one describes the entry just below `seq`.
       if (control.first < seq) break;
       lastInput = Math.min(lastInput, lastInputIn(control, seq));
     }

@@ -75,7 +75,8 @@ export class ElectionTimer {
   /**
    * Records a vote request or an announcement of the current epoch, or of a later one. That normally ends the
    * silence. But a master that cannot commit announces itself as `stalled`, and then ends the silence only if
-   * it names a successor or is excused.
+   * it names a successor or is excused. If only its disk stalls the master, `storing.ms` says for how long
+   * that disk has completed no sync.
    * @param isExcused whether the master waits for a slow write, but this node's disk is about as slow.
    * Electing this node would then not help.
    */

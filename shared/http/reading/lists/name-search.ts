@@ -16,7 +16,9 @@ export class NameSearch {
     private readonly stopping: AbortSignal,
   ) {}
 
-  /** The number of retained entries that have yet to be searched. */
+  /**
+   * The number of retained entries that have yet to be searched, which are those up to the seq `unknownTo`.
+   */
   get left(): number {
     return Math.max(0, this.reader.consumers.unknownTo - this.reader.position().first + 1);
   }

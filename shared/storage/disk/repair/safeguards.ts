@@ -57,10 +57,14 @@ export class Safeguards {
     const commit = Math.min(hardState.commit, flushableIndex());
     const trimmed = Math.min(trimmedIndexOf(outline, hardState), commit);
     const committedCount = outline.controlCountAt(commit);
+    // The counts start at record 1. The file is rewritten only for a committed control record that it lacks
+    // and that lies after the base.
     if (committedCount > Math.max(this.savedCount, outline.controlCountAt(log.base.index))) {
       await writeControls(location, controlsOf(storeId, outline, commit, log.base.index));
       this.savedCount = committedCount;
     }
+    // `flushTo` takes only a committed index. It also rejects an index above `completeTo`, after which the
+    // indexes lack some postings.
     const flushIndex = Math.min(Math.max(trimmed, damagedIndex()), commit, indexes.completeTo);
     if (flushIndex > log.base.index) await indexes.flushTo(flushIndex, flushableIndex);
   }

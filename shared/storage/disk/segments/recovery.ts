@@ -36,6 +36,8 @@ export async function recoverLog(options: RecoveryOptions): Promise<LogScan> {
   const covered = (options.covered && (await confirmedSegments(options, [...sizes.keys()], options.covered))) ?? [];
   if (covered.length > 0) options.onCovered();
   const onFault = ({ kind, file, offset, record, what }: LogFault): boolean => {
+    // The result true lets the scan continue. The segment is marked with `lacksHeader`, and the store repairs
+    // the header later in the open.
     if (kind === 'damaged-header') return true;
     const where = offset ? ` at byte ${offset}: record ${record} (seq ${outline.lastSeq + 1}, if it is an entry)` : '';
     throw damagedFault(`${join(directory, file)}${where}: ${what}`);
@@ -75,8 +77,8 @@ async function syncEnd({ fileSystem, directory, synced }: RecoveryOptions, scan:
   const last = scan.segments.at(-1);
   const holeEnd = scan.holes.at(-1)?.after;
   if (last === undefined) return;
-  // The rewrite skips a damaged header, the part that is known to be synced, and everything up to the last
-  // hole.
+  // The rewrite skips the part that is known to be synced. It also skips a damaged header and everything up
+  // to the end of the last hole, which are repaired separately.
   const from = Math.max(
     last.lacksHeader ? SEGMENT_HEADER_BYTES : 0,
     synced.segment === last.firstIndex ? synced.offset : 0,
@@ -84,6 +86,8 @@ async function syncEnd({ fileSystem, directory, synced }: RecoveryOptions, scan:
   );
   await withFile(fileSystem.open(join(directory, last.name), 'write'), async (file) => {
     if ((await file.size()) > last.end) await file.truncate(last.end);
+    // A `strict` read rejects at an unreadable sector. An ordinary read would return filler, which would then
+    // be written over the records.
     if (from < last.end) await file.write(await readRange(file, from, last.end - from, 'strict'), from);
     await file.sync();
   });

@@ -71,6 +71,8 @@ export async function verifyFrames(
     error = cause;
   }
   if (!shouldContinue) return false;
+  // The scan must arrive at the expected record with the expected `running` CRC, which covers all records so
+  // far.
   if (end?.stop === 'end' && end.index === to.index && end.running === to.running) return true;
   await log.waitForChangeToEnd();
   if (segment.generation !== generation || !log.has(segment)) return true;
