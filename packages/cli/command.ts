@@ -126,6 +126,7 @@ export function defineLocal<Values>(
   const start = async (args: readonly string[], host: Host): Promise<number> => {
     const strayAdvice = adviceOnStrayWord(program.options, host.environment);
     const parsed = readArguments({ ...whole, strayAdvice }, args, variablesFor(args, host.environment));
+    // Null means that the user has asked for help.
     if (parsed === null) {
       await host.write(`${usage}\n`);
       return EXIT.done;

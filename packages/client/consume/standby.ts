@@ -46,6 +46,9 @@ export async function standBy(waiting: Waiting, lease: Lease, { info }: Stored):
   const { job } = waiting;
   const signal = job.stopping;
   let observedAt = performance.now();
+  // A new master denies claims at first, so that a holder from before the failover can renew its lease. A
+  // consumer whose stream is empty has never run, so its first attempt skips that delay. By the second
+  // attempt, another instance may have started.
   for (let hasNeverRun = info.version === 0; !signal.aborted; hasNeverRun = false) {
     try {
       if (await lease.claim(hasNeverRun, signal)) return void (await observe(waiting));
@@ -61,7 +64,11 @@ export async function standBy(waiting: Waiting, lease: Lease, { info }: Stored):
   }
 }
 
-/** Resolves the pending `caughtUp` calls that the stored position of the active instance satisfies. */
+/**
+ * Resolves the pending `caughtUp` calls that the stored position of the active instance satisfies. Each call
+ * waits for a seq, and `job.reach(seq)` resolves the calls that wait for that seq or a lower one. The active
+ * instance has handled everything before the first input entry after its position.
+ */
 async function answerWaiters({ log, job, input }: Waiting, { position }: Stored): Promise<void> {
   if (!hasWaiters(job)) return;
   const signal = job.stopping;
@@ -71,14 +78,17 @@ async function answerWaiters({ log, job, input }: Waiting, { position }: Stored)
     for await (const [entry] of rest.batches()) next ??= entry?.seq;
   } catch (error) {
     if (!isRefusal(error, 'trimmed')) throw error;
+    // The trimmed entries may have been unhandled input, so only the stored position counts as reached.
     next = position + 1;
   }
   job.reach(next === undefined ? rest.end : next - 1);
-  // A rewind may lower the position, so later calls must not rely on this progress.
+  // -1 makes the progress unknown again. A rewind may lower the position, so later calls must not rely on
+  // this progress.
   job.reach(-1);
 }
 
 /** Returns whether a `caughtUp` call is pending that already knows which seq it waits for. */
 function hasWaiters(job: Job): boolean {
+  // A call that is still asking for the end of the input waits for infinity, which is above this bound.
   return job.isAwaited(Number.MAX_SAFE_INTEGER);
 }

@@ -129,6 +129,7 @@ function firstPage<Item>(
 ): Promise<Page<Item>> {
   const { linearizable, minSeq, signal, timeoutMs, iteration } = options;
   const required = { committed: true, linearizable, minSeq: minSeq?.seq };
+  // If `minSeq` identifies its entry, the node's log must hold that very entry, and not just reach its seq.
   const holds = minSeq !== undefined && hasIdentity(minSeq) ? [minSeq] : [];
   const exchange = router.routeRead(holding(router.nodes, holds), timeoutMs);
   const spec = { path, query: { ...query, ...required }, isForMaster: linearizable === true };

@@ -139,7 +139,10 @@ export function isToken(text: string): boolean {
   return /^\d+-\w+\.\w+\.[\w~]*\.[\w~]*$/.test(text);
 }
 
-/** Returns the resume token within a subscription's token, by removing the digests of its input. */
+/**
+ * Returns the resume token within a subscription's token. A subscription appends `@` and hashes of its input
+ * (its stream, prefixes or types), to notice when it is resumed with another input.
+ */
 export function withoutInput(token: string): string {
   return token.replace(/@\w+$/, '');
 }
@@ -194,6 +197,7 @@ async function* follow(
     // `headerIn` throws if the start token is missing, because a reconnect without it would resolve the time
     // again. Only a blank node, whose head is 0, has no token.
     if (startsAtTime && reply.headers.get('Rlog-Head') !== '0') headerIn(reply, 'Rlog-Position');
+    // `TailContact` reports an outage to a consumer or a subscription if the node stops receiving entries.
     // Some tails do not show every entry that their node receives, so `TailContact` must ask for the node's
     // head. The tail of a stream omits other streams, and a tail that starts beyond the head omits the
     // entries before its start.
@@ -211,6 +215,8 @@ async function* follow(
   // A node may hold the request until it has the anchor's entry. If that wait times out, the tail asks again.
   const call = { signal, iteration, exchange, wait: anchor ? 'unbounded' : undefined } as const;
   try {
+    // The inner loop ends normally when the tail leaves a stale node. The next round connects again, and
+    // `spec` then sends the latest token.
     for (;;) {
       for await (const event of nodes.stream(spec, read, call)) {
         if (stream !== undefined && event.type === 'entry' && event.entry.stream !== stream)

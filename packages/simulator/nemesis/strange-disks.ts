@@ -1,6 +1,6 @@
 /**
- * Performs the acts of wild runs (profile.ts) for the nemesis. Most of them give a node a *strange* disk, one
- * that it did not have when it stopped:
+ * Performs the additional faults (*acts*) that the nemesis injects in a *wild* run (profile.ts). Most of them
+ * give a node a *strange* disk, one that it did not have when it stopped:
  *
  * - `former life`: The node gets a disk that some node lost earlier in the run.
  * - `another log`: The node gets a disk of an unrelated log.
@@ -10,8 +10,9 @@
  * - `lose broker and disk`: A master's disk and the broker's data are lost at once.
  * - `two holders`: The broker forgets the lock, so that a second master can take it.
  *
- * Only a run that goes beyond the guarantees performs an act that they do not cover. The act then updates the
- * guarantee ledger (checks/guarantee-ledger.ts).
+ * The log's guarantees (docs/guarantees.md) do not cover a force, a rollback or every loss of disks. Only a
+ * run whose profile has `isBeyond` performs such an act. The act then tells the guarantee ledger
+ * (checks/guarantee-ledger.ts), so that the checkers skip the rules that may now be broken.
  */
 import { isPrefixOf } from '#protocol/identity';
 import { isAtLeastAsUpToDate, type LogEnd } from '#protocol/log/outline';
@@ -100,6 +101,8 @@ export class StrangeDisks {
   private allows(nodes: readonly string[], losses: Losses, what: string): boolean {
     const { ledger, profile } = this.nemesis;
     if (!ledger.isGuaranteed) return true;
+    // The log survives if the lost voters remain a minority, and no second log can start beside it.
+    // `arriving` holds the records of the new disk, whose configurations count too.
     const isMinority = nodes.every((node) => mayLose(this.world, node, losses.arriving));
     if (isMinority && !mayBootstrapBeside(this.world, { ...losses, disks: nodes })) return true;
     if (profile.wild?.isBeyond !== true) return false;
@@ -174,6 +177,7 @@ export class StrangeDisks {
   private ask(process: MasterProcess, begin: 'best' | 'new', asks: number): void {
     const { nemesis, world } = this;
     process.enter(() => {
+      // A master gets no request if it has lost its lock or its control connection without noticing.
       if (!process.confirmLock()) return nemesis.note('force', `${process.node} ${begin} unconfirmed`);
       const { state } = process.machine.view.forcePlan(world.now, begin);
       if (state !== 'refused') nemesis.ledger.force();

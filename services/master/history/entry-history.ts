@@ -143,6 +143,7 @@ export class EntryHistory {
     const { received, requestIds, startSeq } = this.positions;
     if (lastSeq < received.last) received.forgetAfter(lastSeq);
     if (lastSeq === startSeq) return;
+    // The slot is -1 if this step has added no entry.
     const slot = received.reach(lastSeq, now);
     if (slot >= 0) requestIds[slot] = this.requestIdOf(event);
   }
@@ -163,6 +164,7 @@ export class EntryHistory {
 
   private recordEffect(effect: MasterEffect, now: number, view: View): void {
     const { published, committed, unconfirmed } = this.positions;
+    // The core emits `visible` when the part of the log that readers see has changed, as by a new commit.
     if (effect.do === 'visible') committed.reach(view.commit, now);
     else if (effect.do === 'publish') {
       const { id, records } = effect.publish;

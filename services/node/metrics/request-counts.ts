@@ -58,5 +58,6 @@ function routeOf(ctx: Context): string {
 
 function statusOf(ctx: Context): number {
   if (!ctx.headerSent && ctx.res.closed) return CLIENT_LEFT;
+  // A response from `respondWithText` bypasses Koa, so its status is not in `ctx.status`.
   return textResponseOf(ctx)?.status ?? ctx.status;
 }

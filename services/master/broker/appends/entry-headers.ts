@@ -43,6 +43,7 @@ export function fieldsIn(headers: Headers): HeaderFields {
  * Returns the faults of the headers: unreadable headers, unknown `rlog-` names, and invalid UTF-8 in a value.
  */
 export function headerFaults(headers: Headers): readonly RequestFault[] {
+  // `#amqp/header-depth` has replaced unusable headers with one of these two markers.
   if (UNDECODABLE_HEADER in headers) return [{ path: '', message: 'the headers cannot be decoded' }];
   if (TOO_DEEP_HEADER in headers)
     return [{ path: '', message: `the headers are nested deeper than ${JSON_DEPTH_MAX} levels` }];

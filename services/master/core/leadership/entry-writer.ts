@@ -27,6 +27,8 @@ export class EntryWriter {
     const { outline } = this.parts.log;
     const { epoch, reign } = this.id;
     const first = outline.lastSeq + 1;
+    // With `separate`, each entry is an append of its own. Otherwise each of several entries gets a `part`:
+    // its number within the unit, and the unit's size. Only log format 3 has that field.
     const isUnit = entries.length > 1 && separate !== true && outline.formatAt(outline.lastIndex) === 3;
     const numbered = entries.slice(slice.start, slice.end).map((entry, inSlice) => {
       const at = slice.start + inSlice;
@@ -39,7 +41,9 @@ export class EntryWriter {
   }
 
   /**
-   * Appends the entries to the log, and returns their records.
+   * Appends the entries to the log, and returns their records. The store cannot be relied on for lookups
+   * until the records are durable. So `pending` keeps their client-chosen ids, by which a retry is
+   * recognised, and the newest version (the *head*) of each of their streams.
    * @param encoded the first records, if `encode` has already built them. No entry may have been appended
    * since.
    */

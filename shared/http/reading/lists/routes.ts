@@ -1,4 +1,14 @@
-/** Serves `GET /streams` and `GET /consumers`, in the same way on every node. */
+/**
+ * Serves `GET /streams` and `GET /consumers`, in the same way on every node.
+ *
+ * A list shows the log as of one commit, but the log can change while the list is built. A trim *overtakes*
+ * the list if it removes entries that the list still needs. The log may also be replaced, which the function
+ * that `pinHistory` returns detects.
+ *
+ * Lists share the node's limits on readers (../limits/reads.ts). `read.admit` takes a reader's slot, or
+ * throws 503. `read.hold` calls `produce`, and counts the result's size (its `Charge`) against the memory for
+ * reads. If the result does not fit, `hold` discards it, and calls `produce` again when there is room.
+ */
 
 import { Readable } from 'node:stream';
 import type Router from '@koa/router';
@@ -103,6 +113,8 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
     read,
   };
   const produce = async () => {
+    // `hold` may call this function after a wait. If a trim has passed `from` by then, `lists.page` would
+    // return an empty last page, as if the listing were complete.
     const wasTrimmedMeanwhile = from >= position.first && from < reader.position().first;
     const found = wasTrimmedMeanwhile ? 'overtaken' : await lists.page(request);
     return found === null || found === 'overtaken' ? found : { next: found.next, body: jsonOf(found.streams) };
@@ -145,6 +157,8 @@ async function sendConsumers(
   const unsearchedCount = search.left;
   const produce = async () => {
     const list = await consumers.list(windowOf(position, query), read);
+    // The first piece is the whole body of a short list. A longer list is serialised piece by piece while it
+    // is sent, so only one piece of its text is charged.
     return { list, firstPiece: jsonOf(list.slice(0, PIECE_ITEMS)) };
   };
   const { list, firstPiece } = await read.hold(
@@ -156,6 +170,8 @@ async function sendConsumers(
     return sendConsumers(ctx, { consumers, search }, parts, attempt + 1);
   const lastUnsearchedSeq = position.first + unsearchedCount - 1;
   if (unsearchedCount > 0) ctx.set({ 'Rlog-Incomplete': 'rebuilding', 'Rlog-Next': String(lastUnsearchedSeq) });
+  // The node keeps a limited number of consumers' names. `omittedTo` is the seq of the last entry whose name
+  // did not fit, which no longer matters once that entry is trimmed.
   else if (reader.consumers.omittedTo >= position.first) ctx.set('Rlog-Incomplete', 'too-many');
   sendList(
     ctx,

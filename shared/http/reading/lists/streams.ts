@@ -68,6 +68,7 @@ interface Scanned {
   readonly streams: readonly StreamSummary[];
   /** The seq at which the scan continues; undefined if the slice had no entries. */
   readonly next: number | undefined;
+  /** The slice's numbers of entries and bytes, from which the next read estimates how many entries fit. */
   readonly density: Density;
 }
 

@@ -34,6 +34,7 @@ export async function replaceSmallFile(
 ): Promise<void> {
   const temporary = join(directory, name + TEMPORARY_SUFFIX);
   const bytes = Buffer.isBuffer(value) ? value : checkedLine(value);
+  // The folder is opened first, so that a lack of descriptors cannot prevent its sync after the rename.
   const folder = await openDirectory(fileSystem, directory, `${name} was not written`);
   try {
     await writeWhole(fileSystem, temporary, bytes);

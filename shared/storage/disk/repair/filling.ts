@@ -1,6 +1,11 @@
 /**
  * Fills the holes of an open store (holes.ts) with intact copies of their records.
  *
+ * A hole lies between two positions, `before` and `after`. Each has the index of the record that ends there,
+ * the offset in the segment, and the running checksum. So the hole's records are `before.index + 1` to
+ * `after.index`. A *copy* is a list of consecutive records, with the index and the running checksum of the
+ * record before them.
+ *
  * A copy replaces the damaged bytes only after two checks. Its epochs and seqs must match the outline, and
  * its records must lead from the running checksum before the hole to the checksum after the hole.
  *
@@ -100,6 +105,7 @@ export class Filling {
   private async repairHole(hole: OpenHole): Promise<void> {
     const { holes, location, setAside } = this.parts;
     const { before, after, segment } = hole;
+    // The hole may have been filled or replaced since the caller listed it.
     if (holes.at(after.index) !== hole) return;
     const inFile = await holes.bytesOf(hole);
     if ((await this.fillFrom(hole, inFile)) || (await this.narrow(hole, inFile))) return;
@@ -193,9 +199,10 @@ export class Filling {
     const coversWholeHole = copy.index === before.index;
     const hasWrongSize = coversWholeHole ? start.offset !== before.offset : start.offset <= before.offset;
     if (hasWrongSize) return this.widen(hole, copy, records);
-    // Two adjacent holes may share an unreadable sector, which can be overwritten in place only as a whole.
-    // Filling the first hole alone would need a copy of the entire segment. So the holes are joined, and the
-    // write waits for the second hole's records. If they do not come, the next `repair` separates the holes.
+    // An unreadable sector reads as a fixed *filler* byte. Two adjacent holes may share such a sector, which
+    // can be overwritten in place only as a whole. Filling the first hole alone would need a copy of the
+    // entire segment. So the holes are joined, and the write waits for the second hole's records. If they do
+    // not come, the next `repair` separates the holes.
     if (next?.before.index === after.index && hasFiller(old)) {
       const [both] = holes.replace([hole, next], [{ ...next, before }]) as [OpenHole];
       both.copy = { ...copy, records };
@@ -239,6 +246,7 @@ export class Filling {
     const between = recordsIn(await holes.bytesOf({ segment, before: lower.after, after: upper.before }), lower.after);
     const [widened] = holes.replace([lower, upper], [{ ...upper, before: lower.before }]) as [OpenHole];
     widened.isWidened = true;
+    // The frame offsets that the segment remembers for reads may have come from the misplaced frames.
     holes.forgetPoints(segment);
     await this.updateKeptIndex(widened);
     if (hole === lower) await this.take([...records, ...between], copy.running);

@@ -86,10 +86,13 @@ export class Scrub {
     await changeSmallFiles('a damaged file could not be written again', () =>
       this.smallFiles().catch((cause) => Promise.reject(storageFault('the small files could not be verified', cause))),
     );
-    // Rewriting the synced marker costs less than checking it.
+    // The synced marker is the file that tells the next open how far the log was synced. Rewriting it costs
+    // less than checking it.
     await this.parts.runBetweenGroups(async () => log.advanceMarker());
     // A store without segments has no other read from which `detectingPageCache` could determine the source.
     if (log.all.length === 0) await this.withFileByName(MANIFEST, (file) => readRange(file, 0, 1));
+    // If a job rejects with damage, `watch` removes the checkpoint, which lets an open skip the records that
+    // it covers. The next open then reads the whole log, and finds the damage too.
     const jobs = log.all.map((segment) => () => checkpoints.watch(() => this.segment(segment)));
     for (const name of [IDS, STREAMS] as const)
       for (const run of await indexes[name].withRuns(async (runs) => runs)) jobs.push(() => this.indexRun(name, run));
@@ -109,6 +112,8 @@ export class Scrub {
       await writeBase(disk, baseAt(log.base, outline, indexes.ids.salt));
       names.push(BASE);
     }
+    // These three calls check and renew the spare copy of base.json, consumers.json and controls.json. They
+    // are given `disk`, so that they read the files from the disk and not from the page cache.
     await keepSpare(disk);
     await dropping.keepConsumers(log.base.index, disk);
     safeguards.update(disk);
@@ -134,9 +139,11 @@ export class Scrub {
         });
         if (!(await holes.verify(segment, firstIndex - 1, this.pace, this.byName))) return false;
         if (!header.equals(segment.headerFor(files.storeId))) await repairHeaders([segment]);
+        // A new generation means that the segment was truncated or split during the verification, or has lost
+        // its read points. Read points are the known frame offsets at which a read can start.
         if (segment.generation !== generation) continue;
         // The verification has added read points throughout the segment, including any part that the open
-        // skipped.
+        // skipped. `unread` marked the end of the part that lacked them.
         segment.unread = null;
         break;
       } catch (error) {
