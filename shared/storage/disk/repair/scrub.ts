@@ -91,8 +91,8 @@ export class Scrub {
     await this.parts.runBetweenGroups(async () => log.advanceMarker());
     // A store without segments has no other read from which `detectingPageCache` could determine the source.
     if (log.all.length === 0) await this.withFileByName(MANIFEST, (file) => readRange(file, 0, 1));
-    // If a job rejects with damage, `watch` removes the checkpoint, which lets an open skip the records that
-    // it covers. The next open then reads the whole log, and finds the damage too.
+    // An open skips the records that the checkpoint covers. So if a job rejects with damage, `watch` removes
+    // the checkpoint, and the next open reads the whole log.
     const jobs = log.all.map((segment) => () => checkpoints.watch(() => this.segment(segment)));
     for (const name of [IDS, STREAMS] as const)
       for (const run of await indexes[name].withRuns(async (runs) => runs)) jobs.push(() => this.indexRun(name, run));
@@ -112,7 +112,7 @@ export class Scrub {
       await writeBase(disk, baseAt(log.base, outline, indexes.ids.salt));
       names.push(BASE);
     }
-    // These three calls check and renew the spare copy of base.json, consumers.json and controls.json. They
+    // These three calls check and renew consumers.json, controls.json and the spare copy of base.json. They
     // are given `disk`, so that they read the files from the disk and not from the page cache.
     await keepSpare(disk);
     await dropping.keepConsumers(log.base.index, disk);
