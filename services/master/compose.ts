@@ -58,7 +58,8 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     whatIf: (lost) => view.whatIf(performance.now(), lost, broker.standbys.names),
     removeMember: (node) => operators.changeMember('remove', node),
     admitMember: (node) => operators.changeMember('admit', node),
-    // If the log has a hole, a force first has to give up the damaged records.
+    // If the log has a hole, a force first has to give up the damaged records, and `withDamage` adds that
+    // step. `reread` comes before the plan, because it fills the holes that the disk can read again.
     ...withDamage(
       {
         forcePlan: (begin) => driver.repairer.reread().then(() => view.forcePlan(performance.now(), begin)),
@@ -69,6 +70,8 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     trim,
     leases: () => parts.leases.current(),
     upgrade: () => operators.upgrade(),
+    // A promotable node replaces `transfer` with its own method, which calls `handOver` and then changes the
+    // role.
     transfer: async () => ({ outcome: 'impossible', detail: FIXED_ROLE }),
     handOver: (to) => operators.transfer(to),
     leaderStatus: () => view.leaderStatus,

@@ -25,6 +25,9 @@ const INPUTS_LENGTH_MAX = 2 * 1024 * 1024;
 export interface ConsumerFacts {
   /** The consumer's input as JSON, or null if it is not known. */
   readonly input: string | null;
+  /**
+   * True if the consumer's last entry is the fence of `rlog consumer retire`. Such a consumer is not listed.
+   */
   readonly isRetired: boolean;
   /** The seq of the entry from which these facts hold, or 0 if nothing is known. */
   readonly since: number;
@@ -107,13 +110,17 @@ export class ConsumerNames {
 
   /**
    * Notes that the entry `seq` belongs to the consumer `name`. `stated` is the consumer's state as of that
-   * entry.
+   * entry. If it has no input, as for a fence, the known input is kept.
    */
   note(name: string, seq: number, stated: ConsumerFacts = UNKNOWN): void {
     if (!this.known.has(name) && !this.makeRoom(seq)) return;
     const [, newest, old] = this.known.get(name) ?? [name, 0, UNKNOWN];
     const input = stated.input ?? old.input;
+    // Entries are not always noted in order, and the search for names states no facts. Neither an older entry
+    // nor a bare name may replace the known facts.
     const statesNewestFacts = stated.since > 0 && seq >= newest;
+    // An entry that only repeats the facts leaves `since` as it is, so that they still cover the earlier
+    // entries.
     const hasChanged = statesNewestFacts && (input !== old.input || stated.isRetired !== old.isRetired);
     this.forget(name);
     const fits = this.inputsLength + (input?.length ?? 0) <= INPUTS_LENGTH_MAX;
@@ -131,6 +138,11 @@ export class ConsumerNames {
     this.onSearched(bytes);
   }
 
+  /**
+   * Adapts the list to a truncation after `seq`. A consumer whose last entry was removed may have earlier
+   * entries, so its name stays, with `seq` as an upper bound of its last entry. Its facts are discarded if
+   * they come from a removed entry.
+   */
   truncateAfter(seq: number): void {
     this.unknownTo = Math.min(this.unknownTo, seq);
     for (const [name, , facts] of this.saved.names.filter(([, newest]) => newest > seq)) {

@@ -76,6 +76,8 @@ export async function takeBackup(wanted: Wanted, context: Context): Promise<Back
     const taken = await takeAcrossFailovers(unfinished, { wanted, earlier, required, context });
     return { ...taken, path, stale: required === null };
   };
+  // A *sink* is standard output, a pipe or a device. The backup is verified in a temporary file before it
+  // goes there.
   if (await isSink(path)) return writeThrough(wanted, host, (write) => spoolTo(write, host, take));
   const replacesEarlier =
     since !== null && (await realpath(since).catch(() => since)) === (await realpath(path).catch(() => null));

@@ -74,12 +74,17 @@ export class Checkpoint {
       this.version = info.version;
       try {
         const own = await this.write([], position, signal, token);
+        // A change of the input since the position was stored can skip entries. `narrowerInput` is the stored
+        // input if it lacked entries of this input. `widerInput` is the stored input if it had entries that
+        // this input lacks.
         const widenedWarning = `skips the entries up to ${position} that its input ${message} has and ${narrowerInput} had not`;
         if (narrowerInput !== undefined) warn(name, options, widenedWarning);
         const narrowedWarning = `skips the entries after ${position} that its former input ${widerInput} has and ${message} has not`;
         if (widerInput !== undefined) warn(name, options, narrowedWarning);
         return { seq: own.seq, anchor: (await readEntry(log, own, signal)).token ?? positionText(own), isOldest };
       } catch (error) {
+        // The master refuses a position beyond the end of the log. If the position is `from - 1`, the user's
+        // option is the cause.
         if (isRefusal(error, 'position-ahead') && position + 1 === options.from) {
           // The advice names a seq. `startAt: 'now'` would not help a consumer that has a stored position,
           // because such a consumer ignores that option.
@@ -133,8 +138,8 @@ export class Checkpoint {
   }
 
   /**
-   * Returns whether the consumer was rewound: the stored position is below the position that this instance
-   * has committed. Rejects if the log has lost this instance's last write.
+   * Returns whether the consumer was rewound, as by `rlog consumer rewind`: the stored position is below the
+   * position that this instance has committed. Rejects if the log has lost this instance's last write.
    */
   async isRewound(call: CallOptions): Promise<boolean> {
     const { log, name, version, position } = this;
@@ -144,6 +149,10 @@ export class Checkpoint {
     return (info.position ?? 0) < position;
   }
 
+  /**
+   * Returns the options for this instance's appends. With `skipsPauses`, the timeout does not count the time
+   * for which the application is paused.
+   */
   private durably(signal: AbortSignal): OwnCallOptions & { readonly w: 'majority' } {
     return { w: 'majority', signal, timeoutMs: this.log.requestTimeoutMs, skipsPauses: true };
   }

@@ -52,6 +52,8 @@ export class Job {
 
   constructor(private readonly parts: JobParts) {
     const { signal, work } = parts;
+    // The transport finds the tracker through a call's signal. Calls with an observed signal thus report
+    // their failures and answers, from which `status` tells an outage.
     this.tracker.outages.observe(this.stopping);
     if (signal?.aborted) this.stopper.abort();
     const unwatch = signal && whenAborted(signal, () => this.stopper.abort());
@@ -140,6 +142,8 @@ export class Job {
    */
   private async inputEnd(signal: AbortSignal): Promise<number> {
     const { log, name, input, verify } = this.parts;
+    // The progress is noted before the requests. The job goes on meanwhile, and may pass the commit that they
+    // report, which would look like a log that has lost entries.
     const { reached } = this;
     const call = { signal };
     const options = { ...call, linearizable: true };
@@ -155,6 +159,8 @@ export class Job {
       return info?.seq ?? empty.end;
     } catch (error) {
       if (signal.aborted) return Number.POSITIVE_INFINITY;
+      // `explained` turns the log's refusal of the token into the `ConsumerError` `other-history`. An error
+      // that is no `ConsumerError` fails only this `caughtUp` call.
       const cause = explained(name, error);
       if (!(cause instanceof ConsumerError)) throw cause;
       this.failure = cause;

@@ -172,6 +172,7 @@ export class LiveSource implements ClusterSource {
 
   private take({ state, refusal }: StateUpdate): void {
     this.state = state;
+    // `self` is the id of the node that serves the page. It is kept while there is no state.
     this.requests.self = state?.from ?? this.requests.self;
     this.refusal = refusal === null ? null : new Refusal(refusal.message, refusal.kind);
     if (state === null) this.notify(null);

@@ -2,6 +2,10 @@
  * Runs the real state machine of a secondary in the simulated world. This class stands in for
  * services/secondary/driver.ts, the secondary's broker adapter and its fault injection. It feeds events to
  * the machine, and performs the machine's effects on the simulated disk and broker.
+ *
+ * `connection.up(run)` sends to the broker, and `connection.down(run)` sends to the node. Both call `run` on
+ * arrival. Callbacks on the node's side go through `enter`, which queues them while the process is frozen,
+ * and discards them once it has ended.
  */
 
 import { type Sender, type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
@@ -102,11 +106,16 @@ export class SecondaryProcess extends SimProcess {
     return this.machine.sender;
   }
 
+  /**
+   * Returns the route for a repair's fetch from `node`. The master gets the fetch in its reply queue, which
+   * by default is the lock (`REPLIES`). For any other node, the fetch is broadcast.
+   */
   protected routeTo(node: string): string {
     const { machine, world } = this;
     return machine.leaderAt(world.now)?.node === node ? (machine.masterQueue ?? REPLIES) : 'control exchange';
   }
 
+  /** Resumes consuming on a new connection, and declares the `answerQueue` there. */
   protected setUp(connection: Connection): void {
     if (this.shouldConsume) this.consume();
     const { exclusive } = this.world.broker;
@@ -298,6 +307,8 @@ export class SecondaryProcess extends SimProcess {
             : { type: 'storeFailed', generation, ...end, random },
         );
       });
+    // With `mayUseReserve`, the write may use the reserve of a full disk, because the master needs these
+    // records to commit.
     this.disk.write(records, done, this.machine.mayUseReserve);
   }
 }

@@ -172,6 +172,7 @@ const DEFAULT_LIMITS = { inFlightBytesMax: 1 << 26, bufferBytesMax: 1 << 24 };
 export function drawProfile(random: SeededRandom, wish: ProfileWish = {}): Profile {
   const profile = withTimers(drawCluster(random, wish), wish, random);
   const streams = random.split('streams');
+  // The chance is drawn even if the wish decides, so that the wish does not shift the draws in `withStreams`.
   const hasStreams = streams.chance(STREAMS_SHARE);
   const drawn = (wish.streams ?? hasStreams) ? withStreams(profile, streams) : profile;
   return wish.slow === true ? { ...drawn, ...DEFAULT_LIMITS, messageBytesMax: undefined } : drawn;
@@ -306,6 +307,11 @@ function drawWildSchedule(
   return fitsCluster && fitsGuarantees ? drawn : 'random';
 }
 
+/**
+ * Whether a wild run may draw the act. `force` and `roll back` are only for runs that go beyond the
+ * guarantees. All other acts except `two holders` take a node's store away, so they need a run that may lose
+ * stores.
+ */
 function fitsWildRun(
   action: WildAction,
   { isBeyond, losesStores }: { isBeyond: boolean; losesStores: boolean },

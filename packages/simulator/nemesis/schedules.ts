@@ -11,6 +11,11 @@
  *   paper).
  *
  * The other schedules are in border-schedules.ts, memory-schedules.ts, bit-rot.ts and fallback-lock.ts.
+ *
+ * `nemesis.plan` runs a step after a delay in milliseconds. `when` runs a step once a condition holds or a
+ * timeout has passed, so the step cannot rely on the condition. Neither runs its step after the cluster is
+ * healed, which ends the schedules' recursion. `nemesis.cut` keeps a node off the broker, and `world.allow`
+ * lets it back.
  */
 
 import { isElected, leadingMaster, when } from '../checks/watching';
@@ -129,6 +134,8 @@ function wipeAfterAck(nemesis: Nemesis): void {
   function lose(away: readonly string[], holders: readonly string[]): void {
     const master = leadingMaster(nemesis);
     const victim = random.pick(random.chance(0.8) && holders.length > 0 ? holders : nemesis.nodes);
+    // `nemesis.lose` kills the victim too. If the run must keep that store, it does nothing and returns
+    // false.
     const isLost = nemesis.lose(victim, random.chance(0.7) ? 'wipe' : 'damage');
     const failed = holders.filter((node) => node !== victim && random.chance(0.7));
     if (master !== null && random.chance(0.8)) failed.push(master);

@@ -83,7 +83,10 @@ export interface TrimOptions {
    * `isUnrecorded` is set.
    */
   readonly purge?: boolean | undefined;
-  /** If true, only the trim point moves, and no trim record is appended. The request is answered at once. */
+  /**
+   * If true, only the trim point moves, and no trim record is appended. The request is answered at once. The
+   * retention policy uses this option.
+   */
   readonly isUnrecorded?: boolean | undefined;
   /**
    * The seq of the last trimmed entry that a consumer may have to handle. The trimmed entries after it are
@@ -198,8 +201,9 @@ export type MasterEvent =
    */
   | { readonly type: 'busy'; readonly isBusy: boolean }
   /**
-   * The periodic timer has fired. `reign` is a fresh random id for a campaign, `random` is in [0, 1), and
-   * `syncs` is the number of syncs that the store has completed.
+   * The periodic timer has fired. `reign` is a fresh random id for a campaign, and `random` is in [0, 1).
+   * `syncs` is the number of syncs that the store has completed, which shows a leader that a long write still
+   * makes progress.
    */
   | { readonly type: 'tick'; readonly reign: string; readonly random: number; readonly syncs?: number }
   | ChangeMember

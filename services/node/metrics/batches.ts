@@ -6,7 +6,7 @@ export const BATCH_ENTRIES: readonly number[] = [1, 2, 4, 8, 16, 32, 64, 128, 25
 
 /**
  * Returns the number of entries among consecutive records. It follows from their seqs, because a control
- * record takes no seq of its own.
+ * record repeats the seq of the last entry before it.
  */
 export function entriesIn(records: readonly LogRecord[]): number {
   const first = records[0];

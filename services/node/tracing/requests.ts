@@ -32,6 +32,7 @@ export class TracedRequests {
 
   /** Remembers a request, and forgets the oldest one if the limit is exceeded. */
   add(request: TracedRequest): void {
+    // A `Map` keeps a replaced key in its old place. Deleting the key first makes this request the newest.
     this.byLast.delete(request.last);
     this.byLast.set(request.last, request);
     const [oldest] = this.byLast.keys();

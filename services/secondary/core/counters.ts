@@ -4,7 +4,9 @@ export interface Counters {
   duplicates: number;
   /** The number of times that the node found records missing (entries/gap-repair.ts). */
   gaps: number;
-  /** The number of fetches sent for missing records. Probes do not count. */
+  /**
+   * The number of fetches sent for missing records. Probes, which are fetches for no records, do not count.
+   */
   fetches: number;
   /** The number of batches and announcements that came from a stale epoch. */
   staleEpoch: number;

@@ -5,8 +5,9 @@ import type { World } from '#simulator/model/world';
 /**
  * Returns the most authoritative master, or null if no master is up.
  *
- * With fixed roles, the holder of the lock is preferred to the leader of the newest epoch. With promotable
- * nodes, the leader is preferred. If neither exists, the first master of the newest epoch is returned.
+ * With fixed roles, the holder of the lock is preferred to the leader of the newest epoch. A promotable node
+ * can be elected without the lock, so there the leader is preferred. If neither exists, the first master of
+ * the newest epoch is returned.
  */
 export function foremostMaster(world: World): MasterProcess | null {
   const masters = world.options.masters.flatMap((node) => world.masterOf(node) ?? []);

@@ -18,8 +18,14 @@ export interface Holders {
 
 /** The part of `Leadership` that this file needs. */
 interface Leader {
+  /** The number of nodes, which includes the master. */
   readonly nodes: number;
+  /** Returns whether a write concern of `required` nodes must also wait for the commit. */
   needsCommit(required: number): boolean;
+  /**
+   * Notes that a client waits for the record's replication, so that its batch is not held back for the next
+   * tick.
+   */
   awaitOthers(index: number): void;
 }
 
@@ -41,6 +47,10 @@ export interface WaitingClient {
 }
 
 export class WaitingClients {
+  /**
+   * Delays the next batch briefly, so that the clients that were just answered can join it. It is told of
+   * each new append and each acknowledgement for that purpose.
+   */
   readonly linger = new BatchLinger();
   private readonly waiters = new Waiters();
   /**
@@ -150,6 +160,10 @@ export class WaitingClients {
     });
   }
 
+  /**
+   * Answers all clients, because the leadership ends. Whether their entries stay stored is unknown: a write
+   * may still fail, or the next leader may truncate them.
+   */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
     for (const waiter of this.waiters.drain(0)) this.leaveUnresolved(waiter, { problem, stored: 'unknown' }, out);
     this.expired.clear();

@@ -1,6 +1,9 @@
 /**
  * Runs the repairs of an open store between its other changes: it fills holes, rewrites segment headers, and
- * scrubs. The algorithms are in repair/, and this file puts their work into the store's queues.
+ * scrubs. The algorithms are in repair/, and this file puts their work into two of the store's queues:
+ *
+ * - `dropping.exclusively` keeps drops and other repairs from moving or changing a segment during a repair.
+ * - `changes.runBetweenGroups` makes a write to a segment wait until the writer is between two groups.
  */
 import type { LogRecord } from '#protocol/record';
 import { type Abandonment, ONE_RECORD, type ReadLimits, type ScrubSource } from '#storage/log-store';
@@ -25,12 +28,15 @@ interface RepairingParts extends StoreParts {
   readonly space: DiskSpace;
   /** The `count` of control records in controls.json, as the open has read it. */
   readonly controlCount: number;
+  /** Returns the last durable index that no queued truncation will remove, or 0 after a fatal write error. */
   readonly flushableIndex: () => number;
   readonly read: (from: number, limits: ReadLimits) => Promise<readonly LogRecord[]>;
+  /** Saves the request that the next open set aside the records after `abandonment.keptIndex`. */
   readonly renew: (abandonment: Abandonment) => Promise<void>;
 }
 
 export class Repairing {
+  /** Saves what the next open could not derive from damaged records: control records and postings. */
   readonly safeguards: Safeguards;
   private readonly filling: Filling;
 
@@ -51,7 +57,10 @@ export class Repairing {
     this.safeguards = new Safeguards({ ...parts, damagedIndex, fail }, parts.controlCount);
   }
 
-  /** Offers records from another node to the hole that needs them. */
+  /**
+   * Offers records from another node to the hole that needs them.
+   * @param prevChecksum the log's running CRC before the records. With it, they may begin inside the hole.
+   */
   async patch(records: readonly LogRecord[], prevChecksum?: number): Promise<void> {
     this.changes.checkWritable();
     await this.changes.orFault('damaged records could not be replaced', () =>
@@ -92,8 +101,9 @@ export class Repairing {
   }
 
   /**
-   * Starts to fill the holes from this node's own sources, in the background. After a transient fault, the
-   * next `reread` or scrub tries again.
+   * Starts to fill the holes in the background, from this node's own sources: the segment itself, its
+   * set-aside files, the tail cache and the outline. After a transient fault, the next `reread` or scrub
+   * tries again.
    */
   repair(): void {
     if (this.changes.isClosing) return;
@@ -151,7 +161,7 @@ export class Repairing {
       if (isKept) return;
       // The disk has not kept the write. `Unreadable` makes `runBetweenGroups` repeat the patch on a copy of
       // the segment, which lies on other sectors. That is tried only once, because each copy takes the space
-      // of a segment.
+      // of a segment. `originalsOf` lists the files that earlier copies have replaced.
       if (setAside.originalsOf(segment.name).length === 0) throw new Unreadable(segment.name);
       throw repairingFault(`the disk does not keep the repair of ${segment.name}`);
     });

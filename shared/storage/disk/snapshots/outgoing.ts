@@ -39,16 +39,18 @@ export class OutgoingSnapshot {
   private constructor(private readonly baseIndex: number) {}
 
   /**
-   * Runs the first pass. The runs must reach the base. Resolves with null once `isOutdated` returns true.
-   * Rejects with the system error, or with a `StorageError` for a damaged block.
+   * Runs the first pass. The postings up to the base must have been flushed to runs, because the memtables
+   * are not read. Resolves with null once `isOutdated` returns true. Rejects with the system error, or with a
+   * `StorageError` for a damaged block.
    */
   static async of(base: LogBase, indexes: StoreIndexes, isOutdated: () => boolean): Promise<OutgoingSnapshot | null> {
     const { lastIndex } = base.outline;
     const snapshot = new OutgoingSnapshot(lastIndex);
     const header = encodeHeader(base, await encodeBase(base));
     await snapshot.add(async () => header);
-    // The loop leaves `streamsFrom` at the start of the last index, which is the stream index. If the base
-    // has no streams, `encodeTail` ignores their size.
+    // A base has streams only if its records include the upgrade to format 3. For such a base, the loop
+    // leaves `streamsFrom` at the start of the stream index, which comes last. For any other base,
+    // `encodeTail` ignores the size of the streams.
     let streamsFrom = 0;
     for (const index of isUpgraded(base) ? [indexes.ids, indexes.streams] : [indexes.ids]) {
       streamsFrom = snapshot.size;
@@ -110,8 +112,13 @@ function rangesOf(index: KeyIndex, upTo: number): Promise<HashRange[]> {
 function postingsOf(index: KeyIndex, upTo: number, hashes: HashRange): Promise<Buffer> {
   return index.withRuns(async (runs) => {
     const pieces: Buffer[] = [];
+    // A run holds the postings of a range of records, and `from` is the first index of that range.
     const within = runs.filter(({ from }) => from <= upTo);
+    // The Bloom filter is not needed here, but loading it verifies the run's block directory, which shares
+    // its CRC.
     for (const run of within) await run.loadFilter();
+    // The merge keeps only each key's newest posting up to `compactTo`. It reuses the buffer that it yields,
+    // so the bytes are copied.
     const compactTo = upTo;
     for await (const some of mergedPostings(within, upTo, compactTo, hashes)) pieces.push(Buffer.from(some));
     return Buffer.concat(pieces);
