@@ -15,6 +15,8 @@ import { AmqpError, amqpErrorOf, describeUrl } from './error';
 import { credentialsOf, keepReasonOfClose } from './handshake';
 import { limitHeaderDepth } from './header-depth';
 
+// These calls patch amqplib for the whole process. The first keeps the broker's reason for refusing a
+// connection. The second replaces headers that are undecodable or nested too deeply with a marker.
 keepReasonOfClose();
 limitHeaderDepth();
 

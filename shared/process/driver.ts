@@ -35,6 +35,7 @@ export class MachineDriver<Event, Effect> {
     try {
       for (let next = this.queue.shift(); next !== undefined; next = this.queue.shift()) {
         const effects = this.options.step(performance.now(), next);
+        // `stepped` is a diagnostics channel, through which tools such as the benchmark observe the steps.
         if (stepped.hasSubscribers) stepped.publish({ event: next, effects } satisfies Stepped<Event, Effect>);
         for (const effect of effects) this.options.perform(effect);
       }

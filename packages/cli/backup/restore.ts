@@ -20,6 +20,7 @@ interface Wanted {
   /** The LOG_NAME of the restored log, or null to keep the name in the backup. */
   readonly logName: string | null;
   readonly until: Until | null;
+  /** Whether to keep the log id (`--same-log`). The restored log then needs `rlog force`. */
   readonly sameLog: boolean;
   /** The path of the list of entries to erase, or null if there is none. */
   readonly list: string | null;

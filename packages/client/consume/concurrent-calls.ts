@@ -39,6 +39,7 @@ export class ConcurrentCalls {
 
   constructor(
     private readonly limits: { readonly concurrency: number; readonly stopTimeoutMs: number },
+    /** Aborts when the consumer is stopped or fails. */
     private readonly closed: AbortSignal,
     private readonly call: (step: Step, aborted: AbortSignal) => Promise<Produced>,
     /** Gets the error of each call that fails. */
@@ -66,19 +67,24 @@ export class ConcurrentCalls {
   }
 
   /**
-   * Runs the calls of the batch that have no cached output, and returns all its outputs in seq order.
+   * Runs the calls of the batch that have no cached output, and returns all its outputs in seq order. If
+   * there are no lines, it returns `unsaved`: the batch is handled, and the run has yet to save the position.
    *
-   * If a step remains unfinished, a divisible batch returns `halve`, so that the steps before it can be
-   * committed. An unfinished batch of one step rejects with the first failure, or returns `abandoned` if no
-   * call has failed.
-   * @param isRetry the output has met a version conflict, so the handler has to decide again
+   * If a step remains unfinished, a divisible batch (one of several steps) returns `halve`, so that the steps
+   * before it can be committed. An unfinished batch of one step rejects with the first failure. If no call
+   * has failed, it returns `abandoned`, which means that the consumer is closing.
+   * @param isRetry the previous commit of this batch has met a version conflict
    */
   async outputFor({ steps, isDivisible }: Batch, isRetry: boolean): Promise<Produced> {
     const { outputs, failures } = this;
     const first = steps[0] as Step;
     // The steps before this batch are done, so their outputs are no longer needed.
     for (const step of outputs.keys()) if (step.seq < first.seq) outputs.delete(step);
+    // After a conflict, the handler has to decide again. A batch of several steps keeps its outputs, because
+    // the caller halves it if they conflict. They may conflict only with each other, and succeed in separate
+    // commits.
     if (isRetry && !isDivisible) this.discardFrom(first);
+    // A step without entries is a range of the log that has no input, so it needs no call.
     const isUnfinished = (step: Step): boolean => step.entries.length > 0 && !outputs.has(step);
     await inStreamOrder(steps.filter(isUnfinished), this.limits.concurrency, (step) => this.run(step));
     if (!steps.some(isUnfinished)) {
@@ -126,6 +132,7 @@ export class ConcurrentCalls {
     const isFirst = !this.hasFailed;
     this.isHalted = true;
     this.failures.push(error);
+    // If a stop came before the failure, the half of `stopTimeoutMs` counts from that stop.
     const leftMs = this.limits.stopTimeoutMs / 2 - Math.max(0, performance.now() - this.closedAt);
     if (isFirst) this.abortTimer = setTimeout(() => this.abort(error), Math.min(Math.max(0, leftMs), TIMER_MS_MAX));
     this.onFailure(error, step, isFirst);

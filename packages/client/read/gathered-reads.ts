@@ -103,6 +103,7 @@ export class GatheredReads {
   /**
    * Reads the first page of one stream. A caller that would be alone in its request usually gets null
    * instead, because an ordinary read needs only one request, however long the stream is.
+   * @param iteration ends the wait with null if the application closes the read's iterator
    */
   readStream(start: StreamStart, params: PageParams, call: CallOptions, iteration: Iteration): Promise<Gathered> {
     return this.gather({ starts: [start], prefersOrdinary: true }, params, call, iteration);
@@ -135,8 +136,8 @@ export class GatheredReads {
       const enter = (given: PageParams): void => {
         if (!isTold) join(this.sharedFor(caller, given), caller);
       };
-      // The bearer token is fetched here and not when the request is sent, because it may depend on the
-      // caller's context.
+      // The application's token function is called here and not when the request is sent, because its result
+      // may depend on the caller's context. `token` is null if the client has no such function.
       const token = this.router.nodes.currentToken();
       if (token === null) enter(params);
       else
@@ -160,6 +161,10 @@ export class GatheredReads {
     return shared;
   }
 
+  /**
+   * Sends the unsent requests, and makes later reads wait for the end of this turn. A browser cannot wait for
+   * that, so there `nextTurn` returns null and every flush runs in a microtask.
+   */
   private flush(): void {
     this.turnEnd ??=
       nextTurn()?.then(() => {
@@ -181,6 +186,8 @@ export class GatheredReads {
     const { nodes } = this.router;
     const { request, callers } = shared;
     const retries = nodes.newRetries();
+    // The 0 is the number of earlier attempts that were abandoned. `spentAt` says when to give up on a silent
+    // node.
     const attempt = new Attempt(0, { spentAt: (silentSince) => retries.spentAt(silentSince) - RETRY_BUDGET_MARGIN_MS });
     shared.attempt = attempt;
     let hasBegun = false;
@@ -201,8 +208,11 @@ export class GatheredReads {
       hasBegun = true;
       const pages = request.pagesIn(await reply.json());
       shared.attempt = null;
+      // Callers need `Rlog-Commit`, the commit at which the pages were read. A proxy may have dropped it.
       tellAll(shared, reply.headers.has('Rlog-Commit') ? { headers: reply.headers, pages } : null);
     } catch (error) {
+      // `not-permitted` is a node's own 403 for a caller that lacks a right, and does not mean a missing
+      // route.
       if (error instanceof RefusedError && NO_ROUTE.includes(error.status) && error.kind !== 'not-permitted')
         this.noRouteUntil = performance.now() + SHARING_PAUSE_MS;
       else if (callers.size > 0 && error instanceof RlogError && mayDifferOnRetry(error)) nodes.recordFailure(attempt);

@@ -35,12 +35,17 @@ export function isUpdateOf({ stream = '', headers }: Entry, streams: readonly st
 }
 
 interface DecisionParams {
-  /** The update's id. It goes to the first entry in a stream that was read, or else to the first entry. */
+  /**
+   * The update's id. It goes to the first entry in a stream that was read, or else to the first entry. An
+   * attempt may be stored although its response is lost. If the id is in a stream that was read, the update's
+   * next read can find it.
+   */
   readonly id: string;
   /** Whether the caller has chosen the id, so that a later call may repeat it. */
   readonly isIdGiven: boolean;
   /** The version of each stream that was read. */
   readonly versions: ReadonlyMap<string, number>;
+  /** If true, no check is added for a stream that was read and has no line. */
   readonly allowUnchecked: boolean;
 }
 

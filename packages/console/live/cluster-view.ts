@@ -48,6 +48,7 @@ export function clusterView(known: KnownState, nowMs: number): ClusterView {
     commit: master?.commit ?? highest('commit'),
     nodes: names.map((id) => nodeView(id, { known, leading, ageOf })),
     quorum: master?.quorum ?? null,
+    // `closed` is the reason why appends are refused, or null if they are accepted.
     closed: (leading ?? masters[0])?.report.closed ?? (leading === null ? NO_MASTER : null),
     exposure: master === null ? null : exposureOf(master, ageOf),
     waiting: waiting.map((wait) => ({ ...wait, sinceMs: localTime(wait.sinceMs, leading) })),
@@ -124,6 +125,7 @@ function nodeView(id: string, { known, leading, ageOf }: NodeContext): NodeView 
   const heard = member?.heardMs === null ? null : member;
   const lastReport = node?.report ?? null;
   const liveReport = node?.isLost === false ? lastReport : null;
+  // The launcher of the node that serves the page (`known.from`) lists the nodes that it can stop and start.
   const launched = known.launched.find((each) => each.id === id);
   const secondary = liveReport?.role === 'secondary' ? liveReport : null;
   const isPaused = launched?.state === 'paused';
@@ -135,6 +137,8 @@ function nodeView(id: string, { known, leading, ageOf }: NodeContext): NodeView 
     role: (master === null ? lastReport : liveReport)?.role ?? 'secondary',
     state: liveReport === null && launched?.state === 'stopped' ? 'stopped' : stateOf(liveReport, member),
     holdsLock: liveReport?.role === 'master' && liveReport.holdsLock,
+    // `voters` has only names. A node of such a name is still no voter if it has come back with another
+    // store, which the master reports in the member's `isVoter`.
     isVoter: (master ?? lastMaster(known))?.voters.includes(id) === true && heard?.isVoter !== false,
     epoch: lastReport?.epoch ?? 0,
     first: lastReport?.first ?? 1,
@@ -178,7 +182,8 @@ function foreignLogOf(id: string, own: NodeReport | null, master: MasterReport |
 
 /**
  * Returns the state to show for a node. A fault that the node reports itself takes precedence over the
- * master's opinion of its health.
+ * master's opinion of its health. The master's `Healthy` is not shown for a node that cannot be read, or that
+ * calls itself joining, disconnected or passive.
  *
  * @param own the node's own report, or null if the node cannot be read
  * @param member the leading master's data about the node, or null if there is none

@@ -50,8 +50,10 @@ export class CommitBook {
   }
 
   /**
-   * Checks the commit of a process after a step, and records the newly committed records.
-   * @param comparesRecords if false, the only check is that the commit does not move back
+   * Checks the commit of a process after a step, and records the newly committed records. `shown` is the
+   * state of the process's core.
+   * @param comparesRecords false once a disk has been rolled back and has forgotten votes or acks. The only
+   * check is then that the commit does not move back.
    */
   check(process: SimProcess, comparesRecords: boolean): void {
     const { shown, node } = process;

@@ -25,6 +25,7 @@ export function fallbackLock(nemesis: Nemesis): void {
   function loseHost(): void {
     nemesis.breakHostOf(world.broker.holder ?? '', OUTAGE_MS, ['power loss', 'partition']);
     nemesis.plan(OUTAGE_MS + SETTLE_MS, () => {
+      // `block` raises the brokers' alarm, and names no node.
       nemesis.act('block', '');
       if (random.chance(0.3)) nemesis.act('kill', random.pick(profile.masters));
       checkHolders();

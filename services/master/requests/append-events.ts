@@ -9,7 +9,10 @@ export interface AppendEventsOptions {
   /** Returns a new request number, which no other request to this core has. */
   readonly next: () => number;
   readonly dispatch: (event: MasterEvent) => void;
-  /** Returns the timestamp for a new entry, in milliseconds since 1970. */
+  /**
+   * Returns the timestamp for a new entry, in milliseconds since 1970. It takes the other nodes' clocks into
+   * account, so it can differ from `Date.now()`.
+   */
   readonly timestampNow: () => number;
 }
 
@@ -20,6 +23,12 @@ export class AppendEvents {
 
   constructor(private readonly options: AppendEventsOptions) {}
 
+  /**
+   * Builds the event for consecutive units of one request: either one atomic append (`isBulk`), or entries
+   * that are each a unit of their own (`separate`).
+   * @param order the request's place among the requests of its producer, if the master must keep them in
+   * order
+   */
   appendOf(run: UnitRun, order: RequestOrder | undefined): Append {
     const { entries, isBulk, writeConcern, expectedSeq = null, requestId, holds, checks } = run;
     return {
@@ -34,6 +43,7 @@ export class AppendEvents {
       holds,
       checks,
       separate: !isBulk && entries.length > 1,
+      // The core keeps the records back from the store until the `flush` event of `flushSoon`.
       deferFlush: true,
     };
   }

@@ -49,7 +49,10 @@ export class Expiry {
     this.commits = new CommitAges(ageMs);
   }
 
-  /** Samples the commit position. An entry's age counts from the first sample after its commit. */
+  /**
+   * Samples the commit position, if this node leads and accepts trims. An entry's age counts from the first
+   * sample after its commit.
+   */
   sample(): void {
     const { canTrim, epoch, commit } = this.parts.view;
     if (canTrim) this.commits.sample({ epoch: epoch.epoch, commit }, performance.now());
@@ -74,15 +77,20 @@ export class Expiry {
     return { ...verdict, warnings: [...skewed, ...verdict.warnings] };
   }
 
+  /** Finds the first entry to keep. `time` is the voters' time, in milliseconds since 1970. */
   private async search(ends: readonly number[], time: number): Promise<Verdict> {
     const { first, commit: to, outline, epoch } = this.parts.view;
+    // The entries up to `commits.expired` have expired on the monotonic clock, so their timestamps are not
+    // read.
     const from = Math.max(first, this.commits.expired + 1);
     if (from > to) return { keptSeq: from, warnings: [] };
     const oldBefore = time - this.ageMs;
     const isFuture = (ts: string) => Date.parse(ts) > time + SKEW_MS_MAX;
     const { restoredAt } = outline;
     const hasAgedCommits = this.commits.expired !== 0;
-    // No entry counts as older than the last restore from a backup.
+    // After a restore from a backup, the entries age from `restoredAt` and not from their older timestamps.
+    // If commits have aged, this master has led for a whole period, so the restore is old enough whatever its
+    // date.
     if (restoredAt !== null && !hasAgedCommits && Date.parse(restoredAt) >= oldBefore) {
       const warnings = isFuture(restoredAt) ? [delayedBy(`the restore is dated ${restoredAt}, in the future`)] : [];
       return { keptSeq: from, warnings };

@@ -73,6 +73,7 @@ export function routeRefusal({ method, path }: Context, grant: Grant, router: Ro
   for (const route of router.match(path, method).pathAndMethod) {
     const kind = classOf(method, String(route.path)) ?? 'operator';
     if (kind === 'operator') return needsOperator(grant);
+    // Without a stream name, `covers` tests whether the grant's prefixes include the whole log.
     if (kind === 'whole-log' && !covers(grant.read))
       return notGranted(grant, `use ${String(route.path)}, which needs the right to read the whole log`);
   }

@@ -60,7 +60,13 @@ function truncationOf(node: string, outline: OutlineView, keptIndex: number): Re
   return { canRun: true, undone };
 }
 
-/** Returns the nodes that `configuration` names and `other` does not. */
+/**
+ * Returns the nodes that `configuration` names and `other` does not.
+ *
+ * A configuration of promotable nodes lists all of them in `nodes`. With fixed roles it has only `members`,
+ * which omits the master that wrote it. The voters of `other` are then added, so that its master does not
+ * count as a new node.
+ */
 function onlyIn(configuration: MembersControl, other: MembersControl): string[] {
   const known = other.nodes ?? [...other.members, ...other.voters.map(({ node }) => node)];
   return (configuration.nodes ?? configuration.members).filter((node) => !known.includes(node));

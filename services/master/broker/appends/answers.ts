@@ -42,8 +42,8 @@ export interface QueueAppendAnswer {
 }
 
 /**
- * Sends the reply, if the message names a reply queue that is not one of the log's queues. Rejects if the
- * channel ends.
+ * Sends the reply, if the message names a reply queue. The log's own queues get no reply, because a node
+ * would take it for a message from another node. Rejects if the channel ends.
  */
 export async function answerTo(
   { properties }: Pick<AppendMessage, 'properties'>,

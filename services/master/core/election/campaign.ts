@@ -54,11 +54,23 @@ interface CampaignOptions extends Timers {
   readonly forced: boolean;
   /** This node may request votes without the lock. The default is false. */
   readonly isNominated?: boolean;
-  /** The number of consecutive earlier catch-ups that ended without progress. The default is 0. */
+  /**
+   * The number of consecutive earlier catch-ups that ended without progress. Each doubles the time for which
+   * the next catch-up waits for a silent source, up to a limit. The default is 0.
+   */
   readonly stalls?: number;
 }
 
-/** The bootstrap facts that the caller supplies with each call. The campaign adds the others itself. */
+/**
+ * The bootstrap facts that the caller supplies with each call. The campaign adds the others itself. This file
+ * reads three of them:
+ *
+ * - `mode` says when this master may bootstrap: on evidence that no log exists (`auto`), on an operator's
+ *   word (`new`), or `never`.
+ * - `freshBroker` is such evidence: the broker lacks the exchange that a leader declares, and no node has
+ *   reported a log.
+ * - `someoneHoldsALog` means that a node has recently reported a log other than this master's.
+ */
 export type BootstrapSituation = Omit<
   BootstrapFacts,
   'answered' | 'secondaries' | 'needsVotes' | 'hasNoLog' | 'hadTimeForAnswers'

@@ -20,7 +20,10 @@ export class PendingChanges {
     this.changes.add({ ...change, isNew });
   }
 
-  /** Replies to the requests that the newest configuration fulfils. That configuration must be committed. */
+  /**
+   * Replies to the requests that the newest configuration fulfils, and has the broker queue of each removed
+   * node deleted. That configuration must be committed.
+   */
   finish(members: readonly string[], out: MasterEffect[]): void {
     this.changes.finish(({ type, node, isNew }) => {
       const isFulfilled = type === 'admit' ? members.includes(node) : !members.includes(node);

@@ -144,7 +144,8 @@ export function namesPosition(value: unknown): boolean {
 }
 
 /**
- * Accepts a JSON value as a line if it is a string or an object.
+ * Accepts a JSON value as a line if it is a string or an object. In an object, `normalizeAppend` converts
+ * quoted numbers and removes optional fields that are null.
  * @param text the source of the line, from which a fault's hint is derived
  */
 export function lineOfValue(value: unknown, text = ''): ParsedLine {

@@ -73,6 +73,7 @@ async function writeContent(file: OpenFile, plan: RunPlan, postings: Postings): 
   const { storeId, salt, from, to, level } = plan;
   const filterBytes = filter.bytes.length;
   const fences = encodeFences(blocks.fences);
+  // This checksum covers the parts of the run that a reader keeps in memory.
   const memoryCrc = crc32(filter.bytes, crc32(fences));
   const trailer = { storeId, salt, from, to, level, count: blocks.count, filterBytes, memoryCrc };
   await file.write(fences, offset);
@@ -165,10 +166,14 @@ export async function* piecesOf(postings: Buffer): AsyncGenerator<Buffer> {
 
 /**
  * Merges the postings of several runs, which must be in log order. The result is limited to the records up to
- * `index` and to the range `hashes`. Up to `compactTo`, only each hash's newest posting is kept.
+ * `index` and to the range `hashes`. Each yielded buffer is overwritten by the next.
  *
- * The postings of truncated records are included until the truncation is durable in their run (`savedTo`),
- * because a crash before then would undo the truncation.
+ * Up to the record `compactTo`, only each hash's newest posting is kept. The stream index uses this for
+ * trimmed records, of which it needs only each stream's last version.
+ *
+ * A run's file name says up to which record the run counts after a crash (`savedTo`). The postings of
+ * truncated records are included until that name reflects the truncation, because a crash before then would
+ * undo the truncation.
  */
 export async function* mergedPostings(
   runs: readonly SortedRun[],

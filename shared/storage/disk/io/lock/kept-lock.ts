@@ -12,6 +12,8 @@ export class KeptLock {
   /** Takes the lock on the first call. Releasing the returned lock leaves the folder locked. */
   async lend(directory: string, options?: LockOptions): Promise<StoreLock> {
     const held = this.held ?? (await takeStoreLock(directory, options));
+    // `takenFrom` is the pid of a process whose abandoned lock was taken over. Only the first call reports
+    // it.
     const takenFrom = this.held === null ? held.takenFrom : null;
     this.held = held;
     this.check();
