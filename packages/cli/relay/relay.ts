@@ -128,9 +128,10 @@ export class Relay {
    * Returns whether an operator has rewound the relay since the last call. The publisher then repeats an
    * interrupted batch from its beginning, instead of resuming it.
    *
-   * A rewind shows as an entry that stores the current position, but was not appended by an instance of the
-   * consumer. The search goes backwards through the relay's stream, and ends at an entry with another
-   * position.
+   * The publisher asks when it gets the interrupted batch again. The position is stored only after a whole
+   * batch, so a rewind to the start of that batch leaves the position unchanged. The rewind shows only as an
+   * entry that stores the current position, but was not appended by an instance of the consumer. The search
+   * goes backwards through the relay's stream, and ends at an entry with another position.
    */
   private async isRewound(signal: AbortSignal): Promise<boolean> {
     const { log } = this.context;

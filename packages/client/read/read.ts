@@ -98,7 +98,10 @@ interface Range {
   readonly from: number | null;
   /** No entry has a higher seq. */
   readonly highest: number;
-  /** The resume token of the highest entry; null from a node of an earlier release. */
+  /**
+   * The resume token of the highest entry; null from a node of an earlier release. A token begins with its
+   * entry's seq, which `Number.parseInt` extracts.
+   */
   readonly token: string | null;
 }
 
@@ -143,6 +146,7 @@ export class RangeRead {
     /** Resume tokens that the node must hold. */
     private readonly holds: readonly string[] = [],
   ) {
+    // Both calls only validate the options, and throw a `TypeError`.
     filterQuery(options);
     checkStart(options);
     this.timeoutMs = options.timeoutMs;
@@ -155,6 +159,7 @@ export class RangeRead {
   get canGather(): boolean {
     const { stream, order = 'asc', from, fromTime, limit, linearizable = false } = this.options;
     const isToEnd = stream !== undefined && order === 'asc' && (from ?? fromTime ?? limit) === undefined;
+    // A JavaScript caller may pass another type. A shared request would silently treat that value as false.
     const isLinearizableValid = typeof linearizable === 'boolean';
     const requiresNoPosition = this.required.length + this.holds.length === 0;
     return (
@@ -179,6 +184,8 @@ export class RangeRead {
     const reachesStreamEnd = page && fromVersion + page.entries.length > page.version;
     if (reachesStreamEnd) return [page.entries];
     this.timeoutMs = timeoutMs && Math.max(0, timeoutMs - Math.floor(performance.now() - since));
+    // Without a token, the rest could not be tied to the page's history. So the read starts afresh, as it
+    // does without a page.
     if (!page?.token || page.entries.length === 0) return this.batches(iteration);
     const { version, token, entries } = page;
     const range = { count: version - fromVersion + 1, from: null, highest: Number.parseInt(token, 10), token };
@@ -279,12 +286,21 @@ export class RangeRead {
     return { path: '/messages', query, headers: HEADERS, isForMaster: linearizable === true };
   }
 
+  /**
+   * Returns the request that continues a read at the seq `from`. The node first waits until it shows the
+   * entry `highest`, so that it can deliver the whole rest.
+   */
   private specFrom(from: number, highest: number, limit?: number): RequestSpec {
     const committed = this.committed || this.options.linearizable;
     const query = { from, limit, committed, minSeq: highest, timeoutMs: RESUME_WAIT_MS, ...this.selection };
     return { path: '/messages', query, headers: HEADERS };
   }
 
+  /**
+   * Sends a request of this read. `holding` makes the request succeed only at a node whose log holds the
+   * given positions and tokens. After the first entry, those are the last yielded entry and the end of the
+   * range.
+   */
   private async exchange(spec: RequestSpec, attempt: Attempt): Promise<Reply> {
     const { router, progress } = this;
     const { nodes } = router;
@@ -302,6 +318,8 @@ export class RangeRead {
     try {
       return await router.route(holding(nodes, [progress.last], progress.range.token))(spec, attempt);
     } catch (error) {
+      // A timeout means that this node has not caught up within `RESUME_WAIT_MS`. It becomes an
+      // `UnreachableError`, so that the read is retried.
       if (!(error instanceof TimeoutError)) throw error;
       const message = `the read cannot resume after entry ${progress.last.seq}: ${error.message}`;
       throw new UnreachableError(message, false, { cause: error });
@@ -320,6 +338,7 @@ export class RangeRead {
         if (!isWhole) break;
       }
     } catch (error) {
+      // An error after the last entry of the range is harmless.
       if (this.count < range.count) throw error;
     }
     if (this.count < range.count)

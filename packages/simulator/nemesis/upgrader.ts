@@ -24,6 +24,7 @@ export function planUpgrade(nemesis: Nemesis, random: SeededRandom): void {
   }
   const ask = (): void =>
     nemesis.plan(1 + random.below(2 * INTERVAL_MS), () => {
+      // Most requests go to the holder of the lock, and the rest to any master.
       const master = world.masterOf(random.chance(0.8) ? (world.broker.holder ?? '') : random.pick(profile.masters));
       master?.enter(() => upgrade(nemesis, master));
       ask();

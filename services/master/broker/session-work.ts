@@ -46,7 +46,10 @@ export class WorkLink {
   /** The monotonic time at which the session came up, or null if no session is up. */
   private upSinceMs: number | null = null;
 
-  /** @param options must name the link that holds the log's lock as their `anchor` */
+  /**
+   * @param options must name the link that holds the log's lock as their `anchor`. The work's session then
+   * ends whenever that link's session ends.
+   */
   constructor(
     private readonly work: SessionWork,
     options: LinkOptions,

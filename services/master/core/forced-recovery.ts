@@ -1,10 +1,11 @@
 /**
- * Handles an operator's force, in any phase of the master. A force continues the log without a majority of
- * the voters, or bootstraps a new log. This file gathers the facts and acts on the plan, which
- * election/force.ts computes.
+ * Handles an operator's force, in any phase of the master. A force continues the most up-to-date reachable
+ * log without a majority of the voters (`begin` is 'best'), or bootstraps a new log ('new'). This file
+ * gathers the facts and acts on the plan, which election/force.ts computes.
  *
  * A plan is not ready until the master has listened for the other nodes and has fetched the best log.
- * Meanwhile the force is only *prepared* (election/force-order.ts), and the operator has to ask again.
+ * Meanwhile the force is only *prepared* (election/force-order.ts), and the operator has to ask again. A
+ * master with a prepared force keeps the lock, and may adopt the log that the force would continue.
  */
 import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
@@ -14,7 +15,10 @@ import type { EventOf, Step } from './events';
 import type { Raft } from './raft';
 import type { MasterState } from './state';
 
-/** Replies with the plan, and carries the plan out if it is ready. */
+/**
+ * Replies with the plan, and carries the plan out if it is ready. `event.approved` is the id of the plan that
+ * the operator has approved; without it, any plan may be carried out. `event.at` is the time of the request.
+ */
 export function takeForce(raft: Raft, event: EventOf<'force'>, step: Step): void {
   const { request, begin, approved, at } = event;
   const { force, hardState } = raft.state;
@@ -53,6 +57,8 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
   const heardNodes = heard.all(now);
   const best = heard.best(now, identity);
   const isFetching = !isLeader && best !== null && isAhead(best.end, log.outline.last);
+  // The force would continue the best log. While this node is still behind that log, the voters come from the
+  // report of the node that holds it.
   const voters = isFetching ? best.voters : (configuration?.voters ?? []);
   const stores = [self, ...heardNodes];
   // A voter that has just left is still in `stores`, so a leader also checks that the voter is up.
@@ -72,6 +78,7 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
     continued: heard.toForce(now, identity),
     own: log.outline.last,
     ownFirst: log.firstSeq,
+    // `wholeSeq` excludes an incomplete unit at the end of the log, which an elected master truncates.
     ownSeq: log.wholeSeq,
     hasConfiguration: configuration !== null,
     heard: heardNodes,

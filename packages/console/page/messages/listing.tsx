@@ -22,6 +22,7 @@ export function Listing({ view, node, address }: ListingProps) {
   const selection = selectionOf(address);
   const filter = filterOf(selection);
   const selectionKey = JSON.stringify(selection);
+  // A page is read backwards from this seq. Without `address.from`, it begins at the node's newest entry.
   const from = Math.min(address.from ?? node.applied, node.applied);
   const isFollowing = address.from === undefined && !hasSearchText;
   // Each new search gets a new array. The Cancel button remembers the current array, so a cancellation
@@ -34,12 +35,15 @@ export function Listing({ view, node, address }: ListingProps) {
     // `useRead` discards its result when the subject changes. The Pause button sets `address.from`, and must
     // keep the rows and the scroll position. So `address.from` is part of the subject only in a search.
     subject: hasSearchText ? search : [selectionKey],
+    // A change of `start` restarts the read at once, and a change of `revision` repeats it at the next poll.
+    // Both keep the old rows meanwhile. A search is not repeated when the log grows.
     start: address.from,
     revision: hasSearchText ? 0 : `${node.first} ${from}`,
     isCancelled,
     run: (reader, report) => scan(reader, { from, stream, text, filter }, report),
   });
   const rows = page?.rows.filter(({ seq }) => seq >= node.first && seq <= node.applied) ?? [];
+  // `older` is the seq at which the next older page starts, or 'none' or 'trimmed' if there is no such page.
   const older = page?.older;
   const top = rows[0]?.seq ?? from;
   const isSearching = hasSearchText && page?.progress !== 1 && !isCancelled && refusal === undefined;
@@ -48,6 +52,8 @@ export function Listing({ view, node, address }: ListingProps) {
     state.act(async (source) => {
       const reader = readerOf(source, node, new AbortController().signal);
       const next = await newerPage(reader, { from: Math.max(from, node.first - 1), stream, filter });
+      // `next` is the highest seq of the newer page. If nothing newer was found, the page moves to the end of
+      // the log.
       go({ ...selection, from: next > from ? next : node.applied });
     });
   return (

@@ -22,9 +22,15 @@ export function dispositionOf(outcome: Outcome): Disposition {
   // A refusal is temporary, unless corruption has destroyed data that the append depends on (`lost`).
   if (outcome.outcome === 'refused')
     return outcome.problem === 'lost' ? { is: 'rejected', why: outcome } : { is: 'later' };
+  // `unresolved` means that the entry was appended, but the wait for its write concern ended early. If this
+  // master was deposed or is shutting down, `stored` is 'unknown', because the next master may truncate the
+  // entry.
   if (outcome.outcome === 'unresolved' && outcome.stored === true) return { is: 'appended', seq: outcome.seq };
-  // A retry would end the same way, and hold up the queue.
+  // The message's `w` exceeds the number of nodes (`unsatisfiable`), or its entry exceeds the broker's size
+  // limit. A retry would end the same way, and hold up the queue.
   if (outcome.outcome === 'unsatisfiable' || outcome.outcome === 'too-large') return { is: 'rejected', why: outcome };
+  // The entry may be in the log, from this delivery or an earlier one. A retry finds out by looking up the
+  // id.
   if ('stored' in outcome && outcome.stored === 'unknown') return { is: 'later' };
   return { is: 'rejected', why: outcome };
 }

@@ -46,6 +46,7 @@ export function authorize(
 export function mayLookUp(message: AppendMessage, { grants }: Authority): boolean {
   if (grants === undefined || message.fields?.redelivered === true) return true;
   const entry = entryIn(message);
+  // Null means that the entry is malformed, so no master can have appended it.
   return entry === null || covers(grants.ofUser(userOf(message))?.read ?? [], entry.stream);
 }
 

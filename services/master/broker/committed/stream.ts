@@ -42,7 +42,10 @@ const POLL_MS = 200;
  * A stream that delivers nothing for this long is assumed to be empty. A wrong guess costs only a duplicate.
  */
 const EMPTY_AFTER_MS = 500;
-/** The timeout for a confirmed message to reach the consumer, which normally takes milliseconds. */
+/**
+ * The timeout for a confirmed message to reach `StreamEnd`, the AMQP consumer that reads the end of the
+ * stream. That normally takes milliseconds.
+ */
 const SHOWN_WITHIN_MS = 30_000;
 const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5_000 };
 
@@ -148,6 +151,8 @@ export class CommittedStream implements SessionWork {
     const pace = new CatchUpPace();
     for (let next = from; this.isCurrent(run); ) {
       const at = performance.now();
+      // The pace compares `lastIndex` with the later head to see whether clients append, so a seq serves as
+      // well as an index.
       const { head: lastIndex, first } = reader.position();
       // A master without COMMITTED_STREAM may have trimmed entries that were never published.
       next = Math.max(next, first);
@@ -172,12 +177,15 @@ export class CommittedStream implements SessionWork {
     const end = await StreamEnd.open(run.session, this.queue, fail);
     try {
       const seemsEmpty = !(await end.waitForFirstMessage(EMPTY_AFTER_MS, signal));
-      // The stream may only be slow. Once an entry has been published, the consumer must receive something.
+      // The stream may only be slow, so an entry is published as a test. After that the stream cannot be
+      // empty, and `end` must receive something.
       const hasPublished = seemsEmpty && (await this.publishFirst(run));
       if (hasPublished && !(await end.waitForFirstMessage(SHOWN_WITHIN_MS, signal)))
         throw new AmqpError('the end of the stream cannot be read', { code: 'timeout', blastRadius: 'channel' });
       await end.readAll();
       for (;;) {
+        // `end.tokens` are the resume tokens of the stream's last messages. `next` is null while they name a
+        // branch of the log that this node does not know yet.
         const next = nextSeq(end.tokens, reader.position(), reader.outline);
         if (next !== null || !this.isCurrent(run)) return next ?? reader.position().first;
         this.noteTrouble('it ends with entries that are unknown to this node');
@@ -208,6 +216,7 @@ export class CommittedStream implements SessionWork {
     const to = Math.min(reader.position().commit, from + countMax - 1);
     const entries = await reader.read({ from, to, maxBytes: CHUNK_BYTES });
     const messages = streamMessages(entries, from, reader);
+    // There are no messages if the log was truncated during the read. The caller tries again after the pause.
     if (messages.length === 0) await pause(POLL_MS, signal);
     await this.publishAll(messages, run);
     return messages.length;

@@ -62,6 +62,8 @@ export class Election {
     const last = endOf(vote);
     this.stores.set(vote.node, vote.store);
     if (vote.voters.length > 0) this.reportedVoters = vote.voters;
+    // `vote.epoch` is the node's own epoch when it answered. `vote.claimed` is the epoch of the request that
+    // it answers, which may belong to an earlier campaign.
     if (isSameEpoch(vote, this.epochId))
       this.answers.set(vote.node, { holdsLog: vote.log !== null, inMemory: vote.storeKind === 'memory' });
     if (vote.granted) {

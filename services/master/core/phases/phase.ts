@@ -43,6 +43,7 @@ export type PhaseEvent =
    */
   | { readonly type: 'tickElection' }
   | { readonly type: 'campaign'; readonly reign: string }
+  /** `syncs` is the number of syncs that the store has completed. */
   | { readonly type: 'tickHeartbeat'; readonly syncs: number }
   /**
    * The tick of a node that may not campaign or announce yet (`canSend`). A standby may request pre-votes.

@@ -67,6 +67,8 @@ export class Trimming {
     if (trims.all.some(({ index }) => index > hardState.current.commit && index <= log.durableCommitIndex))
       hardState.saveCommit(step);
     if (this.state.isOutOfSpace) {
+      // Full disks may prevent the commit. So the trim point moves as soon as the trim record is durable on
+      // this node.
       const first = log.outline.firstSeqAt(log.durableIndex);
       hardState.learnTrim({ first, lastInput: log.lastInputBelow(first) }, step);
     }
@@ -78,11 +80,17 @@ export class Trimming {
     const { before, published } = event;
     const { settings, log } = this.state;
     const { firstSeq, commitSeq } = log;
+    // With QUORUM_APPEND=false, two masters may lead and committed entries may be lost, so trims are
+    // forbidden.
     if (!settings.quorumAppend) return { outcome: 'without-quorum' };
+    // `recordedFirstSeq` counts only the trim records that have taken effect. `firstSeq` also follows the
+    // trim point, so it may be higher. A purge goes ahead even for trimmed entries, whose bytes may still be
+    // on the disks.
     if (before === 1 || (before <= log.recordedFirstSeq && event.purge !== true))
       return { outcome: 'done', first: firstSeq };
     if (before > commitSeq + 1) return { outcome: 'not-committed', commit: commitSeq };
-    // Trimming entries that are not in the committed stream yet would leave a gap for the stream's readers.
+    // `published` is the last seq known to be in the committed stream, and is undefined if there is no such
+    // stream. Trimming later entries would leave a gap for the stream's readers.
     if (published !== undefined && before > firstSeq && before - 1 > published)
       return { outcome: 'not-published', published: Math.max(published, firstSeq - 1) };
     const nodes = this.unableNodes(event);
@@ -127,10 +135,14 @@ export class Trimming {
     if (before <= (isPurge ? purged : trimmed)) return;
     const first = Math.max(before, trimmed);
     const { idRetention = null } = this.state.settings;
+    // The ids of trimmed entries are kept, so that a retried append is still recognised. With `idRetention`,
+    // the ids below `idsFrom` are forgotten: those of trimmed entries that are not among the newest
+    // `idRetention` committed entries.
     const retainedIdsFrom = idRetention === null ? 1 : Math.min(first, commitSeq + 1 - idRetention);
     const idsFrom = Math.max(retainedIdsFrom, outline.idsFromAt(lastIndex));
     // `lastInput` is the last trimmed entry that a consumer may need. The trimmed entries after it are
-    // consumers' positions and fences.
+    // consumers' positions and fences. The request and the earlier trims each give an upper bound for
+    // `lastInput`, and the smaller one applies.
     const requestedLastInput = lastInputIn({ first: before, lastInput: event.lastInput }, first);
     const lastInput = Math.min(requestedLastInput, this.state.log.lastInputBelow(first));
     this.leadership.trim({ first, idsFrom, purge: isPurge ? before : purged, lastInput }, out);
@@ -142,9 +154,12 @@ export class Trimming {
     const { table } = membership;
     const isLate = now - since >= WAIT_MS;
     const first = log.firstSeq;
+    // The trim record has not taken effect yet.
     if (before > (isPurge ? log.recordedPurgeSeq : log.recordedFirstSeq))
       return isLate && this.state.isOutOfSpace ? this.stillFull(now) : null;
     if (!isPurge) return { outcome: 'done', first };
+    // A purge also waits for the nodes that have not yet removed the bytes. Once only dead members remain, or
+    // the time is up, the answer names the remaining nodes.
     const members = membership.members.filter((node) => table.purgedSeqOf(node) < before);
     const nodes = log.drops.purgedSeq < before ? [self.node, ...members] : members;
     if (nodes.length === 0) return { outcome: 'done', first };

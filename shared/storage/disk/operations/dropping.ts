@@ -69,8 +69,9 @@ export class Dropping {
   dropUpTo(index: number, isExact: boolean): Promise<void> {
     return this.exclusively(async () => {
       const { completeTo } = this.parts.indexes;
-      // Records whose postings are missing cannot be dropped until they are repaired. The segments before
-      // them are dropped first, because that repair may need their space for a snapshot.
+      // `completeTo` is the last index before the first record whose postings are missing, or infinity. Such
+      // records cannot be dropped until they are repaired. The segments before them are dropped first,
+      // because that repair may need their space for a snapshot.
       if (completeTo < index) await this.dropSegments(completeTo);
       await (isExact ? this.dropExactly(index) : this.dropSegments(index));
       const { blocked } = this;
@@ -104,6 +105,8 @@ export class Dropping {
       this.hasPurgedNames = false;
     }
     await this.dropSegments(index);
+    // A set-aside folder may be spared while it can serve to repair a hole, which `holes.areIn` checks. The
+    // purge resolves with the path of a folder that it has spared or could not read, if any.
     const purgeSetAside = () => setAside.purge(outline.seqAt(index), this.parts.holes.areIn);
     let unpurgedFolder = await purgeSetAside();
     if (log.base.index < index) {
@@ -149,12 +152,15 @@ export class Dropping {
    */
   async split(index: number): Promise<void> {
     const { log, holes, checkpoints, runBetweenGroups, splitBytes = PIECE_BYTES } = this.parts;
+    // `baseUpTo` returns the last segment boundary at or before `index`.
     if (log.baseUpTo(index).index >= index) return;
     const segment = log.segmentOf(index);
     // This check precedes the verification, so that each retry of a blocked drop does not read the segment
     // again.
     await this.checkMovable(segment, index);
     const withoutPause = async (): Promise<boolean> => true;
+    // The records that will move are verified first, so that new damage among them becomes a known hole or
+    // stops the split.
     await checkpoints.watch(() => holes.verify(segment, index, withoutPause));
     let bytes = splitBytes;
     while (log.baseUpTo(index).index < index) {
@@ -162,6 +168,7 @@ export class Dropping {
       try {
         await checkpoints.watch(() => runBetweenGroups(() => this.movePiece(segment, index, bytesMax)));
       } catch (error) {
+        // Pieces begin at read points, so they stop shrinking at the spacing of those points.
         if (!isOutOfSpace(error) || bytes <= SPACING_BYTES_MAX) throw error;
         bytes /= 2;
       }
@@ -186,6 +193,7 @@ export class Dropping {
   private async checkMovable(segment: Segment, index: number): Promise<void> {
     const { holes } = this.parts;
     let obstacle = this.holeAround(segment, index);
+    // Unreadable bytes are read as *filler*, a byte value that stands in for them (io/bad-sectors.ts).
     for (const hole of holes.inSegment(segment, index))
       if (obstacle === undefined && hasFiller(await holes.bytesOf(hole))) obstacle = hole;
     if (obstacle !== undefined) throw repairingFault(`corruption has damaged ${holes.describe(obstacle)}`);
@@ -230,6 +238,7 @@ export class Dropping {
       indexes.beginAfter(base.index);
       invalidateReads();
       await log.beginAfter(base);
+      // The spare is a second copy of base.json.
       await keepSpare(location);
       // A full disk may have refused consumers.json above, and the drop has now freed space.
       await this.keepConsumers(base.index);

@@ -41,17 +41,22 @@ export async function repairRun(
 ): Promise<boolean> {
   return withFile(fileSystem.open(join(directory, runName(range)), 'write'), async (file) => {
     const size = await file.size();
+    // `highAt` and `lowAt` return the two parts of a posting's hash. A fence is the high part.
     const firstHashes: number[] = [];
     const count = await readPostings(file, (block, at) => {
       if (at === 0) firstHashes.push(highAt(block, at));
     });
     const fences = encodeFences(firstHashes);
     const offset = firstHashes.length * BLOCK_BYTES;
+    // The filter fills the rest of the file. Its writer sized it for an upper bound of the postings, so it
+    // may be larger than `count` needs.
     const filterBytes = size - offset - fences.length - TRAILER_BYTES;
     if (filterBytes < filterBytesFor(count)) return false;
     const oldTrailer = decodeTrailer(await readRange(file, size - TRAILER_BYTES, TRAILER_BYTES));
     const matchesOldFences =
       count === 0 ? filterBytes === filterBytesFor(0) : fences.equals(await readRange(file, offset, fences.length));
+    // `range` is the range in the file's name. A truncation of the log shortens a run by renaming its file,
+    // so the trailer's range may end later.
     const hasAllBlocks =
       oldTrailer === null
         ? matchesOldFences
